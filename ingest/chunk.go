@@ -33,6 +33,7 @@ type chunk struct {
 	truncates bool        // it is a single record that deletes the rows in scope
 	scope     batch.Scope // set if truncates
 	keeps     bool        // some of its rows keep values of the rows that they replace
+	grows     bool        // the result of mayGrow when the chunk was sealed
 	packs     bool        // its entries may have packed text columns
 	omits     bool        // its entries may lack columns
 
@@ -139,6 +140,7 @@ func (c *chunk) encode(w *batch.Write) []byte {
 // sealAs is seal with a given view of the rows.
 func (c *chunk) sealAs(view batch.Batch) {
 	c.view, c.count, c.keeps = view, view.Rows, view.Keeps()
+	c.grows = c.mayGrow()
 }
 
 // expansionMax bounds how much larger than its entry a batch is once a scan has made it dense.
@@ -154,5 +156,20 @@ func (c *chunk) entryBytes() (n int) {
 
 // endsAfter reports whether the chunk must end after its current n records.
 func (c *chunk) endsAfter(n int) bool {
-	return c.truncates || n%keepingRowsMax == 0 && c.rows.Keeps()
+	return c.truncates || n%keepingRowsMax == 0 && c.mayGrow()
+}
+
+// mayGrow reports whether keepingRowsMax applies to the rows so far. Two kinds of merged column do not count
+// when they are kept: one of fixed width cannot grow, and one with By may keep its stored value whether or not
+// a row has its own.
+func (c *chunk) mayGrow() bool {
+	for i := range c.rows.Columns {
+		if !c.rows.Columns[i].Keeps() {
+			continue
+		}
+		if column := &c.schema.Columns[i]; column.Merge == "" || column.By == "" && column.Type.Layout() == schema.Bytes {
+			return true
+		}
+	}
+	return false
 }

@@ -223,7 +223,7 @@ func (q *tabletQueue) take() []piece {
 	for n < len(q.mu.pieces) {
 		p, first := &q.mu.pieces[n], &q.mu.pieces[0]
 		rows, bytes = rows+p.rows, bytes+p.bytes
-		if p.chunk.keeps {
+		if p.chunk.grows {
 			keeping += p.rows
 		}
 		full := keeping > max(keepingRowsMax, q.merges) || rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
