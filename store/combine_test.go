@@ -91,6 +91,25 @@ func TestMergedEntryIsCountedOnce(t *testing.T) {
 	}
 }
 
+func TestOnlyScatteredMergesKeepTheirPages(t *testing.T) {
+	const rows = 4 * cachedRowsMax * scatteredShare
+	every := func(step, from int64) (keys []int64) {
+		for key := from; key < rows; key += step {
+			keys = append(keys, key)
+		}
+		return keys
+	}
+	for step, want := range map[int64]bool{2 * scatteredShare: true, scatteredShare / 2: false} {
+		tablet := benchTablet(t, counterSchema())
+		applyNext(tablet, batch.AppendWrite(nil, counterWrite(0, 1, every(1, 0)...)))
+		flushNow(t, tablet)
+		applyNext(tablet, batch.AppendWrite(nil, counterWrite(rows, 1, every(step, 1)...)))
+		if bytes := tablet.manager.budget.Cache().PageBytes; bytes > rows != want {
+			t.Errorf("one row in %d: got %d bytes of cached pages, want those of all rows: %v", step, bytes, want)
+		}
+	}
+}
+
 // BenchmarkCounters compares merges with upserts of the same rows, in memory.
 func BenchmarkCounters(b *testing.B) {
 	const rows, per = 1 << 19, 4096

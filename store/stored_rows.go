@@ -143,9 +143,13 @@ func capacityOf(b *batch.Batch) int64 {
 	return n
 }
 
-// cachedRowsMax is the number of rows up to which readRows uses the page cache. That covers direct
-// writes of a few rows, but not the entries of a connector, which would touch most pages.
-const cachedRowsMax = 32
+// readRows uses the page cache for up to cachedRowsMax rows, as of a direct write. It also does for less than
+// one row in scatteredShare of a file, such as late events, each of which would decode a page of each column. More
+// rows than that share the cost of their pages, and would only displace those that gets need.
+const (
+	cachedRowsMax  = 32
+	scatteredShare = 256
+)
 
 // readRows reads the rows with these ascending numbers, including dead ones. Without wait, it stops
 // at the first page that is not in memory, and prefetches the rest.
@@ -179,7 +183,8 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 
 // scanRows starts a scan of the rows with these ascending numbers.
 func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
-	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax, CachedDictionaries: true}
+	isFew := len(rows) <= max(cachedRowsMax, int(d.rows/scatteredShare))
+	o := rowset.ScanOptions{Columns: columns, Cached: isFew, CachedDictionaries: true}
 	for i, row := range rows {
 		if i == 0 || row != rows[i-1] {
 			o.Only = o.Only.Add(int(row), int(row)+1)
