@@ -57,7 +57,8 @@ func TestJSONValuesAcrossNodes(t *testing.T) {
 			"columns=id,X.geo.city&where=X.geo is not null":                 `6,"""Ulm"""`,
 			"group_by=X.plan&aggregate=count,sum(X.revenue)":                `,3, 9,1, 10,2,240 """pro""",2,14.25`,
 			"aggregate=min(X.revenue),max(X.revenue),count(X.plan)":         "5.25,120.0,5",
-			"aggregate=last(id,X.revenue),avg(X.revenue)&where=X.plan != 9": "4,120",
+			"aggregate=last(id,X.revenue),avg(X.revenue)&where=X.plan != 9": "4,63.5625",
+			"aggregate=last(id,X.revenue),avg(X.revenue)&where=X.plan > 9":  "4,120",
 			"aggregate=count&where=X.revenue between 5 and 20":              "2",
 		}
 		check := func(id string) {

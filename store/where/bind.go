@@ -176,7 +176,7 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 			op, values = mirrored[op], []Operand{left}
 		}
 	} else if err == nil && !b.exact {
-		b.doubtNames(left, values)
+		b.doubtNames(left, values, !negated && (op == Equal || op == In || op == Contains))
 	}
 	if err != nil {
 		return nil, err

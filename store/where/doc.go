@@ -29,7 +29,7 @@
 // A Path is evaluated on cells, and is therefore always part of the remainder. Reads use paths as
 // derived columns, too.
 //
-// A JSON value compares by its own type, and a comparison of different types is unknown (json.go).
+// A JSON value compares by its own type, and the order of different types is unknown (json.go).
 // Semantics selects the earlier meaning for the conditions in old logs and settings.
 //
 // Nulls follow SQL's three-valued logic: a comparison with null is neither true nor false, and a

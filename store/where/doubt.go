@@ -38,11 +38,13 @@ func (b *binder) noteDoubt(o Operand, err error) {
 }
 
 // doubtNames notes the values that may be meant as columns. SQL quotes names with " or `, and so do the
-// clients. But " also quotes text here, so it counts only if the column has it too.
-func (b *binder) doubtNames(column Operand, values []Operand) {
+// clients. But " also quotes text here, and kind = "click" is common and selects few rows. So in a test
+// for equality, it counts only if the column has it too.
+func (b *binder) doubtNames(column Operand, values []Operand, isEquality bool) {
+	namesAreQuoted := !isEquality || b.text[column.At] == '"'
 	for _, o := range values {
 		quote := b.text[o.At]
-		quotedAsName := !o.Literal && (quote == '`' || quote == '"' && b.text[column.At] == '"')
+		quotedAsName := !o.Literal && (quote == '`' || quote == '"' && namesAreQuoted)
 		if !o.Null && (o.bare || quotedAsName) && b.isColumn(o.Text) || o.bare && b.isExpression(o.Text) {
 			b.noteDoubt(o, errNamesColumn)
 		}

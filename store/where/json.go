@@ -29,12 +29,12 @@ const (
 // jsonTest compares a JSON value with constants.
 //
 // A constant has one reading for each type that it can stand for: '100' is a string and a number,
-// 100 is only a number. The stored value's type selects the reading. If there is none, the result is
-// unknown, so neither the test nor its opposite holds. Ordering all types instead, as an index would,
-// makes `revenue > 100` true for "n/a", and a purge would erase that row.
+// 100 is only a number. The stored value's type selects the reading. If there is none, the two differ, but
+// their order is unknown, so neither `>` nor its opposite holds. Ordering all types instead, as an index
+// would, makes `revenue > 100` true for "n/a", and a purge would erase that row.
 type jsonTest struct {
 	readings []jsonpath.Value // of all constants, sorted
-	kinds    uint8            // has the bit 1<<kind if every constant has a reading of that kind
+	quoted   bool             // a pattern matches a string with its quotes and escapes
 }
 
 // testsJSON reports whether the column's values are compared by their own types.
@@ -54,16 +54,12 @@ func (t *test) comparesJSON(op Op, constants ...Operand) bool {
 // Equal means that it equals any of them, and NotEqual that it differs from all.
 func (t *test) compareJSON(op Op, constants ...Operand) (*Condition, error) {
 	c := t.onValue(rowset.Op(op))
-	c.json.kinds = ^uint8(0)
 	for _, o := range constants {
 		if _, err := o.textFor(schema.JSON); err != nil {
 			return nil, t.fail(o, fmt.Errorf("column %s is of type json: %w", t.column.Name, err))
 		}
-		readings, kinds := o.readings(), uint8(0)
-		for _, r := range readings {
-			kinds |= 1 << r.Kind
-		}
-		c.json.readings, c.json.kinds = append(c.json.readings, readings...), c.json.kinds&kinds
+		readings := o.readings()
+		c.json.readings = append(c.json.readings, readings...)
 		c.test.Values = append(c.test.Values, schema.Value{Bytes: readings[0].Text}) // for OnValues
 	}
 	slices.SortFunc(c.json.readings, jsonpath.Compare)
@@ -112,10 +108,12 @@ func (t *test) boolJSON(op Op, negated bool) (*Condition, error) {
 	return c, err
 }
 
-// likeJSON returns the condition that a string, or the text of an object or array, matches a pattern.
-func (t *test) likeJSON(match *regexp.Regexp, negated bool) *Condition {
+// likeJSON returns the condition that a string, or the text of any other value, matches a pattern. Under
+// JSONAsText, the pattern for a prefix was '"p%'. That still works for the paths that JSONAsText has.
+func (t *test) likeJSON(text string, match *regexp.Regexp, negated bool) *Condition {
 	c := t.onValue(rowset.Equal)
 	c.kind, c.match = pattern, match
+	c.json.quoted = !t.column.entersJSON() && (strings.HasPrefix(text, `"`) || strings.HasSuffix(text, `"`))
 	if negated {
 		c.test.Op = rowset.NotEqual
 	}
@@ -160,14 +158,14 @@ func (c *Condition) holdsForJSON(stored schema.Value) bool {
 	}
 	v := jsonpath.ValueOf(stored.Bytes)
 	if c.kind == pattern {
-		return v.Kind != jsonpath.Number && v.Kind != jsonpath.Bool && c.match.Match(v.Text) == (op == rowset.Equal)
+		if c.json.quoted {
+			v.Text = stored.Bytes
+		}
+		return c.match.Match(v.Text) == (op == rowset.Equal)
 	}
 	if op == rowset.Equal || op == rowset.NotEqual {
 		_, found := slices.BinarySearchFunc(c.json.readings, v, jsonpath.Compare)
-		if op == rowset.Equal {
-			return found
-		}
-		return !found && c.json.kinds&(1<<v.Kind) != 0
+		return found == (op == rowset.Equal)
 	}
 	return slices.ContainsFunc(c.json.readings, func(r jsonpath.Value) bool {
 		return r.Kind == v.Kind && accepts(op, jsonpath.Compare(v, r))

@@ -71,7 +71,7 @@ func TestJSONComparesByItsOwnType(t *testing.T) {
 		"X not between .5 and +1e3":     "9007199254740993",
 		"X = 120.0":                     "120 1.2e2",
 		"X = 9007199254740992":          "",
-		"X != 120":                      "5.25 9 100 9007199254740993",
+		"X != 120":                      `5.25 9 100 9007199254740993 "100" "9" "pro" "pr\u006f" "a\"b" true false "true" [1] {"a":9}`,
 		"X = 100":                       "100",
 		"X = '100'":                     `100 "100"`,
 		"X = '100'::utf8":               `100 "100"`,
@@ -82,11 +82,11 @@ func TestJSONComparesByItsOwnType(t *testing.T) {
 		"X = 'pro'::value":              `"pro" "pr\u006f"`,
 		`X = '"pro"'`:                   `"pro" "pr\u006f"`,
 		`X = 'a"b'`:                     `"a\"b"`,
-		"X != 'pro'":                    `"100" "9" "a\"b" "true"`,
+		"X != 'pro'":                    `5.25 9 100 120 1.2e2 9007199254740993 "100" "9" "a\"b" true false "true" [1] {"a":9}`,
 		"X < 'a'":                       `"100" "9"`,
 		"X in (9, pro, TRUE, null)":     `9 "pro" "pr\u006f" true`,
-		"X not in (9, 120)":             "5.25 100 9007199254740993",
-		"X not in (9, pro)":             "",
+		"X not in (9, 120)":             `5.25 100 9007199254740993 "100" "9" "pro" "pr\u006f" "a\"b" true false "true" [1] {"a":9}`,
+		"X not in (9, pro)":             `5.25 100 120 1.2e2 9007199254740993 "100" "9" "a\"b" true false "true" [1] {"a":9}`,
 		"X not in (9, null)":            "",
 		"X":                             "true",
 		"not X":                         "false",
@@ -97,8 +97,8 @@ func TestJSONComparesByItsOwnType(t *testing.T) {
 		"X is null":                     "null",
 		"X is not null and X is null":   "",
 		"X like 'pr%'":                  `"pro" "pr\u006f"`,
-		"X like '%9%'":                  `"9" {"a":9}`,
-		"X not ilike '%R%'":             `"100" "9" "a\"b" [1] {"a":9}`,
+		"X like '%9%'":                  `9 9007199254740993 "9" {"a":9}`,
+		"X not ilike '%R%'":             `5.25 9 100 120 1.2e2 9007199254740993 "100" "9" "a\"b" false [1] {"a":9}`,
 		`X = '{"a":9}'`:                 `{"a":9}`,
 		"X.a < 10":                      `{"a":9}`,
 		"X['a'] is not null or X.A = 9": `{"a":9}`,
@@ -117,6 +117,27 @@ func TestJSONComparesByItsOwnType(t *testing.T) {
 		if got := selected(t, mustBind(t, text)); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
+	}
+}
+
+// These conditions had the right result when JSON was compared as text, so connectors and scripts rely on it.
+func TestConditionsOnJSONTextKeepWorking(t *testing.T) {
+	for _, test := range []string{
+		"!= true", "!= 9", `!= '"9"'`, `not in ('"9"', false)`, `like '"p%'`, `like '%9"'`, `not like '"p%'`, "like '%.2%'",
+	} {
+		for _, path := range []string{"v", "m['k']"} {
+			text := path + " != 'null' and " + path + " " + test
+			released, err := JSONAsText.BindLasting(text, "t", events)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := selected(t, mustBind(t, text)), selected(t, released); got != want {
+				t.Errorf("%s: got %s, want %s", text, got, want)
+			}
+		}
+	}
+	if got := selected(t, mustBind(t, `doc.in.k like '"%'`)); got != "" {
+		t.Errorf("got %s, want no string that starts with a quote", got)
 	}
 }
 
@@ -176,6 +197,7 @@ func TestValueThatMayNotBeMeantAsTextIsDoubted(t *testing.T) {
 	for text, want := range map[string]bool{
 		"host != exit_page": true, "host in (a, EXIT_PAGE)": true, "not (v = 1 or host = t.exit_page)": true, "doc.a != doc.b": true,
 		`"host" = "exit_page"`: true, "(host, v) = (exit_page, 1)": true,
+		`host != "exit_page"`: true, `not host = "exit_page"`: true, `host not in ("exit_page")`: true, `host < "exit_page"`: true,
 		"host != 'exit_page'": false, `host = "exit_page"`: false, "host = 'exit_page'::value": false, "host = example.com": false,
 		"host = exit_page.html": false, "a = host": false, "host = null": false,
 

@@ -194,7 +194,7 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 	}
 	p := patternOf(text)
 	if t.testsJSON() {
-		return t.likeJSON(p.compile(anyCase), negated), nil
+		return t.likeJSON(text, p.compile(anyCase), negated), nil
 	}
 	low, next := schema.Value{Bytes: []byte(p.literal)}, rowset.AfterPrefix([]byte(p.literal))
 	switch {

@@ -117,7 +117,14 @@ def json_constant(value):
         spelled = ["number"] if text.isdigit() else ["bool"] if text == "true" else []
         written, kinds = rng.choice([quoted(text), marked(text, "utf8")]), ["text", *spelled]
     casts = {"number": "decimal(38,10)", "text": "varchar", "bool": "boolean"}
-    return written, lambda op: "coalesce(" + ", ".join(f"{as_type(value)[k]} {op} {quoted(text)}::{casts[k]}" for k in kinds) + ")"
+
+    def compare(op):
+        results = [f"{as_type(value)[k]} {op} {quoted(text)}::{casts[k]}" for k in kinds]
+        if op in ("=", "!="):  # different types have no order, but they differ
+            results.append(f"case when json_type({value}) != 'NULL' then {op == '!='} end")
+        return f"coalesce({', '.join(results)})"
+
+    return written, compare
 
 
 def scalar_constant(sql, column):
@@ -172,7 +179,7 @@ def json_test():
     if form == 0:
         return f"{name} is null", f"coalesce(json_type({value}), 'NULL') = 'NULL'"
     if form == 1:
-        return like(name, f"coalesce({typed['text']}, {typed['array']}, {typed['object']})")
+        return like(name, f"({value}->>'$')")
     if form == 2:
         return truth(name, typed["bool"])
     return comparison(name, lambda: json_constant(value))
