@@ -424,6 +424,19 @@ func TestScanWarnsOfAValueThatNamesAColumn(t *testing.T) {
 	}
 }
 
+func TestScanPrintsTheWarningOfTheNode(t *testing.T) {
+	c := newCluster(t)
+	c.mux.HandleFunc("GET /api/v1/tables/events/rows", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.WarningHeader, "url is null in older rows")
+		c.getRows(w, r)
+	})
+	for _, flag := range []string{"--count", "--limit=9"} {
+		if r := c.run("scan", "events", flag); r.status != exitDone || strings.Count(r.stderr, "warning: url is null in older rows") != 1 {
+			t.Errorf("%s: got %+v", flag, r)
+		}
+	}
+}
+
 func TestScanFails(t *testing.T) {
 	c := newCluster(t)
 	c.run("scan", "nosuch").want(t, exitFailed, "", "nyala: there is no table; `nyala status` lists them\n")

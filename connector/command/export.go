@@ -149,7 +149,8 @@ func (p *program) export(ctx context.Context, client *api.Client, table string, 
 		}
 		run.Manifest = path.Join(beside, filepath.Base(o.manifest))
 	}
-	if run.Rows, _, err = countRows(ctx, client, table, query.Request{At: s.Timestamp, Since: run.Since.Since(s)}); err != nil {
+	changed := query.Request{At: s.Timestamp, Since: run.Since.Since(s)}
+	if run.Rows, _, err = countRows(ctx, client, table, changed, func(string) {}); err != nil {
 		return err
 	}
 	line := &progressLine{p: p}

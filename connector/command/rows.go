@@ -27,6 +27,16 @@ type remoteTable struct {
 	client *api.Client
 	schema *schema.Schema // columns and key, without partitions
 	detail api.TableDetail
+
+	warnings io.Writer // gets the first warning about a read, and is then set to nil
+}
+
+// warn prints a warning unless it is empty. One command may read many times, so it prints only the first.
+func (t *remoteTable) warn(warning string) {
+	if warning != "" && t.warnings != nil {
+		fmt.Fprintln(t.warnings, "warning:", warning)
+		t.warnings = nil
+	}
 }
 
 func openTable(ctx context.Context, client *api.Client, name string) (*remoteTable, error) {
@@ -57,6 +67,7 @@ type rowsResponse struct {
 	timestamp int64
 	version   string // of the schema that the server has used; empty from older releases
 	cursor    string // of the next page
+	warning   string
 }
 
 // read requests rows. It validates column names and conditions before it sends the request. It
@@ -73,6 +84,7 @@ func (t *remoteTable) read(ctx context.Context, r query.Request) (*rowsResponse,
 	} else if stale {
 		return t.read(ctx, r)
 	}
+	t.warn(in.warning)
 	return in, nil
 }
 
@@ -86,7 +98,7 @@ func (t *remoteTable) refresh(ctx context.Context, in *rowsResponse, failed erro
 	if err == nil && now.schema.Version == t.schema.Version {
 		err = fmt.Errorf("table %s changed during the read: run the command again", t.name)
 	} else if err == nil {
-		*t = *now
+		t.schema, t.detail = now.schema, now.detail
 	}
 	return true, errors.Join(err, in.Close())
 }
@@ -116,6 +128,7 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 	} else if stale {
 		return t.readGroups(ctx, r, terms)
 	}
+	t.warn(in.warning)
 	return in, nil
 }
 
@@ -152,7 +165,8 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 			client.Server), res.Body.Close())
 	}
 	version, cursor := res.Header.Get(api.SchemaHeader), res.Header.Get(api.CursorHeader)
-	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version, cursor: cursor}, nil
+	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version, cursor: cursor,
+		warning: res.Header.Get(api.WarningHeader)}, nil
 }
 
 // requestRows starts a read, and returns its response and its timestamp.
@@ -204,16 +218,18 @@ func (t *remoteTable) count(ctx context.Context, r query.Request) (rows, at int6
 	if _, err := t.bind(r); err != nil {
 		return 0, 0, err
 	}
-	return countRows(ctx, t.client, t.name, r)
+	return countRows(ctx, t.client, t.name, r, t.warn)
 }
 
-func countRows(ctx context.Context, client *api.Client, table string, r query.Request) (rows, at int64, err error) {
+// countRows passes the node's warning, which may be empty, to warn.
+func countRows(ctx context.Context, client *api.Client, table string, r query.Request, warn func(string)) (rows, at int64, err error) {
 	r.Count = true
 	res, at, err := requestRows(ctx, client, table, r, "ndjson")
 	if err != nil {
 		return 0, 0, err
 	}
 	defer res.Body.Close()
+	warn(res.Header.Get(api.WarningHeader))
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64))
 	if err != nil {
 		return 0, 0, fmt.Errorf("response from %s: %w", client.Server, err)

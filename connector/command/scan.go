@@ -180,9 +180,10 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 	if err != nil {
 		return err
 	}
+	table.warnings = p.stderr
 	if plan, err := table.bind(o.Request); err == nil { // the read reports an error
 		if doubt := plan.Doubt(); doubt != nil {
-			fmt.Fprintln(p.stderr, "warning:", doubt)
+			table.warn(doubt.Error())
 		}
 	}
 	if o.Count {

@@ -1,7 +1,7 @@
 package command
 
 // Finds the JSON values that a script compares or sorts without a cast. It follows a value through
-// parentheses, a few functions and an alias, but does not parse SQL.
+// parentheses, CASE, a few functions and an alias, but does not parse SQL.
 
 import (
 	"fmt"
@@ -50,7 +50,8 @@ type token struct {
 	text       string // in lower case
 	start, end int    // in the script
 	opener     int    // the index of the parenthesis that encloses it, or -1
-	closer     int    // for an opening parenthesis, the index of its partner
+	inCase     int    // likewise for CASE
+	closer     int    // for an opening parenthesis or CASE, the index of its partner
 	clause     string // one of sqlClauses, or empty at the start of a parenthesis
 	item       int    // one more than the commas before it in that clause
 }
@@ -59,6 +60,7 @@ type tokens []token
 
 func tokensOf(script string) (all tokens) {
 	levels := []token{{opener: -1}} // the surroundings inside each open parenthesis
+	inCase := -1
 	for _, at := range sqlToken.FindAllStringIndex(script, -1) {
 		text := strings.ToLower(script[at[0]:at[1]])
 		if strings.HasPrefix(text, "--") || strings.HasPrefix(text, "/*") {
@@ -73,9 +75,16 @@ func tokensOf(script string) (all tokens) {
 		} else if text == "," {
 			level.item++
 		}
-		all = append(all, token{text: text, start: at[0], end: at[1], opener: level.opener, clause: level.clause, item: level.item})
-		if text == "(" {
-			levels = append(levels, token{opener: len(all) - 1})
+		all = append(all, token{text: text, start: at[0], end: at[1],
+			opener: level.opener, clause: level.clause, item: level.item, inCase: inCase})
+		last := len(all) - 1
+		switch {
+		case text == "(":
+			levels = append(levels, token{opener: last})
+		case text == "case":
+			inCase = last
+		case text == "end" && inCase >= 0:
+			all[inCase].closer, inCase = last, all[inCase].inCase
 		}
 	}
 	return all
@@ -108,12 +117,15 @@ func (t tokens) widen(e expression) expression {
 	for {
 		opener, call := t[e.first].opener, t.callOf(e)
 		castsToText := (call == "cast" || call == "try_cast") && t.isAny(e.last+2, textTypes...)
+		around, isResult := t[e.first].inCase, t.isAny(e.first-1, "then", "else") && t.isAny(e.last+1, "when", "else", "end")
 		switch {
 		case e.last+2 < len(t) && (t.at(e.last+1) == "->" || t.at(e.last+1) == "::" && t.isAny(e.last+2, textTypes...)):
 			e.last += 2
+		case isResult && around >= 0 && t[around].closer > e.last:
+			e = expression{around, t[around].closer}
 		case opener < 0 || t[opener].closer == 0:
 			return e
-		case castsToText || slices.Contains(passingCalls, call):
+		case castsToText, slices.Contains(passingCalls, call), call == "if" && t.at(e.first-1) == ",":
 			e = expression{opener - 1, t[opener].closer}
 		case opener == e.first-1 && t[opener].closer == e.last+1 && !t.namesFunction(opener-1):
 			e = expression{opener, t[opener].closer}
@@ -131,18 +143,37 @@ func (t tokens) namesFunction(i int) bool {
 // isCompared reports whether e is ordered, matched, or equated with a constant other than true, false or
 // quoted JSON.
 func (t tokens) isCompared(e expression) bool {
-	if t.isAny(e.last+1, "::", "->>", "is") {
-		return false
-	}
 	before, after, call := e.first-1, e.last+1, t.callOf(e)
+	switch {
+	case t.isAny(after, "::", "->>"):
+		return false
+	case t.at(after) == "is":
+		if t.at(after+1) == "not" {
+			after++
+		}
+		return t.at(after+1) == "distinct" && t.isConstant(after+3)
+	case t.at(before) == "case" && t.at(after) == "when":
+		return t.isConstant(after + 1)
+	case call == "in":
+		left := t[e.first].opener - 2
+		return t.isConstant(left) || t.at(left) == "not" && t.isConstant(left-1)
+	}
 	if t.at(after) == "not" {
 		after++
 	}
 	return t.isAny(after, orderingOps...) || t.isAny(before, orderingOps...) ||
-		t.isAny(after, equalityOps...) && plainConstant.MatchString(t.at(after+1)) ||
-		t.isAny(before, equalityOps...) && plainConstant.MatchString(t.at(before-1)) ||
-		t.at(after) == "in" && plainConstant.MatchString(t.at(after+2)) ||
+		t.isAny(after, equalityOps...) && t.isConstant(after+1) ||
+		t.isAny(before, equalityOps...) && t.isConstant(before-1) ||
+		t.at(after) == "in" && t.isConstant(after+2) ||
 		slices.Contains(orderingCalls, call) || slices.Contains(orderingByCalls, call) && t.at(before) == ","
+}
+
+// isConstant reports whether a plainConstant starts at token i, possibly in parentheses.
+func (t tokens) isConstant(i int) bool {
+	for t.at(i) == "(" {
+		i++
+	}
+	return plainConstant.MatchString(t.at(i))
 }
 
 // isSorted reports whether e is a complete item of ORDER BY.
