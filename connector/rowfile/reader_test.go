@@ -1,11 +1,17 @@
 package rowfile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"nyala/store/schema"
 )
@@ -59,6 +65,26 @@ func TestOtherWriters(t *testing.T) {
 	}
 	if got := readAll(sample(t, "lz4.parquet"), Options{}); got != "1:1|2:2|3:4000000000|EOF" {
 		t.Errorf("LZ4: got %q", got)
+	}
+}
+
+func TestTimeWithoutAZoneNeedsOneToBeRoundedInAZone(t *testing.T) {
+	fields := arrow.NewSchema([]arrow.Field{{Name: "local_day", Type: &arrow.TimestampType{Unit: arrow.Second}}}, nil)
+	rows, _, err := array.RecordFromJSON(memory.DefaultAllocator, fields, strings.NewReader(`[{"local_day": "2026-11-23 00:00:00"}]`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file strings.Builder
+	w := ipc.NewWriter(&file, ipc.WithSchema(fields))
+	if err := errors.Join(w.Write(rows), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	const zone = "America/Los_Angeles"
+	day := schema.Column{Name: "local_day", Type: schema.Type{Kind: schema.Date}, Round: schema.Rounding{Every: 86400e6, Zone: zone}}
+	for flag, want := range map[string]string{"": "pass --time-zone " + zone, zone: "1:2026-11-23T00:00:00|"} {
+		if got := readAll(file.String(), Options{Columns: []schema.Column{day}, TimeZone: flag}); !strings.Contains(got, want) {
+			t.Errorf("zone %q: got %q, want %q", flag, got, want)
+		}
 	}
 }
 

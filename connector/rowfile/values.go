@@ -44,6 +44,8 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 		if v != nil {
 			if c.Type.Nested() {
 				v, err = t.withLeaves(v, c)
+			} else if c.Round.Zone != "" {
+				err = t.checkZone(v, c)
 			}
 			if err == nil {
 				t.text, err = t.appendText(t.text, v, kindFor(c, v))
@@ -64,6 +66,16 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 		t.row.Cells, t.row.Values = append(t.row.Cells, cell), append(t.row.Values, v)
 	}
 	return t.row, nil
+}
+
+// checkZone rejects a time without a zone for a column that is rounded in one. pandas writes a date as such a
+// midnight, and reading that as UTC would move it to the previous day in America.
+func (t *typedRows) checkZone(value any, c *schema.Column) error {
+	if _, isLocal := value.(parquetin.LocalTime); !isLocal || t.options.TimeZone != "" {
+		return nil
+	}
+	return fmt.Errorf("got a time without a zone, but the column is rounded in %[1]s: "+
+		"pass --time-zone %[1]s for local dates and times, or --time-zone UTC", c.Round.Zone)
 }
 
 // kindFor returns the kind whose form a value needs for a column. For a column with round, a time at
