@@ -104,7 +104,8 @@ func TestOnlyScatteredMergesKeepTheirPages(t *testing.T) {
 		applyNext(tablet, batch.AppendWrite(nil, counterWrite(0, 1, every(1, 0)...)))
 		flushNow(t, tablet)
 		applyNext(tablet, batch.AppendWrite(nil, counterWrite(rows, 1, every(step, 1)...)))
-		if bytes := tablet.manager.budget.Cache().PageBytes; bytes > rows != want {
+		bytes := tablet.manager.budget.Cache().PageBytes
+		if hasAll := bytes > rows; hasAll != want {
 			t.Errorf("one row in %d: got %d bytes of cached pages, want those of all rows: %v", step, bytes, want)
 		}
 	}

@@ -94,7 +94,8 @@ func (c *completedRows) appendRows(rows *batch.Builder, first, end, bytesMax int
 		} else {
 			c.appendPlain(out, position, first, end, limit)
 		}
-		if bytesMax = limit - len(out.Scratch()); bytesMax < 0 {
+		bytesMax = limit - len(out.Scratch())
+		if bytesMax < 0 {
 			return false
 		}
 	}

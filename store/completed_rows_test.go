@@ -34,7 +34,8 @@ func profileEntry(rng *rand.Rand, first int64, rows int, textBytes func(*rand.Ra
 	w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "app"}, Range: covered}}
 	for row := range rows {
 		for i, column := range columns {
-			switch k := &b.Columns[i]; {
+			k := &b.Columns[i]
+			switch {
 			case column.Nullable && rng.IntN(3) == 0:
 				k.AppendNull()
 				if rng.IntN(2) == 0 {
