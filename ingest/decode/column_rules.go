@@ -24,8 +24,34 @@ func (row *Row) initColumnRules() (err error) {
 			row.rounded = append(row.rounded, i)
 		}
 	}
+	row.firstTimes = firstTimesOf(o)
 	row.promoter, err = newPromoter(o)
 	return err
+}
+
+// firstTimesOf returns the timestamp columns by which a merge chooses first values.
+func firstTimesOf(o *Options) (positions []int) {
+	for position, c := range o.Schema.Columns {
+		if o.Op != batch.Merge || o.Unread[position] || c.By == "" || c.Merge != schema.MergeFirst {
+			continue
+		}
+		if i := o.Schema.Position(c.By); i >= 0 && !o.Unread[i] && o.Schema.Columns[i].Type.Kind == schema.Timestamp {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// checkFirstTimes rejects what producers send for a time that was never set: 0, or the year 1 of Go and .NET.
+// It would win against every real event.
+func (row *Row) checkFirstTimes() Reason {
+	for _, column := range row.firstTimes {
+		if k := &row.Columns[column]; !k.LastIsNull() && (k.LastInt64() == 0 || k.LastInt64() == timeMin) {
+			row.Fault.Got = "an unset time"
+			return row.Stop(OutOfRange, column, 0, "the time of the event or null, because the earliest time decides the first value")
+		}
+	}
+	return ""
 }
 
 // ApplyColumnRules is for a caller that has appended a complete row to Columns without Decode. It fills

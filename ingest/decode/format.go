@@ -69,6 +69,7 @@ type Row struct {
 
 	promoter              *promoter // nil: no column has from
 	rounded, roundedLater []int     // the columns with round, which Decode or else RoundTested rounds
+	firstTimes            []int     // from firstTimesOf
 
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
 	nesting *nesting
@@ -166,6 +167,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		rows.Truncate(row.Above)
 	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
+		if reason == "" && row.firstTimes != nil && op != batch.Delete {
+			reason = row.checkFirstTimes()
+		}
 		if reason == "" && (row.rounded != nil || row.promoter != nil) {
 			reason = row.applyColumnRules(op == batch.Delete)
 		}

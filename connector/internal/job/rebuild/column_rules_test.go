@@ -38,6 +38,13 @@ func wantUnfilled(c *clustertest.Cluster, want bool) {
 	if (err != nil) != want || want && !strings.Contains(err.Error(), "test p.plan instead") {
 		c.T.Errorf("a delete: got %v, want a rejection: %t", err, want)
 	}
+	n := clustertest.OneNode{Cluster: c}
+	if want {
+		n.PostRows("op=delete&if=plan is null", `{"id":1}`, "status 400", "test p.plan instead")
+		n.PostRows("if=plan is null", `{"id":1}`, "status 400", "test p.plan instead")
+	} else {
+		n.PostRows("op=delete&if=plan is null", `{"id":1}`, "status 412")
+	}
 }
 
 func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
@@ -110,7 +117,7 @@ func TestPurgeCannotTestAComputedColumn(t *testing.T) {
 		c.AwaitDeadLetters("n1", 1)
 		for where, want := range map[string]string{"w < '1999-01-01'": "have no write time", "plan = 7": "test p.plan instead"} {
 			purge := api.DeleteRequest{Where: []string{where}, Purge: true}
-			_, err := clustertest.RequestDelete(t.Context(), c.AsAdmin("n1", true), "events", purge)
+			_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", purge)
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s: got %v, want %s", where, err, want)
 			}
@@ -142,6 +149,21 @@ func TestComputedColumnsAreRenamedWithoutAField(t *testing.T) {
 		c.Send(0, `{"id":1,"p":{"plan":7}}`)
 		c.AwaitDecided("n1", 1)
 		c.WantEvents("n1", []string{"1|7"}, "id", "tier")
+	})
+}
+
+func TestUnsetTimeDoesNotBecomeTheFirst(t *testing.T) {
+	const table = "columns: [{name: id, type: int64}, {name: started, type: timestamp, nullable: true, merge: min}, " +
+		"{name: page, type: string, nullable: true, merge: first, by: started}], primary_key: [id]"
+	withDefinition(t, 1, table, "write: merge", func(c *clustertest.Cluster, _ edited) {
+		c.Send(0, `{"id":1,"started":1795168800000,"page":"/"}`, `{"id":1,"started":0,"page":"/a"}`, `{"id":1,"page":"/b"}`,
+			`{"id":1,"started":"0001-01-01T00:00:00Z","page":"/c"}`)
+		c.AwaitDecided("n1", 4)
+		n := clustertest.OneNode{Cluster: c}
+		n.PostRows("op=merge", `{"id":1,"started":0,"page":"/d"}`, "status 400", "an unset time")
+		n.PostRows("", `{"id":2,"started":0,"page":"/e"}`, "status 200") // as in the load of an export
+		c.WantEvents("n1", []string{"1|/", "2|/e"}, "id", "page")
+		c.AwaitDeadLetters("n1", 2)
 	})
 }
 
