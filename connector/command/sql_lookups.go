@@ -161,11 +161,11 @@ func (t tokens) isCompared(e expression) bool {
 	if t.at(after) == "not" {
 		after++
 	}
-	return t.isAny(after, orderingOps...) || t.isAny(before, orderingOps...) ||
-		t.isAny(after, equalityOps...) && t.isConstant(after+1) ||
-		t.isAny(before, equalityOps...) && t.isConstant(before-1) ||
-		t.at(after) == "in" && t.isConstant(after+2) ||
-		slices.Contains(orderingCalls, call) || slices.Contains(orderingByCalls, call) && t.at(before) == ","
+	isOrdered := t.isAny(after, orderingOps...) || t.isAny(before, orderingOps...)
+	isEquated := t.isAny(after, equalityOps...) && t.isConstant(after+1) || t.isAny(before, equalityOps...) && t.isConstant(before-1)
+	isInList := t.at(after) == "in" && t.isConstant(after+2)
+	isOrderedByCall := slices.Contains(orderingCalls, call) || slices.Contains(orderingByCalls, call) && t.at(before) == ","
+	return isOrdered || isEquated || isInList || isOrderedByCall
 }
 
 // isConstant reports whether a plainConstant starts at token i, possibly in parentheses.

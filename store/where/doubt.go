@@ -45,7 +45,8 @@ func (b *binder) doubtNames(column Operand, values []Operand, isEquality bool) {
 	for _, o := range values {
 		quote := b.text[o.At]
 		quotedAsName := !o.Literal && (quote == '`' || quote == '"' && namesAreQuoted)
-		if !o.Null && (o.bare || quotedAsName) && b.isColumn(o.Text) || o.bare && b.isExpression(o.Text) {
+		mayBeName := !o.Null && (o.bare || quotedAsName)
+		if mayBeName && b.isColumn(o.Text) || o.bare && b.isExpression(o.Text) {
 			b.noteDoubt(o, errNamesColumn)
 		}
 	}
@@ -90,8 +91,11 @@ func (t *test) doubtOrder(op Op) {
 		return
 	}
 	for _, o := range t.values {
-		isNumber := plainNumber.MatchString(o.Text)
-		if o.bare && (isText && isNumber || !isText && !o.isBareScalar() && nearNumber.MatchString(o.Text)) {
+		isNumberAsText := plainNumber.MatchString(o.Text)
+		if !isText { // JSON takes a plain number as a number
+			isNumberAsText = !o.isBareScalar() && nearNumber.MatchString(o.Text)
+		}
+		if o.bare && isNumberAsText {
 			t.noteDoubt(o, errOrdersNumber)
 		}
 		if isText && o.Literal || o.suffix == textSuffix { // a program that pages through text may send any
