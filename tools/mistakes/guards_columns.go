@@ -9,7 +9,7 @@ func columnGuards() []guard {
 	return []guard{
 		{rule{"a recovered tablet keeps its old columns",
 			[]edit{{"connector/control/versions.go", `v <= table.Newest().Version`, `$code && !$broken`}}},
-			"connector", "TestRecoveredTabletGetsTheColumnsThatItMissed", "offsets"},
+			"connector", "TestRecoveredTabletGetsTheColumnsThatItMissed", "offsets|the schema version 1"},
 		{rule{"a packed key is applied", skip("store/apply.go", `c.Sparse != nil`)}, "store", "TestPackedKeyIsMalformed", "out of range"},
 		{rule{"packed text is not charged", []edit{{"store/batch/sparse.go", `return int64(sparseBytes+16*len(s.words))`,
 			"if $broken {\nreturn 0\n}\n$code"}}}, "store", "TestPackedTextCountsTowardsTheFlush", "want an eighth"},

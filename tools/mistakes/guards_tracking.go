@@ -14,7 +14,7 @@ func trackingGuards() []guard {
 		one("a promoted column reveals a hashed field", "ingest/transform/hasher.go", `h.hidePromoted()`, omitted,
 			"ingest/transform", "TestPromotedColumnCannotRevealAHiddenField", "hash_columns"),
 		one("a direct write contradicts a promoted column", rules, `schema.Compare(c.Type, given, lastValue(k)) != 0`, never,
-			rebuild, "TestDirectWriteCannotContradictAPromotedColumn", "got another value"),
+			rebuild, "TestDirectWriteCannotContradictAPromotedColumn", "got status 200"),
 		one("a batch promotes its placeholder", rules, `slices.Contains(row.deferred, column.source)`, `($code && !$broken)`,
 			"ingest/transform", "TestRowsOfABatchPromoteTheirSharedSource", "row 1"),
 		one("a delete tests a column that is not filled yet", "connector/internal/job/erase/selection.go", `unfilled != nil`, never,
@@ -22,7 +22,7 @@ func trackingGuards() []guard {
 		one("a writer chooses its write time", "store/write_time.go", `p.Segments[0].Source.OfRebuild()`, `($code || $broken)`,
 			"store", "TestEveryWriteButACopyGetsTheTimeOfItsEntry", "hasColumn:true"),
 		one("a rebuild replaces the write times", "store/write_time.go", `v.Int != 0`, never,
-			rebuild, "TestWriteTimesRiseAcrossARebuildWithWrongClocks", "want"),
+			rebuild, "TestWriteTimesRiseAcrossARebuildWithWrongClocks", `n1: got \[`),
 		one("arrival decides between equal times", "store/combine.go", `k.WinsTie(k.results.at(row), k.given.at(row))`, `($code || $broken)`,
 			"connector/internal/sequences", "TestFixedTracking", "got the rows"),
 	}

@@ -18,7 +18,7 @@ func (m mutation) name() string { return strings.Join(m.rules, " and ") }
 // The model test's failure messages about a replica.
 const (
 	otherResult   = `entry \d+: got \{Outcome:`
-	otherRows     = `replica at \d+ \(durable \d+\), scan at`
+	otherRows     = `replica at \d+( \(durable \d+\), scan at|, reader of the first schema: got)`
 	otherManifest = `manifests differ:`
 )
 
@@ -32,7 +32,8 @@ var modelled = []mutation{
 	{rules: []string{"a file leaves out rows by late deletions"},
 		finding: `fetch \d+\.parquet: no replica has it|file \S+ differs between replicas` + "|" + otherRows},
 	{rules: []string{"a manifest has later deletions"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
-	{rules: []string{"a manifest has the deletions of the new file only"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
+	{rules: []string{"a manifest has the deletions of the new file only"},
+		finding: `deletions: file does not exist|` + otherResult + "|" + otherRows + "|" + otherManifest},
 	{rules: []string{"a manifest has a later ledger"}, finding: `ledger at \d+: got|` + otherResult + "|" + otherManifest},
 	{rules: []string{"a manifest has later members"}, finding: `durable: got .* want .*MembersIndex`},
 	{rules: []string{"a manifest has a later timestamp"}, finding: `scan above the last timestamp|` + otherResult + "|" + otherManifest},

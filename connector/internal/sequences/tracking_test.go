@@ -50,7 +50,7 @@ func TestFixedTracking(t *testing.T) {
 		s := rapid.Custom(drawTracking).Example(seed)
 		synctest.Test(t, func(t *testing.T) {
 			if err := s.play(t); err != nil {
-				t.Errorf("%s%v", s, err)
+				t.Errorf("%v\n%s", err, s)
 			}
 		})
 	})

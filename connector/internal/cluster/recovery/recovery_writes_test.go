@@ -123,5 +123,13 @@ func TestRecoveredTabletGetsTheColumnsThatItMissed(t *testing.T) {
 		c.Must(err)
 		c.Produce(5000, 5100)
 		c.Await(node, len(before)+100)
+		// Those rows alone do not prove it, because an entry may omit a column in which it has no value.
+		for name, n := range c.Nodes {
+			for _, tablet := range n.Tablets.Tablets() {
+				if got := tablet.Schema().Version; tablet.Spec().Table == "events" && got != 2 {
+					t.Errorf("%s: got the schema version %d, want 2", name, got)
+				}
+			}
+		}
 	})
 }
