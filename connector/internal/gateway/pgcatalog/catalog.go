@@ -1,0 +1,93 @@
+package pgcatalog
+
+// The scripts that create and fill the catalog, and the names that they define.
+
+import (
+	_ "embed"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// InformationSchema is the engine's name for information_schema.
+const InformationSchema = "memory.pg_information"
+
+var (
+	//go:embed postgres.sql
+	postgresSQL string
+	//go:embed setup.sql
+	setupSQL string
+	//go:embed functions.sql
+	functionsSQL string
+	//go:embed load.sql
+	loadSQL string
+)
+
+// Setup returns the SQL that creates the catalog. Load must follow it.
+func Setup() string { return postgresSQL + setupSQL + functionsSQL }
+
+// Load returns the SQL that replaces the catalog's tables and settings. The names of the settings are in
+// lower case, and session_authorization is the user. Equal arguments result in equal text.
+func Load(tables []Table, settings map[string]string) string {
+	all := maps.Clone(defaultSettings)
+	maps.Copy(all, settings)
+
+	var script strings.Builder
+	fmt.Fprintf(&script, "SET VARIABLE pg_settings = %s::MAP(TEXT, TEXT);\n", jsonExpression(all))
+	fmt.Fprintf(&script, "SET VARIABLE pg_tables = %s;\n", jsonExpression(describe(tables)))
+	// The relations are recreated, because DELETE would not free their memory.
+	for _, name := range slices.Sorted(maps.Keys(linesByName(loadSQL, "INSERT INTO memory."))) {
+		script.WriteString(relations()[name])
+	}
+	return script.String() + loadSQL
+}
+
+// SearchPath returns the schemas that a statement searches before the cluster's.
+func SearchPath(usesCatalog bool) string {
+	if usesCatalog {
+		return "memory.pg,memory.main"
+	}
+	return "memory.main"
+}
+
+// HasRelation reports whether pg_catalog has a table or view.
+func HasRelation(name string) bool { return relations()["pg."+name] != "" }
+
+// HasFunction reports whether Setup defines a function of pg_catalog.
+func HasFunction(name string) bool { return functions()[name] != "" }
+
+// defaultSettings are those that clients read, and that a session need not have.
+var defaultSettings = map[string]string{
+	"default_transaction_isolation": "read committed",
+	"max_identifier_length":         "255",
+	"max_index_keys":                "32",
+	"search_path":                   "main",
+	"server_version_num":            "150000",
+	"session_authorization":         "nyala",
+}
+
+var (
+	relations = sync.OnceValue(func() map[string]string { return linesByName(postgresSQL, "CREATE OR REPLACE TABLE memory.") })
+	functions = sync.OnceValue(func() map[string]string { return linesByName(functionsSQL, "CREATE MACRO memory.pg.") })
+)
+
+// linesByName returns the lines of a script that start with a prefix, by the name that follows it.
+func linesByName(script, prefix string) map[string]string {
+	lines := map[string]string{}
+	for line := range strings.Lines(script) {
+		if rest, ok := strings.CutPrefix(line, prefix); ok {
+			lines[rest[:strings.IndexAny(rest, " (\n")]] = line
+		}
+	}
+	return lines
+}
+
+// jsonExpression encodes a value so that DuckDB's shell sees none of its text.
+func jsonExpression(value any) string {
+	text, _ := json.Marshal(value) // strings, integers and booleans cannot fail
+	return "decode(unhex('" + hex.EncodeToString(text) + "'))::JSON"
+}

@@ -1,0 +1,134 @@
+-- Fills the catalog from the variables pg_tables and pg_settings. Load first recreates each relation into which this inserts.
+CREATE OR REPLACE TABLE memory.pg_private.relations AS
+SELECT *, getvariable('pg_schema_oids')[nspname] AS namespace, if(len(keys) > 0, relname || '_pkey', NULL) AS keyname
+FROM (SELECT unnest(from_json(getvariable('pg_tables'), '[{"oid": "INT", "nspname": "TEXT", "relname": "TEXT", "keys": ["TEXT"],
+  "attributes": [{"attname": "TEXT", "attnotnull": "BOOL", "typname": "TEXT", "digits": "INT", "scale": "INT"}]}]'), max_depth := 2));
+
+CREATE OR REPLACE TABLE memory.pg_private.attributes AS
+SELECT a.* EXCLUDE (keys), list_position(keys, attname) AS keynum, t.oid AS atttypid, typlen, typbyval, typalign, typstorage, typcollation
+FROM (
+  SELECT oid, nspname, relname, keyname, keys, unnest(attributes, max_depth := 2), generate_subscripts(attributes, 1) AS attnum
+  FROM memory.pg_private.relations
+) a
+JOIN memory.pg.pg_type t USING (typname)
+ORDER BY nspname, relname, attnum;
+
+-- The session.
+INSERT INTO memory.pg.pg_settings BY NAME
+SELECT key AS name, value AS setting, value AS reset_val, 'string' AS vartype, 'user' AS context
+FROM (SELECT unnest(map_entries(getvariable('pg_settings')), max_depth := 2));
+
+INSERT INTO memory.pg.pg_roles BY NAME
+SELECT 10 AS oid, memory.pg.current_user() AS rolname, true AS rolcanlogin, true AS rolinherit, -1 AS rolconnlimit, false AS rolsuper,
+  false AS rolcreaterole, false AS rolcreatedb, false AS rolreplication, false AS rolbypassrls;
+
+INSERT INTO memory.pg.pg_user BY NAME
+SELECT 10 AS usesysid, memory.pg.current_user() AS usename, false AS usecreatedb, false AS usesuper, false AS userepl,
+  false AS usebypassrls;
+
+-- Tables and their primary keys.
+INSERT INTO memory.pg.pg_class BY NAME
+SELECT *, 10 AS relowner, -1 AS reltuples, 'p' AS relpersistence, true AS relispopulated
+FROM (
+  SELECT oid, relname, namespace AS relnamespace, 'r' AS relkind, 2 AS relam, len(attributes) AS relnatts, 'd' AS relreplident,
+    keyname IS NOT NULL AS relhasindex, [printf('%1$s=r/%1$s', memory.pg.quote_ident(memory.pg.current_user()))] AS relacl
+  FROM memory.pg_private.relations
+  UNION ALL
+  SELECT oid + 1, keyname, namespace, 'i', 403, len(keys), 'n', false, NULL FROM memory.pg_private.relations WHERE keyname IS NOT NULL
+);
+
+INSERT INTO memory.pg.pg_attribute BY NAME
+SELECT oid AS attrelid, attname, attnum, attnotnull, atttypid, if(digits > 0, (digits << 16) + scale + 4, -1) AS atttypmod,
+  typlen AS attlen, typbyval AS attbyval, typalign AS attalign, typstorage AS attstorage, typcollation AS attcollation,
+  -1 AS attstattarget, true AS attislocal
+FROM (
+  FROM memory.pg_private.attributes
+  UNION ALL
+  SELECT * REPLACE (oid + 1 AS oid, keynum AS attnum, false AS attnotnull) FROM memory.pg_private.attributes WHERE keynum > 0
+);
+
+INSERT INTO memory.pg.pg_index BY NAME
+SELECT oid AS indrelid, oid + 1 AS indexrelid, list(attnum ORDER BY keynum) AS indkey, list(0) AS indoption, list(0) AS indclass,
+  list(typcollation ORDER BY keynum) AS indcollation, count(*) AS indnatts, count(*) AS indnkeyatts, true AS indisprimary,
+  true AS indisunique, true AS indimmediate, true AS indisvalid, true AS indisready, true AS indislive
+FROM memory.pg_private.attributes WHERE keynum > 0 GROUP BY oid;
+
+INSERT INTO memory.pg.pg_constraint BY NAME
+SELECT oid, relname AS conname, relnamespace AS connamespace, 'p' AS contype, indrelid AS conrelid, oid AS conindid, indkey AS conkey,
+  true AS convalidated, true AS conislocal, true AS connoinherit
+FROM memory.pg.pg_index JOIN memory.pg.pg_class ON oid = indexrelid;
+
+-- The variables of functions.sql.
+CREATE OR REPLACE TABLE memory.pg_private.names AS
+SELECT key AS oid, 'pg_catalog' AS nspname, value AS relname
+FROM (SELECT unnest(map_entries(getvariable('pg_catalog_names')), max_depth := 2))
+UNION ALL
+SELECT oid, getvariable('pg_schema_names')[relnamespace], relname FROM memory.pg.pg_class;
+
+SET VARIABLE pg_relation_names = (
+  SELECT map(list(oid), list(if(nspname = 'system', 'system.', '') || memory.pg.quote_ident(relname))) FROM memory.pg_private.names
+);
+-- If a name has several meanings, pg_catalog precedes the tables, and they precede the primary keys.
+SET VARIABLE pg_relation_oids = (
+  SELECT map(list(spelling), list(oid))
+  FROM (
+    SELECT DISTINCT ON (spelling) spelling, oid
+    FROM (SELECT *, unnest([nspname || '.' || relname, if(nspname = 'system', NULL, relname)]) AS spelling FROM memory.pg_private.names)
+    WHERE spelling IS NOT NULL
+    ORDER BY nspname <> 'pg_catalog', oid % 2
+  )
+);
+SET VARIABLE pg_key_columns = (
+  SELECT map(list(oid + 1), list(list_transform(keys, lambda key_: memory.pg.quote_ident(key_)))) FROM memory.pg_private.relations
+);
+SET VARIABLE pg_index_definitions = (
+  SELECT map(list(oid + 1), list(printf('CREATE UNIQUE INDEX %s ON %s.%s USING btree %s',
+    memory.pg.quote_ident(keyname), nspname, memory.pg.quote_ident(relname), memory.pg_private.key_list(oid + 1))))
+  FROM memory.pg_private.relations
+);
+
+-- PostgreSQL's views.
+INSERT INTO memory.pg.pg_tables BY NAME
+SELECT nspname AS schemaname, relname AS tablename, memory.pg.current_user() AS tableowner, keyname IS NOT NULL AS hasindexes,
+  false AS hasrules, false AS hastriggers, false AS rowsecurity
+FROM memory.pg_private.relations;
+
+INSERT INTO memory.pg.pg_indexes BY NAME
+SELECT nspname AS schemaname, relname AS tablename, keyname AS indexname, memory.pg.pg_get_indexdef(oid + 1) AS indexdef
+FROM memory.pg_private.relations WHERE keyname IS NOT NULL;
+
+INSERT INTO memory.pg.pg_stat_user_tables BY NAME
+SELECT oid AS relid, nspname AS schemaname, relname FROM memory.pg_private.relations;
+
+INSERT INTO memory.pg_information.schemata BY NAME
+SELECT 'nyala' AS catalog_name, nspname AS schema_name, memory.pg.current_user() AS schema_owner FROM memory.pg.pg_namespace;
+
+INSERT INTO memory.pg_information.tables BY NAME
+SELECT 'nyala' AS table_catalog, nspname AS table_schema, relname AS table_name, 'BASE TABLE' AS table_type, 'NO' AS is_insertable_into,
+  'NO' AS is_typed
+FROM memory.pg_private.relations;
+
+INSERT INTO memory.pg_information.columns BY NAME
+SELECT 'nyala' AS table_catalog, nspname AS table_schema, relname AS table_name, attname AS column_name, attnum AS ordinal_position,
+  if(attnotnull, 'NO', 'YES') AS is_nullable, getvariable('pg_type_names')[atttypid] AS data_type,
+  MAP {'int4': 32, 'int8': 64, 'float4': 24, 'float8': 53, 'numeric': digits}[typname] AS numeric_precision,
+  MAP {'int4': 2, 'int8': 2, 'float4': 2, 'float8': 2, 'numeric': 10}[typname] AS numeric_precision_radix,
+  if(typname IN ('int4', 'int8', 'numeric'), scale, NULL) AS numeric_scale,
+  MAP {'date': 0, 'timestamptz': 6}[typname] AS datetime_precision,
+  'nyala' AS udt_catalog, 'pg_catalog' AS udt_schema, typname AS udt_name, 'NO' AS is_identity, 'NEVER' AS is_generated,
+  'NO' AS is_updatable
+FROM memory.pg_private.attributes;
+
+INSERT INTO memory.pg_information.table_constraints BY NAME
+SELECT 'nyala' AS constraint_catalog, nspname AS constraint_schema, keyname AS constraint_name, 'nyala' AS table_catalog,
+  nspname AS table_schema, relname AS table_name, 'PRIMARY KEY' AS constraint_type, 'NO' AS is_deferrable, 'NO' AS initially_deferred,
+  'YES' AS enforced
+FROM memory.pg_private.relations WHERE keyname IS NOT NULL;
+
+INSERT INTO memory.pg_information.key_column_usage BY NAME
+SELECT 'nyala' AS constraint_catalog, nspname AS constraint_schema, keyname AS constraint_name, 'nyala' AS table_catalog,
+  nspname AS table_schema, relname AS table_name, attname AS column_name, keynum AS ordinal_position
+FROM memory.pg_private.attributes WHERE keynum > 0;
+
+INSERT INTO memory.pg_information.constraint_column_usage BY NAME
+SELECT * EXCLUDE (ordinal_position, position_in_unique_constraint) FROM memory.pg_information.key_column_usage;

@@ -1,0 +1,28 @@
+-- The parts of the catalog that never change. The only role has the OID 10.
+CREATE SCHEMA memory.pg_private;
+
+INSERT INTO memory.pg.pg_namespace (oid, nspname, nspowner)
+VALUES (11, 'pg_catalog', 10), (2200, 'main', 10), (2201, 'system', 10), (2202, 'information_schema', 10);
+
+INSERT INTO memory.pg.pg_database BY NAME
+SELECT 5 AS oid, 'nyala' AS datname, 10 AS datdba, 6 AS encoding, 'c' AS datlocprovider, true AS datallowconn, -1 AS datconnlimit,
+  1663 AS dattablespace, 'C' AS datcollate, 'C' AS datctype;
+
+INSERT INTO memory.pg.pg_tablespace (oid, spcname, spcowner) VALUES (1663, 'pg_default', 10);
+
+INSERT INTO memory.pg.pg_am (oid, amname, amtype) VALUES (2, 'heap', 't'), (403, 'btree', 'i');
+
+SET VARIABLE pg_schema_names = (SELECT map(list(oid), list(nspname)) FROM memory.pg.pg_namespace);
+SET VARIABLE pg_schema_oids = (SELECT map(list(nspname), list(oid)) FROM memory.pg.pg_namespace);
+SET VARIABLE pg_keywords = (SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category <> 'unreserved');
+SET VARIABLE pg_type_oids = (
+  SELECT map(list(spelling), list(oid))
+  FROM (SELECT DISTINCT oid, unnest([typname, getvariable('pg_type_names')[oid]]) AS spelling FROM memory.pg.pg_type)
+);
+
+-- load.sql sets these. DuckDB needs their types to create the functions.
+SET VARIABLE pg_settings = MAP {'': ''};
+SET VARIABLE pg_relation_oids = MAP {'': 0};
+SET VARIABLE pg_relation_names = MAP {0: ''};
+SET VARIABLE pg_key_columns = MAP {0: ['']};
+SET VARIABLE pg_index_definitions = MAP {0: ''};
