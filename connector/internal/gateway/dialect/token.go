@@ -141,6 +141,8 @@ func firstToken(text string) (_ Kind, length int) {
 		return Word, lengthOfWord(text)
 	case strings.HasPrefix(text, "::"), strings.HasPrefix(text, ":="):
 		return Symbol, 2
+	case strings.HasPrefix(text, "->-"), strings.HasPrefix(text, "->>-"): // before a negative index
+		return Symbol, 1 + strings.IndexByte(text[1:], '-')
 	}
 	return Symbol, max(1, lengthOfOperator(text))
 }

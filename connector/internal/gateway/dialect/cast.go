@@ -1,0 +1,61 @@
+package dialect
+
+// The adaptation of casts.
+
+import "strings"
+
+// types maps names without a modifier to DuckDB's. Its float has 32 bits, and its numeric three decimals.
+var types = map[string]string{
+	"float":   "double",
+	"numeric": "decimal(38,12)",
+	"decimal": "decimal(38,12)",
+	"dec":     "decimal(38,12)",
+	"jsonb":   "json",
+	"name":    "text",
+}
+
+// isType reports whether a name is the type in x::type, CAST(x AS type) or type 'text'.
+func (a *adapter) isType(i int) bool {
+	previous := a.in.At(i - 1)
+	isInCast := a.in.At(a.around[i].opener-1).isAny("cast", "try_cast")
+	return previous.Is("::") || isInCast && previous.Is("as") || a.in.At(i+1).Kind == String
+}
+
+func (a *adapter) adaptType(i int) {
+	switch name := a.in[i].name(); name {
+	case "regclass", "regtype", "regnamespace", "regproc":
+		a.usesCatalog = true
+		if a.in.At(i + 1).Is("[") {
+			a.replaceWord(i, "text")
+		} else {
+			a.castByCall(i, name)
+		}
+	case "bytea":
+		// In DuckDB, \x applies only to the next two digits.
+		if operand := a.in.At(i - 2); operand.Kind == String && isHexFormat(operand.Value()) {
+			a.castByCall(i, "bytea")
+		}
+	default:
+		if types[name] != "" && !a.in.At(i+1).Is("(") {
+			a.replaceWord(i, types[name])
+		}
+	}
+}
+
+func isHexFormat(text string) bool {
+	digits, ok := strings.CutPrefix(text, `\x`)
+	return ok && !strings.Contains(digits, `\`)
+}
+
+// castByCall replaces the cast whose type is at i with a call.
+func (a *adapter) castByCall(i int, function string) {
+	switch {
+	case i >= 2 && a.in[i-1].Is("::"):
+		start := a.around[i].operand
+		a.calls[start] = append(a.calls[start], function)
+		a.out[i-1], a.out[i] = Token{}, Token{Kind: Symbol, Text: ")"}
+	case a.in.At(i-1).Is("as") && a.in.At(i+1).Is(")"):
+		a.out[a.around[i].opener-1].Text = function
+		a.out[i-1], a.out[i] = Token{}, Token{}
+	}
+}
