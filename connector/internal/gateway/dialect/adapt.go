@@ -145,6 +145,8 @@ func (a *adapter) adaptCall(i int) {
 			a.replaceWord(i, substringMatching)
 			a.out[end-2] = Token{Kind: Symbol, Text: ","}
 		}
+	case "percentile_cont":
+		a.interpolateAsDouble(end + 1)
 	case "json_build_object":
 		a.replaceWord(i, "json_object")
 	case "format":
@@ -175,5 +177,24 @@ func (a *adapter) nameColumnAfterAlias(i int) {
 	isKeyword := alias.isAny(clauses...) || alias.isAny(joinWords...)
 	if alias.isName() && !isKeyword && !a.in.At(i+1).Is("(") {
 		a.out[i].Text += "(" + alias.Text + ")"
+	}
+}
+
+// interpolateAsDouble converts x in the WITHIN GROUP (ORDER BY x) at i. DuckDB would truncate a percentile
+// of decimals to their scale.
+func (a *adapter) interpolateAsDouble(i int) {
+	if !a.in.At(i).Is("within") || !a.in.At(i+4).Is("by") {
+		return
+	}
+	start, end := i+5, a.around[i+2].closer
+	if a.in.At(end - 2).Is("nulls") {
+		end -= 2
+	}
+	if a.in.At(end-1).isAny("asc", "desc") {
+		end--
+	}
+	if start < end {
+		a.out[start-1].Text += " with_fraction("
+		a.out[end].Text = ")" + a.out[end].Text
 	}
 }

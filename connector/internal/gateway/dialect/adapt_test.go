@@ -40,6 +40,7 @@ var adaptations = []struct{ text, want string }{
 	{`select 1, unnest(a) b from unnest(a) t(x), unnest(a) join unnest(b) on true, unnest(c) where true`, ""},
 	{`select substring(f(a, b) from 'x+')`, `select substring_matching(f(a, b), 'x+')`},
 	{`select substring(a from 2), substring(a, 1, '2')`, ""},
+	{`percentile_cont(.5) within group (order by a desc)`, `percentile_cont(.5) within group (order by with_fraction( a )desc)`},
 	{`select 1-$1,$2::int, $3`, `select 1- (-1), 'a~b'::int, $3`},
 	{`select $2::regclass`, `select regclass('a~b')`},
 	{"select 'a'\n$2\n'c'", `select 'a' 'a~b' 'c'`},

@@ -23,10 +23,9 @@ CREATE MACRO memory.main."~@"(content, pattern) AS regexp_matches(content, patte
 CREATE MACRO memory.main."!~@"(content, pattern) AS NOT regexp_matches(content, pattern, 's');
 CREATE MACRO memory.main."~*"(content, pattern) AS regexp_matches(content, pattern, 'is');
 CREATE MACRO memory.main."!~*"(content, pattern) AS NOT regexp_matches(content, pattern, 'is');
--- The result is the pattern's first group, or else its match. The alternative that never matches only ensures that group 2 exists.
-CREATE MACRO memory.main.substring_matching(content, pattern) AS coalesce(
-  regexp_extract_all(content, '(' || pattern || ')|(\b\B)', 2, 's')[1],
-  regexp_extract_all(content, pattern, 0, 's')[1]);
+-- The result is the pattern's first group if it has one, and otherwise its match.
+CREATE MACRO memory.main.substring_matching(content, pattern) AS
+  regexp_extract_all(content, pattern, contains(regexp_replace(pattern, '\\.|\[[^\]]*\]|\(\?', '', 'g'), '(')::INT, 's')[1];
 
 -- JSON.
 CREATE MACRO memory.main.json_pointer_of(steps) AS coalesce(list_aggregate(
@@ -58,3 +57,6 @@ CREATE MACRO memory.main.date_bin
 
 -- The cast of a literal in PostgreSQL's hex format.
 CREATE MACRO memory.main.bytea(literal) AS unhex(literal[3:]);
+
+-- The operand of percentile_cont, which may be an interval.
+CREATE MACRO memory.main.with_fraction(quantity) AS quantity * 1::DOUBLE;
