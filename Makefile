@@ -250,6 +250,10 @@ test-openapi: ## schemathesis against the OpenAPI document; needs python3 with v
 test-dashboards: ## conditions and aggregates against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2 or -condition.seed=2
 	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
+.PHONY: test-sql
+test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, python3 with venv, a JDK and mvn
+	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
+
 .PHONY: test-dbt
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)

@@ -28,6 +28,13 @@ const WarningHeader = "Nyala-Warning"
 // and omits this header.
 const SinceHeader = "Nyala-Since"
 
+// BucketHeader is in the response of GET /ready, once the node knows its cluster. It names the bucket of the Iceberg
+// tables, which differs between clusters.
+const BucketHeader = "Nyala-Bucket"
+
+// SecuredHeader is "true" in the response of GET /ready if the node has an access section.
+const SecuredHeader = "Nyala-Secured"
+
 // ErrorTrailer ends a stream that failed after its first byte, if the client sent `TE: trailers`.
 // For other clients the connection is aborted.
 const ErrorTrailer = "Nyala-Error"

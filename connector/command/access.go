@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -29,12 +30,22 @@ Run it on one machine, and copy the files to the others.`,
 		Example: "  nyala access init --config nyala.yaml >> nyala.yaml",
 		Args:    arguments(),
 	}, p.initAccess)
+	var forGateway bool
 	cert := p.onAccess(&cobra.Command{
 		Use:   "cert NODE...",
 		Short: "Issue or renew the certificates of nodes",
-		Long:  "Writes a new key and a certificate that is valid for a year. A running node loads them within seconds.",
-		Args:  atLeast("NODE"),
-	}, p.issueCertificates)
+		Long: `Writes a new key and a certificate that is valid for a year. A running node loads them within seconds.
+
+With --sql, the arguments are the host names or IP addresses of the SQL gateway, and the files are
+sql.crt and sql.key.`,
+		Args: atLeast("NODE"),
+	}, func(c *configs.Config, args []string) error {
+		if forGateway {
+			return p.issueForGateway(c, args)
+		}
+		return p.issueCertificates(c, args)
+	})
+	cert.Flags().BoolVar(&forGateway, "sql", false, "issue the certificate of nyala sql --listen")
 	add := p.onAccess(&cobra.Command{Use: "add", Short: "Create a new CA, and trust it as well as the old ones", Args: arguments()},
 		func(c *configs.Config, _ []string) error {
 			return p.done(accessfiles.AddCA(c), "Copy %s to all nodes and clients. Then run nyala access cert for each node.",
@@ -137,6 +148,16 @@ func (p *program) issueCertificates(c *configs.Config, nodes []string) error {
 		fmt.Fprintf(p.stderr, "Copy %s and %s to %s.\n", c.Access.Path(c.Access.CertFile, id), c.Access.Path(c.Access.KeyFile, id), id)
 	}
 	return nil
+}
+
+func (p *program) issueForGateway(c *configs.Config, hosts []string) error {
+	for _, host := range hosts {
+		if net.ParseIP(host) == nil && (host == "" || strings.ContainsAny(host, ":/, ")) {
+			return usageError("invalid host %q: want one name or IP address for each argument, without a port", host)
+		}
+	}
+	certificate, key, err := accessfiles.IssueForGateway(c, hosts)
+	return p.done(err, "Copy %s and %s to the gateway, for --cert-file and --key-file.", certificate, key)
 }
 
 // checkAccessFiles reports the nodes that could not start with the files on this machine. A missing file

@@ -82,9 +82,7 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 			config, t.except)
 	}
 	a := c.Access
-	if a != nil && a.HTTPCertFile == "" { // another certificate is usually from a public CA
-		t.caFile = cmp.Or(t.caFile, a.Path(a.CAFile, c.Cluster.Nodes[0].ID))
-	}
+	t.trustCAOf(c)
 	client, err := t.newClient()
 	if err != nil {
 		return nil, err
@@ -97,6 +95,13 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 		}
 	}
 	return firstAlive(ctx, c, &api.Client{HTTP: client.HTTP})
+}
+
+// trustCAOf selects a configuration's CA, unless another one is selected.
+func (t *target) trustCAOf(c *configs.Config) {
+	if a := c.Access; a != nil && a.HTTPCertFile == "" { // another certificate is usually from a public CA
+		t.caFile = cmp.Or(t.caFile, a.Path(a.CAFile, c.Cluster.Nodes[0].ID))
+	}
 }
 
 // firstAlive directs a client at the first node that responds.

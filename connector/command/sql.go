@@ -106,7 +106,7 @@ shows how to install them offline.`,
 		}
 		return runBatch(cmd, format, statements)
 	}
-	return c
+	return p.withListen(c, t)
 }
 
 // keepSQLComment keeps a QUERY that starts with a comment from being parsed as a flag.

@@ -12,12 +12,16 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
 	"nyala/connector/web"
 )
 
 // IsObject reports whether a request is for a cluster's bucket.
 func IsObject(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/"+bucketPrefix) }
+
+// Bucket returns the name of a cluster's bucket.
+func Bucket(c catalog.Cluster) string { return bucketOf(c) }
 
 // ServeObject serves an object like S3. Package access has checked the signature.
 func (s *Server) ServeObject(w http.ResponseWriter, r *http.Request) {

@@ -3,6 +3,7 @@ package foreign
 // Python environments for tests.
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -18,6 +19,10 @@ func Python(requirements string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return pythonWith(want)
+}
+
+func pythonWith(want []byte) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
@@ -28,8 +33,10 @@ func Python(requirements string) (string, error) {
 		return interpreter, nil
 	}
 	for _, args := range [][]string{{"python3", "-m", "venv", "--clear", env}, {interpreter, "-m", "pip", "install", "--quiet",
-		"--no-compile", "-r", requirements}} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+		"--no-compile", "-r", "/dev/stdin"}} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Stdin = bytes.NewReader(want)
+		if out, err := cmd.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%v: %w\n%s", args, err, out)
 		}
 	}

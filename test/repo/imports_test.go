@@ -42,7 +42,8 @@ var harnesses = []string{"connector/internal/clustertest", "internal/countertest
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may
 // import beyond the order above.
 var leaves = map[string][]string{
-	"store/vfs": {"raftlog"},
+	"store/vfs":   {"raftlog"},
+	"tools/child": {"connector"},
 }
 
 // moved maps the former import paths of packages to their current ones. A former path forwards to
@@ -76,6 +77,7 @@ var outside = map[string][]string{
 	"golang.org/x/oauth2":                         {"connector"},
 	"github.com/pierrec/lz4/v4":                   {"ingest"},
 	"github.com/twmb/avro":                        {"connector", "ingest"},
+	"github.com/jackc/pgx/v5":                     {"connector"},
 	"github.com/spf13/cobra":                      {"connector"},
 	"github.com/apache/arrow-go/v18":              {"connector"},
 	"github.com/apache/arrow-go/v18/parquet":      {"store"},

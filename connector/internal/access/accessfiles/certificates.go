@@ -79,15 +79,34 @@ func DropOldCAs(c *configs.Config) error {
 
 // Issue writes a new key and certificate for a node.
 func Issue(c *configs.Config, node string) error {
-	ca, err := loadCA(c.Access)
+	a := c.Access
+	return issue(a, node, hostsOf(c, node), a.Path(a.CertFile, node), a.Path(a.KeyFile, node),
+		x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
+}
+
+// IssueForGateway writes a new key and certificate for the SQL gateway, next to ca_file. The certificate cannot
+// authenticate a client, so no node accepts it at its peer port.
+func IssueForGateway(c *configs.Config, hosts []string) (certPath, keyPath string, _ error) {
+	dir := filepath.Dir(CAKey(c.Access))
+	certPath, keyPath = filepath.Join(dir, "sql.crt"), filepath.Join(dir, "sql.key")
+	for _, n := range c.Cluster.Nodes {
+		if c.Access.Path(c.Access.CertFile, n.ID) == certPath || c.Access.Path(c.Access.KeyFile, n.ID) == keyPath {
+			return "", "", fmt.Errorf("%s belongs to the node %s: change access.cert_file and access.key_file first", certPath, n.ID)
+		}
+	}
+	return certPath, keyPath, issue(c.Access, "Nyala SQL gateway", hosts, certPath, keyPath, x509.ExtKeyUsageServerAuth)
+}
+
+func issue(a *configs.Access, name string, hosts []string, certPath, keyPath string, usages ...x509.ExtKeyUsage) error {
+	ca, err := loadCA(a)
 	if err != nil {
 		return err
 	}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: node}, NotAfter: time.Now().Add(year),
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(year),
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: usages,
 	}
-	for _, host := range hostsOf(c, node) {
+	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
 		} else {
@@ -98,7 +117,6 @@ func Issue(c *configs.Config, node string) error {
 	if err != nil {
 		return err
 	}
-	certPath, keyPath := c.Access.Path(c.Access.CertFile, node), c.Access.Path(c.Access.KeyFile, node)
 	if certPath == keyPath {
 		return write(keyPath, certificate+key, private)
 	}

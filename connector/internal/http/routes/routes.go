@@ -197,6 +197,12 @@ func writeAlive(w http.ResponseWriter) error {
 }
 
 func (s *Routes) getReady(w http.ResponseWriter, r *http.Request) error {
+	if cluster := s.Catalog.Snapshot().Cluster; cluster.ID != "" {
+		w.Header().Set(api.BucketHeader, live.Bucket(cluster))
+	}
+	if s.Guard != nil {
+		w.Header().Set(api.SecuredHeader, "true")
+	}
 	if reason := s.Local.NotReady(); reason != "" {
 		if !access.Allows(r.Context(), "monitor") {
 			reason = "the node is not ready"

@@ -26,7 +26,8 @@ func (s *Routes) nodeRoutes() []feature.Route {
 		}),
 		feature.UserRoute(access.Probe, "GET /ready", s.getReady, openapi.Operation{
 			ID: "getReady", Summary: "Readiness probe: 503 until the node participates in the cluster", Out: text,
-			Details: "It is also 503 without a quorum of the catalog. Later tables and failing connectors do not affect it.",
+			Details: "It is also 503 without a quorum of the catalog. Later tables and failing connectors do not affect it. " +
+				"For the SQL gateway, the header `Nyala-Bucket` identifies the cluster, and `Nyala-Secured` is set if it needs tokens.",
 		}),
 		feature.UserRoute(access.Public, "GET /openapi.json", s.serveDocument(), openapi.Operation{
 			ID: "getOpenAPI", Summary: "The OpenAPI document of this API", Out: openapi.Object{},

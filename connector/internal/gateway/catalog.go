@@ -1,0 +1,46 @@
+package gateway
+
+// The tables that a client sees in PostgreSQL's catalog.
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/gateway/pgcatalog"
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+const schemaRequestsMax = 8 // at a time, for one statement
+
+// catalogScript returns the SQL that loads the current columns of some tables into an engine's catalog.
+func (c *session) catalogScript(ctx context.Context, names []string) (string, error) {
+	names = slices.DeleteFunc(slices.Clone(names), catalog.IsHidden)
+	tables := make([]pgcatalog.Table, len(names))
+	requests, ctx := errgroup.WithContext(ctx)
+	requests.SetLimit(schemaRequestsMax)
+	for i, name := range names {
+		requests.Go(func() error {
+			var schema api.TableSchema
+			err := c.server.cluster.Get(ctx, c.token, "/api/v1/tables/"+url.PathEscape(name)+"/schema", &schema)
+			if sqlstate.Of(err) == sqlstate.UndefinedTable { // it has just been dropped
+				return nil
+			}
+			tables[i] = pgcatalog.Table{Schema: "main", Name: name, Columns: schema.Columns, PrimaryKey: schema.PrimaryKey}
+			if short, ok := strings.CutPrefix(name, "nyala."); ok {
+				tables[i].Schema, tables[i].Name = "system", short
+			}
+			return err
+		})
+	}
+	if err := requests.Wait(); err != nil {
+		return "", err
+	}
+	tables = slices.DeleteFunc(tables, func(t pgcatalog.Table) bool { return t.Name == "" })
+	return pgcatalog.Load(tables, c.settings.current), nil
+}

@@ -1,0 +1,20 @@
+// Package gateway serves the tables over PostgreSQL's protocol, read-only: nyala sql --listen. It is a client of the
+// cluster in a process of its own. It stores nothing, and has no token of its own.
+//
+// # The path of a statement
+//
+//  1. A session receives it (session.go, messages.go). SET, SHOW, BEGIN and the like only concern the session
+//     (command.go, settings.go).
+//  2. For a query, a node checks the session's token again, and package dialect adapts the text (cursor.go).
+//  3. An engine, which is a DuckDB process, describes and runs the query in one transaction. It reads the live
+//     Iceberg tables through package relay.
+//  4. The rows are converted by package pgvalue, and streamed to the client (portal.go). Only the engine's
+//     confirmation leads to CommandComplete, so a result that was cut short always ends with an error.
+//
+// # Goroutines and locks
+//
+// Server.Serve owns a goroutine for each session, the probes of the nodes, the expiry of engines and the HTTP server.
+// A session owns one that reads from its client (input.go). A cursor's engine is released by its session, or by a
+// callback of its context if that ends first. The cursor's lock orders these two, and is held while the session reads
+// from the engine. No other lock is nested or held across I/O.
+package gateway

@@ -1,0 +1,92 @@
+package engine
+
+// An engine: a confined shell with its proxy.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"nyala/connector/internal/gateway/relay"
+)
+
+// An engine is replaced at these limits, because DuckDB accumulates S3 keys, and may cache purged rows.
+const (
+	statementsMax = 200
+	ageMax        = 10 * time.Minute
+)
+
+// Key is what the statements of one engine have in common.
+type Key struct {
+	Token  string
+	Tables string // those that the token may read, so that no cache outlives a right
+	Zone   string
+}
+
+type engine struct {
+	key     Key
+	shell   *shell
+	proxy   *relay.Proxy
+	started time.Time
+
+	settings   string            // the result of settingsScript at the start
+	statements int               // how often it has been borrowed
+	scripts    map[string]string // what Lease.Prepare has last run, by name
+}
+
+// settingsScript returns the settings that a table function, such as enable_logging, changes despite the lock.
+const settingsScript = `SELECT to_json([concat_ws(' ', system.main.current_setting('enable_logging'),
+	system.main.current_setting('logging_storage'), system.main.current_setting('enable_profiling'),
+	system.main.current_setting('allow_parser_override_extension'))]);`
+
+func startEngine(ctx context.Context, o Options, key Key, attaches bool) (*engine, error) {
+	proxy, err := o.Cluster.NewProxy(key.Token)
+	if err != nil {
+		return nil, err
+	}
+	shell, err := startShell(o.Program.Path, []string{"HOME=" + cmp.Or(os.Getenv("HOME"), "/")})
+	if err != nil {
+		proxy.Close()
+		return nil, err
+	}
+	e := &engine{key: key, shell: shell, proxy: proxy, started: time.Now(), scripts: map[string]string{}}
+	restrictProcess(shell.process.PID())
+	script := prepareScript(o, proxy, key.Zone) + o.Setup + "\n"
+	if attaches {
+		script += attachScript(proxy)
+	}
+	rows, err := shell.run(ctx, script+lockScript(proxy)+settingsScript)
+	if err != nil {
+		e.close()
+		return nil, cmp.Or(context.Cause(ctx), proxy.Failure(), fmt.Errorf("engine: set up DuckDB: %v: restart the gateway if it has changed", err))
+	}
+	e.settings = fmt.Sprint(rows)
+	return e, nil
+}
+
+func (e *engine) close() {
+	e.shell.close()
+	e.proxy.Close()
+}
+
+func (e *engine) isExpired() bool {
+	return e.statements >= statementsMax || time.Since(e.started) >= ageMax || e.shell.process.Ended()
+}
+
+// reset ends a statement's transaction, and reports whether the engine can run another one.
+func (e *engine) reset(ctx context.Context) bool {
+	if e.shell.marker != "" || e.isExpired() {
+		return false
+	}
+	e.proxy.ClearFailure()
+	rows, err := e.shell.run(ctx, "ROLLBACK;\n"+settingsScript)
+	return err == nil && fmt.Sprint(rows) == e.settings
+}
+
+// selectScript is the only way in which a client's statement reaches an engine. values is a list of expressions of
+// type VARCHAR over the statement's columns.
+func selectScript(sql, values string) string {
+	return "SELECT to_json([" + values + "]) FROM query(" + text(sql) + ");\n"
+}

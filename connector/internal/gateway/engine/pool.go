@@ -1,0 +1,168 @@
+package engine
+
+// The pool of engines.
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"nyala/connector/internal/gateway/relay"
+	"nyala/connector/internal/gateway/sqlstate"
+	"nyala/internal/wait"
+)
+
+// enginesPerSlot leaves engines for cursors and for other tokens. Without spare ones, two tokens would keep replacing
+// each other's.
+const enginesPerSlot = 3
+
+// Options configures a Pool.
+type Options struct {
+	Program     Program
+	Cluster     *relay.Cluster
+	Concurrency int    // how many statements run at a time
+	MemoryBytes int64  // DuckDB's limit in each engine
+	Setup       string // statements that each engine runs before its settings are locked
+}
+
+// Pool lends engines to statements. It is safe for concurrent use.
+type Pool struct {
+	options Options
+	// Each Lease holds one slot, in running or in parked. So their capacities bound the engines that are lent.
+	running, parked chan struct{}
+
+	waiting, starts atomic.Int64
+	mu              struct {
+		sync.Mutex
+		idle []*engine // the most recently used one is last
+		lent int       // includes those that are starting
+		// broken is why DuckDB cannot be started. A failed start sets it, and Run clears it.
+		broken error
+	}
+}
+
+// Stats describes a Pool.
+type Stats struct {
+	Running, Waiting, Engines, Starts int64
+}
+
+// NewPool returns a pool without engines.
+func NewPool(o Options) *Pool {
+	return &Pool{options: o, running: make(chan struct{}, o.Concurrency), parked: make(chan struct{}, (enginesPerSlot-1)*o.Concurrency)}
+}
+
+// Run ends the idle engines that have expired, and checks DuckDB after a failed start, until ctx is done.
+func (p *Pool) Run(ctx context.Context) {
+	for wait.Sleep(ctx, time.Second) {
+		p.closeIdle((*engine).isExpired)
+		if p.Ready() != nil {
+			p.setBroken(p.CheckConfinement(ctx))
+		}
+	}
+}
+
+// Ready returns an error while DuckDB cannot be started, for example because it was removed.
+func (p *Pool) Ready() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.broken
+}
+
+func (p *Pool) setBroken(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.broken = err
+}
+
+// Close ends all engines. Each Lease must have been released.
+func (p *Pool) Close() { p.closeIdle(func(*engine) bool { return true }) }
+
+func (p *Pool) closeIdle(matches func(*engine) bool) {
+	var kept, closed []*engine
+	p.mu.Lock()
+	for _, e := range p.mu.idle {
+		if matches(e) {
+			closed = append(closed, e)
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	p.mu.idle = kept
+	p.mu.Unlock()
+	for _, e := range closed {
+		e.close()
+	}
+}
+
+// Stats returns the current numbers.
+func (p *Pool) Stats() Stats {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return Stats{int64(len(p.running)), p.waiting.Load(), int64(len(p.mu.idle) + p.mu.lent), p.starts.Load()}
+}
+
+// Borrow waits for a statement's turn, and returns an engine. When ctx ends, the engine is killed.
+func (p *Pool) Borrow(ctx context.Context, key Key) (*Lease, error) {
+	if err := p.awaitTurn(ctx); err != nil {
+		return nil, err
+	}
+	e, evicted := p.take(key)
+	if evicted != nil {
+		evicted.close()
+	}
+	if e == nil {
+		p.starts.Add(1)
+		var err error
+		if e, err = startEngine(ctx, p.options, key, true); err != nil {
+			if sqlstate.Of(err) == sqlstate.InternalError {
+				p.setBroken(err)
+			}
+			p.putBack(nil)
+			<-p.running
+			return nil, err
+		}
+	}
+	e.statements++
+	return newLease(ctx, p, e), nil
+}
+
+func (p *Pool) awaitTurn(ctx context.Context) error {
+	p.waiting.Add(1)
+	defer p.waiting.Add(-1)
+	select {
+	case p.running <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// take returns an idle engine with a key. If there is none, it may return another one to close instead.
+func (p *Pool) take(key Key) (found, evicted *engine) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.lent++
+	for i, e := range slices.Backward(p.mu.idle) {
+		if e.key == key && !e.isExpired() {
+			p.mu.idle = slices.Delete(p.mu.idle, i, i+1)
+			return e, nil
+		}
+	}
+	if len(p.mu.idle)+p.mu.lent > enginesPerSlot*p.options.Concurrency {
+		evicted = p.mu.idle[0]
+		p.mu.idle = slices.Delete(p.mu.idle, 0, 1)
+	}
+	return nil, evicted
+}
+
+// putBack undoes take. e is nil if the engine has ended.
+func (p *Pool) putBack(e *engine) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.lent--
+	if e != nil {
+		p.mu.idle = append(p.mu.idle, e)
+	}
+}

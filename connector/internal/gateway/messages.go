@@ -1,0 +1,170 @@
+package gateway
+
+// The messages of the simple and the extended query protocol.
+
+import (
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"nyala/connector/internal/gateway/dialect"
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+func (c *session) handle(message pgproto3.FrontendMessage) error {
+	switch m := message.(type) {
+	case *pgproto3.Query:
+		return c.handleQuery(m.String)
+	case *pgproto3.Parse:
+		return c.handleParse(m)
+	case *pgproto3.Bind:
+		return c.handleBind(m)
+	case *pgproto3.Describe:
+		if m.ObjectType == 'S' {
+			return c.describeStatement(m.Name)
+		}
+		return c.describePortal(m.Name)
+	case *pgproto3.Execute:
+		return c.execute(m.Portal, int(m.MaxRows))
+	case *pgproto3.Close:
+		if m.ObjectType == 'S' {
+			c.closeStatement(m.Name)
+		} else {
+			c.closePortal(m.Name)
+		}
+		c.send(&pgproto3.CloseComplete{})
+	case *pgproto3.Flush:
+		c.parkCursors()
+		c.flush()
+	case *pgproto3.CopyData, *pgproto3.CopyDone, *pgproto3.CopyFail: // a client may send them before it sees that COPY has failed
+	default:
+		c.end(sqlstate.Errorf(sqlstate.ProtocolViolation, "the message %T is not supported", message))
+	}
+	return nil
+}
+
+func split(text string) ([]dialect.Statement, error) {
+	if !utf8.ValidString(text) {
+		return nil, sqlstate.Errorf(sqlstate.CharacterNotInEncoding, "the statement is not valid UTF-8: save it in that encoding")
+	}
+	statements, err := dialect.Split(text)
+	if err != nil {
+		return nil, sqlstate.Errorf(sqlstate.SyntaxError, "%v", err)
+	}
+	return statements, nil
+}
+
+// handleQuery runs each statement of a text in the unnamed portal, up to the first error.
+func (c *session) handleQuery(text string) error {
+	statements, err := split(text)
+	if err != nil {
+		return err
+	}
+	if len(statements) == 0 {
+		c.send(&pgproto3.EmptyQueryResponse{})
+	}
+	defer c.closePortal("")
+	for _, tokens := range statements {
+		if n := tokens.Parameters(); n > 0 {
+			return sqlstate.Errorf(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
+		}
+		s, err := newStatement(tokens, nil)
+		if err == nil {
+			err = c.addPortal("", &portal{statement: s})
+		}
+		if err == nil && s.isQuery {
+			err = c.describePortal("")
+		}
+		if err == nil {
+			err = c.execute("", 0)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *session) handleParse(m *pgproto3.Parse) error {
+	if m.Name == "" {
+		c.closeStatement("")
+	}
+	statements, err := split(m.Query)
+	if err != nil {
+		return err
+	}
+	if len(statements) > 1 {
+		return sqlstate.Errorf(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement")
+	}
+	tokens := slices.Concat(statements...)
+	if tokens.Parameters() > math.MaxUint16 {
+		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "a statement can have at most %d parameters", math.MaxUint16)
+	}
+	s, err := newStatement(tokens, m.ParameterOIDs)
+	if err != nil {
+		return err
+	}
+	if err := c.addStatement(m.Name, s); err != nil {
+		return err
+	}
+	c.send(&pgproto3.ParseComplete{})
+	return nil
+}
+
+func (c *session) handleBind(m *pgproto3.Bind) error {
+	s, err := c.statementNamed(m.PreparedStatement)
+	if err != nil {
+		return err
+	}
+	if len(m.Parameters) != len(s.parameters) {
+		return sqlstate.Errorf(sqlstate.ProtocolViolation, "got %d parameters, want %d", len(m.Parameters), len(s.parameters))
+	}
+	if err := formats(m.ParameterFormatCodes).check(len(m.Parameters)); err != nil {
+		return err
+	}
+	p := &portal{statement: s, formats: slices.Clone(m.ResultFormatCodes)}
+	if p.arguments, err = c.literals(s, m.ParameterFormatCodes, m.Parameters); err != nil {
+		return err
+	}
+	if err := c.addPortal(m.DestinationPortal, p); err != nil {
+		return err
+	}
+	c.send(&pgproto3.BindComplete{})
+	return nil
+}
+
+func (c *session) literals(s *statement, f formats, values [][]byte) (literals []string, _ error) {
+	for i, value := range values {
+		literal, err := c.codec.Literal(s.parameters[i], f.of(i), value)
+		if err != nil {
+			return nil, sqlstate.Errorf(sqlstate.InvalidParameterValue, "parameter $%d: %v", i+1, err)
+		}
+		literals = append(literals, literal)
+	}
+	return literals, nil
+}
+
+// formats says which values are text and which are binary. It has no code, one for all values, or one for each.
+type formats []int16
+
+func (f formats) of(i int) int16 {
+	if len(f) == 0 {
+		return pgtype.TextFormatCode
+	}
+	return f[min(i, len(f)-1)]
+}
+
+func (f formats) check(values int) error {
+	if len(f) > 1 && len(f) != values {
+		return sqlstate.Errorf(sqlstate.ProtocolViolation, "got %d format codes, want %d", len(f), values)
+	}
+	for _, code := range f {
+		if code != pgtype.TextFormatCode && code != pgtype.BinaryFormatCode {
+			return sqlstate.Errorf(sqlstate.ProtocolViolation, "got the format code %d, want 0 or 1", code)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+package pgvalue
+
+// The values of a result.
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Codec converts the values of one connection. It is not safe for concurrent use.
+type Codec struct{ types *pgtype.Map }
+
+// NewCodec returns a Codec.
+func NewCodec() *Codec { return &Codec{pgtype.NewMap()} }
+
+// Encode converts a result of Type.Expression to the text or the binary format. Null is nil. The result may share
+// memory with value.
+func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) ([]byte, error) {
+	if value == nil {
+		return nil, nil
+	}
+	switch t.OID {
+	case pgtype.TextOID:
+		return value, nil
+	case pgtype.JSONOID:
+		return quoteNonFinite(value), nil
+	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID:
+		return c.encodeTime(t.OID, format, zone, value)
+	}
+	value, err := c.textOf(t.OID, value)
+	if err != nil || format == pgtype.TextFormatCode {
+		return value, err
+	}
+	return c.convert(t.OID, pgtype.TextFormatCode, format, value)
+}
+
+// convert changes the format of a value of a type that pgtype knows.
+func (c *Codec) convert(oid uint32, from, to int16, value []byte) ([]byte, error) {
+	var decoded any
+	if err := c.types.Scan(oid, from, value, &decoded); err != nil {
+		return nil, err
+	}
+	return c.types.Encode(oid, to, decoded, []byte{})
+}
+
+var nonFinite = map[string]string{"inf": "Infinity", "-inf": "-Infinity", "nan": "NaN", "-nan": "NaN"}
+
+// textOf changes DuckDB's spelling of a value to PostgreSQL's.
+func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
+	switch oid {
+	case pgtype.BoolOID:
+		return value[:min(1, len(value))], nil
+	case pgtype.ByteaOID:
+		return append([]byte(`\x`), value...), nil
+	case pgtype.Float4OID, pgtype.Float8OID:
+		if name, ok := nonFinite[string(value)]; ok {
+			return []byte(name), nil
+		}
+		return bytes.TrimSuffix(value, []byte(".0")), nil
+	case pgtype.NumericOID:
+		if bytes.HasPrefix(bytes.TrimPrefix(value, []byte("-")), []byte(".")) {
+			return bytes.Replace(value, []byte("."), []byte("0."), 1), nil
+		}
+	case pgtype.IntervalOID:
+		return bytes.Replace(value, []byte("month"), []byte("mon"), 1), nil
+	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.TextArrayOID:
+		return c.arrayText(oid, value)
+	}
+	return value, nil
+}
+
+var shortBooleans = strings.NewReplacer("true", "t", "false", "f")
+
+func (c *Codec) arrayText(oid uint32, value []byte) ([]byte, error) {
+	if oid == pgtype.BoolArrayOID {
+		value = []byte(shortBooleans.Replace(string(value)))
+	}
+	var elements []*string
+	if err := json.Unmarshal(value, &elements); err != nil {
+		return nil, err
+	}
+	return c.types.Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, elements, nil)
+}
+
+// encodeTime converts days or microseconds since 1970, or an infinity.
+func (c *Codec) encodeTime(oid uint32, format int16, zone *time.Location, value []byte) ([]byte, error) {
+	if infinity, ok := infinities[string(value)]; ok {
+		return c.types.Encode(oid, format, infiniteTime(oid, infinity), nil)
+	}
+	count, err := strconv.ParseInt(string(value), 10, 64)
+	if err != nil {
+		return nil, err
+	}
+	t := time.UnixMicro(count).UTC()
+	switch oid {
+	case pgtype.DateOID:
+		t = time.Unix(count*24*60*60, 0).UTC()
+	case pgtype.TimestamptzOID:
+		t = t.In(zone)
+	}
+	if format == pgtype.TextFormatCode {
+		return timeText(oid, t), nil
+	}
+	return c.types.Encode(oid, format, t, nil)
+}
+
+var infinities = map[string]pgtype.InfinityModifier{"infinity": pgtype.Infinity, "-infinity": pgtype.NegativeInfinity}
+
+func infiniteTime(oid uint32, infinity pgtype.InfinityModifier) any {
+	switch oid {
+	case pgtype.DateOID:
+		return pgtype.Date{InfinityModifier: infinity, Valid: true}
+	case pgtype.TimestampOID:
+		return pgtype.Timestamp{InfinityModifier: infinity, Valid: true}
+	}
+	return pgtype.Timestamptz{InfinityModifier: infinity, Valid: true}
+}
+
+// timeText formats a time as PostgreSQL's ISO style does. pgtype would always write UTC.
+func timeText(oid uint32, t time.Time) []byte {
+	year, era := t.Year(), ""
+	if year <= 0 {
+		year, era = 1-year, " BC"
+	}
+	text := t.AppendFormat(fmt.Appendf(make([]byte, 0, 40), "%04d", year), "-01-02")
+	if oid != pgtype.DateOID {
+		text = t.AppendFormat(text, " 15:04:05.999999")
+	}
+	if oid == pgtype.TimestamptzOID {
+		text = t.AppendFormat(text, "-07:00:00")
+		text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte(":00")), []byte(":00"))
+	}
+	return append(text, era...)
+}
+
+// quoteNonFinite turns NaN and the infinities into strings, as PostgreSQL does. DuckDB writes them bare, which is not JSON.
+func quoteNonFinite(value []byte) []byte {
+	if !bytes.Contains(value, []byte("NaN")) && !bytes.Contains(value, []byte("Infinity")) {
+		return value
+	}
+	var out []byte
+	for inString := false; len(value) > 0; {
+		length := 1
+		if name := nonFiniteAt(value); name != "" && !inString {
+			out, value = strconv.AppendQuote(out, name), value[len(name):]
+			continue
+		}
+		switch value[0] {
+		case '"':
+			inString = !inString
+		case '\\':
+			length = min(2, len(value))
+		}
+		out, value = append(out, value[:length]...), value[length:]
+	}
+	return out
+}
+
+func nonFiniteAt(text []byte) string {
+	for _, name := range []string{"NaN", "Infinity", "-Infinity"} {
+		if bytes.HasPrefix(text, []byte(name)) {
+			return name
+		}
+	}
+	return ""
+}

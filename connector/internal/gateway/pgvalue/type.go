@@ -1,0 +1,80 @@
+package pgvalue
+
+// The PostgreSQL type of each DuckDB type.
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// Type is the type of a result's column.
+type Type struct {
+	OID      uint32
+	Modifier int32 // the precision and scale of a numeric, or -1
+}
+
+var scalarOIDs = map[string]uint32{
+	"BOOLEAN": pgtype.BoolOID, "BLOB": pgtype.ByteaOID, "UUID": pgtype.UUIDOID,
+	"TINYINT": pgtype.Int2OID, "UTINYINT": pgtype.Int2OID, "SMALLINT": pgtype.Int2OID,
+	"USMALLINT": pgtype.Int4OID, "INTEGER": pgtype.Int4OID, "UINTEGER": pgtype.Int8OID, "BIGINT": pgtype.Int8OID,
+	"UBIGINT": pgtype.NumericOID, "HUGEINT": pgtype.NumericOID, "UHUGEINT": pgtype.NumericOID,
+	"FLOAT": pgtype.Float4OID, "DOUBLE": pgtype.Float8OID,
+	"DATE": pgtype.DateOID, "TIME": pgtype.TimeOID, "INTERVAL": pgtype.IntervalOID,
+	"TIMESTAMP": pgtype.TimestampOID, "TIMESTAMP_S": pgtype.TimestampOID, "TIMESTAMP_MS": pgtype.TimestampOID,
+	"TIMESTAMP WITH TIME ZONE": pgtype.TimestamptzOID,
+	"JSON":                     pgtype.JSONOID, "STRUCT": pgtype.JSONOID, "MAP": pgtype.JSONOID,
+}
+
+var arrayOIDs = map[string]uint32{
+	"BOOLEAN[]": pgtype.BoolArrayOID, "SMALLINT[]": pgtype.Int2ArrayOID, "INTEGER[]": pgtype.Int4ArrayOID,
+	"BIGINT[]": pgtype.Int8ArrayOID, "VARCHAR[]": pgtype.TextArrayOID,
+}
+
+var sizes = map[uint32]int16{
+	pgtype.BoolOID: 1, pgtype.Int2OID: 2, pgtype.Int4OID: 4, pgtype.Int8OID: 8, pgtype.Float4OID: 4, pgtype.Float8OID: 8,
+	pgtype.DateOID: 4, pgtype.TimeOID: 8, pgtype.TimestampOID: 8, pgtype.TimestamptzOID: 8, pgtype.IntervalOID: 16, pgtype.UUIDOID: 16,
+}
+
+// TypeOf returns the type for one that DuckDB has described. Nested types are json, and unknown ones text. With
+// hasArrays, simple lists are arrays instead, which drivers expect from PostgreSQL's catalog.
+func TypeOf(duckdb string, hasArrays bool) Type {
+	if oid := arrayOIDs[duckdb]; hasArrays && oid != 0 {
+		return Type{oid, -1}
+	}
+	if strings.HasSuffix(duckdb, "]") {
+		return Type{pgtype.JSONOID, -1}
+	}
+	var precision, scale int32
+	if _, err := fmt.Sscanf(duckdb, "DECIMAL(%d,%d)", &precision, &scale); err == nil {
+		return Type{pgtype.NumericOID, precision<<16 + scale + 4}
+	}
+	name, _, _ := strings.Cut(duckdb, "(")
+	return Type{cmp.Or(scalarOIDs[name], pgtype.TextOID), -1}
+}
+
+// Size returns the length of the binary format, or -1 if it varies.
+func (t Type) Size() int16 { return cmp.Or(sizes[t.OID], -1) }
+
+// Accepts reports whether values of another type can be sent as this one.
+func (t Type) Accepts(other Type) bool { return t.OID == other.OID || t.OID == pgtype.TextOID }
+
+// Expression returns the SQL that converts a column to the text that Codec.Encode expects. The first position is 1.
+func (t Type) Expression(position int) string {
+	format := "#%d::VARCHAR"
+	switch t.OID {
+	case pgtype.ByteaOID:
+		format = "lower(hex(#%d))"
+	case pgtype.JSONOID:
+		format = "to_json(#%d)::VARCHAR"
+	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.TextArrayOID:
+		format = "to_json(#%d::VARCHAR[])::VARCHAR"
+	case pgtype.TimestampOID, pgtype.TimestamptzOID: // DuckDB formats times slowly, and omits the seconds of an offset
+		format = "CASE WHEN isfinite(#%d) THEN epoch_us(#%[1]d)::VARCHAR ELSE #%[1]d::VARCHAR END"
+	case pgtype.DateOID:
+		format = "CASE WHEN isfinite(#%d) THEN (#%[1]d - DATE '1970-01-01')::VARCHAR ELSE #%[1]d::VARCHAR END"
+	}
+	return fmt.Sprintf(format, position)
+}

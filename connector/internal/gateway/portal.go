@@ -1,0 +1,263 @@
+package gateway
+
+// Portals, which are statements with their arguments, and the sending of their rows.
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/dustin/go-humanize"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+// attemptsMax bounds how often a query starts if it loses its node or a file before its first row.
+const attemptsMax = 3
+
+// errColumnsChanged has PostgreSQL's words, because some drivers recognize it by them.
+var errColumnsChanged = sqlstate.Errorf(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+
+type portal struct {
+	statement *statement
+	arguments []string
+	formats   formats
+
+	cursor  *cursor  // nil before the query starts, and after it has ended
+	columns []column // as the client decodes them; set when the query starts
+	outcome error    // once the query has ended, io.EOF or its error
+}
+
+func (p *portal) size() int { return p.statement.size() + sizeOfTexts(p.arguments) + 2*len(p.formats) }
+
+// finish ends the portal's query. outcome is io.EOF if the client has all the rows that it wants.
+func (p *portal) finish(outcome error) {
+	if p.cursor == nil {
+		return
+	}
+	p.outcome = outcome
+	if outcome == io.EOF {
+		outcome = nil
+	}
+	p.cursor.finish(outcome)
+	p.cursor = nil
+}
+
+func (c *session) portalNamed(name string) (*portal, error) {
+	if p := c.portals[name]; p != nil {
+		return p, nil
+	}
+	return nil, sqlstate.Errorf(sqlstate.InvalidCursorName, "portal %.100q does not exist", name)
+}
+
+func (c *session) addPortal(name string, p *portal) error {
+	if name != "" && c.portals[name] != nil {
+		return sqlstate.Errorf(sqlstate.DuplicateCursor, "portal %.100q already exists", name)
+	}
+	c.closePortal(name)
+	if name != "" { // a session that is at its limit must still be able to run DEALLOCATE
+		if err := c.checkHeld(len(name) + p.size()); err != nil {
+			return err
+		}
+	}
+	c.portals[name] = p
+	return nil
+}
+
+func (c *session) closePortal(name string) {
+	if p := c.portals[name]; p != nil {
+		p.finish(io.EOF)
+		delete(c.portals, name)
+	}
+}
+
+func (c *session) closePortals() {
+	for name := range c.portals {
+		c.closePortal(name)
+	}
+}
+
+// parkCursors lets other statements run while the session's cursors wait, and reports whether it has any.
+func (c *session) parkCursors() (hasCursors bool) {
+	for _, p := range c.portals {
+		if p.cursor != nil {
+			p.cursor.park()
+			hasCursors = true
+		}
+	}
+	return hasCursors
+}
+
+func (c *session) describePortal(name string) error {
+	p, err := c.portalNamed(name)
+	if err != nil {
+		return err
+	}
+	if p.statement.isQuery {
+		if err := c.open(p); err != nil {
+			return err
+		}
+	}
+	c.sendColumns(p.columns, p.formats)
+	return nil
+}
+
+// open starts a portal's query, unless that has been done. It returns the error of a query that has failed.
+func (c *session) open(p *portal) error {
+	if p.cursor == nil && p.outcome == nil {
+		p.cursor = c.newCursor(p.statement)
+		if err := c.start(p); err != nil {
+			p.finish(err)
+		} else {
+			p.cursor.awaitClient()
+		}
+		if err := c.server.cluster.CheckClock(); err != nil {
+			c.sendWarning(err)
+		}
+	}
+	if p.outcome == io.EOF {
+		return nil
+	}
+	return p.outcome
+}
+
+// start describes a query and starts it, on one engine and in one transaction.
+func (c *session) start(p *portal) error {
+	columns, err := p.cursor.describe(p.arguments)
+	if err != nil {
+		return err
+	}
+	if p.statement.columns == nil {
+		err = c.remember(p.statement, columns, p.arguments)
+	} else {
+		err = p.checkColumns(columns)
+	}
+	if err != nil {
+		return err
+	}
+	p.columns = p.statement.columns
+	if err := p.formats.check(len(columns)); err != nil {
+		return err
+	}
+	return p.cursor.start(columns)
+}
+
+// checkColumns returns an error if a client would misread a result with some columns. Otherwise, after a change of the
+// table, select * could return a new column's values under a dropped column's name.
+func (p *portal) checkColumns(columns []column) error {
+	expected := p.statement.columns
+	if slices.Equal(columns, expected) {
+		return nil
+	}
+	// Arguments are literals, so they can also change a name or a type. The first arguments show whether the table has changed.
+	again, err := p.cursor.describeAgain(p.statement.describedWith)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(again, expected) || len(columns) != len(expected) {
+		return errColumnsChanged
+	}
+	for i, column := range columns {
+		if !expected[i].Accepts(column.Type) {
+			return sqlstate.Errorf(sqlstate.FeatureNotSupported, "the type of column %d depends on the value of a parameter: "+
+				"cast the column or the parameter, as in $1::bigint", i+1)
+		}
+	}
+	return nil
+}
+
+// execute runs a portal. If limit is not 0, it sends at most that many rows.
+func (c *session) execute(name string, limit int) error {
+	p, err := c.portalNamed(name)
+	if err != nil {
+		return err
+	}
+	if !p.statement.isQuery {
+		return c.executeCommand(p.statement)
+	}
+	if err := c.open(p); err != nil {
+		return err
+	}
+	sent := 0
+	if p.cursor != nil {
+		sent, err = c.sendRows(p, limit)
+		if err == nil {
+			p.cursor.awaitClient()
+			c.send(&pgproto3.PortalSuspended{})
+			return nil
+		}
+		p.finish(err)
+	}
+	if p.outcome != io.EOF {
+		return p.outcome
+	}
+	c.send(&pgproto3.CommandComplete{CommandTag: fmt.Appendf(nil, "SELECT %d", sent)})
+	return nil
+}
+
+func (c *session) executeCommand(s *statement) error {
+	tokens, err := tokensOf(s.text)
+	if err != nil {
+		return err
+	}
+	if len(tokens) == 0 {
+		c.send(&pgproto3.EmptyQueryResponse{})
+		return nil
+	}
+	tag, err := c.runCommand(tokens)
+	if err == nil {
+		c.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)})
+	}
+	return err
+}
+
+// sendRows returns nil at the limit, and io.EOF after the last row.
+func (c *session) sendRows(p *portal, limit int) (sent int, _ error) {
+	if p.cursor.isParked {
+		c.parkCursors() // the others, whose turn this one may need
+	}
+	if err := p.cursor.resume(); err != nil {
+		return 0, err
+	}
+	for limit == 0 || sent < limit {
+		row, err := p.cursor.next()
+		if p.cursor.mayRetry(err) {
+			err = c.start(p)
+		} else if err == nil {
+			err = c.sendRow(p, row)
+			sent++
+		}
+		if err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
+
+func (c *session) sendRow(p *portal, row [][]byte) (err error) {
+	cur := p.cursor
+	if len(row) != len(cur.columns) {
+		return fmt.Errorf("gateway: got a row of %d values, want %d", len(row), len(cur.columns))
+	}
+	size := int64(0)
+	for i, column := range cur.columns {
+		format := p.formats.of(i)
+		if p.columns[i].OID == pgtype.TextOID { // whatever the type of this execution is
+			format = pgtype.TextFormatCode
+		}
+		if row[i], err = c.codec.Encode(column.Type, format, cur.zone, row[i]); err != nil {
+			return sqlstate.Errorf(sqlstate.DataException, "column %q: %v: cast it to text", column.name, err)
+		}
+		size += int64(4 + len(row[i])) // each value has a length
+	}
+	if limit := c.server.options.ResultBytes; cur.bytes+size > limit {
+		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "the result is larger than %s: add a LIMIT, use nyala export, or raise the "+
+			"gateway's --max-result", humanize.IBytes(uint64(limit)))
+	}
+	cur.rows++
+	cur.bytes += size
+	c.send(&pgproto3.DataRow{Values: row})
+	return nil
+}

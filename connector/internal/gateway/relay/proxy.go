@@ -1,0 +1,155 @@
+package relay
+
+// The proxy that confines an engine.
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/subtle"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"time"
+
+	"nyala/connector/internal/gateway/sqlstate"
+	"nyala/connector/live"
+)
+
+// Proxy listens on the loopback interface for one engine. The engine uses its address both as that of the
+// cluster and as its HTTP proxy, so requests for any other server also arrive here.
+type Proxy struct {
+	Address string
+	Bucket  string
+	// Key stands for the token in the engine's requests to the catalog, so that a statement cannot reveal the
+	// token, and another local process cannot use it. Requests for files have a signature instead.
+	Key string
+
+	cluster *Cluster
+	token   string
+	server  *http.Server
+	serving sync.WaitGroup
+	mu      struct {
+		sync.Mutex
+		failure error // of the last request that has failed; ClearFailure resets it
+	}
+}
+
+// ErrForbidden is the failure of a request that the proxy does not forward.
+var ErrForbidden = sqlstate.Errorf(sqlstate.InsufficientPrivilege, "a statement can only read the tables of the cluster")
+
+// NewProxy starts a proxy that reads with a token. The caller closes it.
+func (c *Cluster) NewProxy(token string) (*Proxy, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("relay: %w", err)
+	}
+	p := &Proxy{Address: listener.Addr().String(), Bucket: cmp.Or(c.Bucket(), "nyala"), Key: rand.Text(), cluster: c, token: token}
+	p.server = &http.Server{Handler: http.HandlerFunc(p.serve), ReadHeaderTimeout: time.Minute}
+	p.serving.Go(func() { _ = p.server.Serve(listener) }) // the engine's requests fail if it ends early
+	return p, nil
+}
+
+// Close ends the proxy and its requests.
+func (p *Proxy) Close() {
+	_ = p.server.Close() // fails only if the listener is already closed
+	p.serving.Wait()
+}
+
+// Failure returns why a request has failed, or nil. It is clearer than the engine's own error.
+func (p *Proxy) Failure() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.failure
+}
+
+// ClearFailure prepares for the next statement.
+func (p *Proxy) ClearFailure() { p.setFailure(nil) }
+
+func (p *Proxy) setFailure(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.failure = err
+}
+
+func (p *Proxy) serve(w http.ResponseWriter, r *http.Request) {
+	out, ok := p.admit(r)
+	if !ok {
+		p.setFailure(ErrForbidden)
+		http.Error(w, ErrForbidden.Error(), http.StatusForbidden)
+		return
+	}
+	err := p.Failure()
+	if sqlstate.Of(err) != sqlstate.CannotConnectNow { // otherwise the engine's own retries would multiply the wait
+		err = p.cluster.do(r.Context(), out, func(res *http.Response) error { return p.respond(w, r, res) })
+	}
+	if err != nil && r.Context().Err() == nil {
+		p.setFailure(err)
+	}
+	if sqlstate.Of(err) == sqlstate.IOError {
+		panic(http.ErrAbortHandler) // the response has begun, and must not look complete
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+	}
+}
+
+// admit returns the request for the cluster, unless the engine may not send it.
+func (p *Proxy) admit(r *http.Request) (out request, ok bool) {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if !isRead || r.Host != p.Address || path.Clean(r.URL.Path) != r.URL.Path {
+		return request{}, false
+	}
+	out = request{method: r.Method, path: r.URL.RequestURI(), header: r.Header.Clone()}
+	out.header.Del("Connection")
+	out.header.Del("Proxy-Connection")
+	if strings.HasPrefix(r.URL.Path, "/"+p.Bucket+"/") {
+		out.host = r.Host // the signature covers it
+		return out, true
+	}
+	hasKey := subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+p.Key)) == 1
+	if !hasKey || !strings.HasPrefix(r.URL.Path, live.CatalogPath+"/") {
+		return request{}, false
+	}
+	out.setToken(p.token)
+	out.header.Set("Forwarded", fmt.Sprintf("proto=http;host=%q", p.Address)) // the node then directs the engine here for files
+	return out, true
+}
+
+// respond passes a node's response to the engine.
+func (p *Proxy) respond(w http.ResponseWriter, r *http.Request, res *http.Response) error {
+	body := io.Reader(res.Body)
+	if res.StatusCode >= http.StatusMultipleChoices {
+		text, err := io.ReadAll(io.LimitReader(res.Body, messageBytesMax))
+		if err != nil {
+			return err
+		}
+		p.noteRejection(r, res.StatusCode, cmp.Or(messageIn(text), res.Status))
+		body = strings.NewReader(string(text))
+	}
+	maps.Copy(w.Header(), res.Header)
+	w.WriteHeader(res.StatusCode)
+	buffer := buffers.Get().(*[bufferBytes]byte)
+	defer buffers.Put(buffer)
+	if _, err := io.CopyBuffer(struct{ io.Writer }{w}, body, buffer[:]); err != nil { // w's ReadFrom would use a small buffer
+		return sqlstate.Errorf(sqlstate.IOError, "a node's response ended early: %v: run the statement again", err)
+	}
+	return nil
+}
+
+const bufferBytes = 256 << 10
+
+var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
+
+// noteRejection ignores a table that is not found, because the engine looks for many names in the catalog.
+func (p *Proxy) noteRejection(r *http.Request, status int, message string) {
+	if status != http.StatusNotFound && status != http.StatusGone {
+		p.setFailure(rejection(status, message))
+	} else if live.IsObject(r) {
+		p.setFailure(sqlstate.Errorf(sqlstate.SnapshotTooOld, "a file of the snapshot is not available: %s", message))
+	}
+}

@@ -1,0 +1,129 @@
+//go:build foreign
+
+package postgres
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"pgregory.net/rapid"
+
+	"nyala/test/internal/rig"
+)
+
+// exchange sends messages, and reads up to ReadyForQuery. It returns each row's first value, "..." for a suspended
+// portal, and the tag of a complete one.
+func (c *client) exchange(messages ...pgproto3.FrontendMessage) (string, error) {
+	frontend := c.PgConn().Frontend()
+	for _, m := range messages {
+		frontend.Send(m)
+	}
+	var got []string
+	for failure := frontend.Flush(); ; {
+		message, err := frontend.Receive()
+		switch m := message.(type) {
+		case *pgproto3.DataRow:
+			got = append(got, string(m.Values[0]))
+		case *pgproto3.PortalSuspended:
+			got = append(got, "...")
+		case *pgproto3.CommandComplete:
+			got = append(got, string(m.CommandTag))
+		case *pgproto3.ErrorResponse:
+			failure = pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.ReadyForQuery, nil:
+			return strings.Join(got, " "), cmp.Or(failure, err)
+		}
+	}
+}
+
+func TestPreparedStatementRejectsChangedColumns(t *testing.T) {
+	g, c := startWithEvents(t)
+	read := func(sql string) error {
+		var id int64
+		var text *string
+		return c.QueryRow(t.Context(), sql, 1).Scan(&id, &text)
+	}
+	const all, some = "select * from events where id = $1", "select id, 'x' from events where id = $1"
+	rig.Check(t, cmp.Or(read(all), read(some)))
+	g.cluster.Define(t, strings.NewReplacer("name: a,", "name: b,", "name: events,", "name: events, dropped_columns: [a],").Replace(twoTables))
+	g.cluster.Nyala(t, "apply", "--config", g.cluster.Config, "--yes")
+	c.await("select column_name from (describe events)", "id\nb")
+	if err := read(all); !isError(err, "0A000", "result type") {
+		t.Errorf("a new column under a dropped one's name: got %v", err)
+	}
+	rig.Check(t, cmp.Or(read(all), read(some))) // pgx prepares it again
+}
+
+// modelClient is a connection, and what it should return.
+type modelClient struct {
+	*client
+	hours   int // east of UTC
+	cursors map[string]*modelCursor
+}
+
+type modelCursor struct{ next, end, hours int }
+
+// Two connections mix cursors, errors and time zones on a gateway that has fewer turns than they have cursors.
+func TestSessionsFollowTheirModel(t *testing.T) {
+	g, _ := startWithEvents(t, "--concurrency", "2", "--timeout", "30s")
+	rapid.Check(t, func(r *rapid.T) {
+		var clients []*modelClient
+		for range 2 {
+			c := &modelClient{client: connect(t, g.url()+"&timezone=Etc/GMT-0"), cursors: map[string]*modelCursor{}}
+			defer c.Close(t.Context())
+			c.want("begin", "")
+			clients = append(clients, c)
+		}
+		for range 8 {
+			if err := clients[rapid.IntRange(0, 1).Draw(r, "client")].step(r); err != nil {
+				r.Fatal(err)
+			}
+		}
+	})
+	g.awaitMetric(running, 0)
+	g.awaitMetric("nyala_sql_connections", 1)
+}
+
+func (c *modelClient) step(r *rapid.T) error {
+	const hour = "hour('2026-01-01 00:00:00Z'::timestamptz)"
+	name := rapid.SampledFrom([]string{"a", "b"}).Draw(r, "portal")
+	switch rapid.SampledFrom([]string{"fetch", "fetch", "query", "error", "zone", "commit"}).Draw(r, "action") {
+	case "query":
+		return c.check("select count(*), "+hour+" from events", fmt.Sprint("2|", c.hours))
+	case "error":
+		_, err := c.text("select a::int from events")
+		return rig.Expect(isError(err, "22P02", ""), "got %v, want a conversion error", err)
+	case "zone":
+		c.hours = 1 - c.hours
+		return c.check(fmt.Sprintf("set time zone 'Etc/GMT-%d'", c.hours), "")
+	case "commit":
+		clear(c.cursors)
+		return c.check("commit; begin", "")
+	}
+	var messages []pgproto3.FrontendMessage
+	if c.cursors[name] == nil {
+		c.cursors[name] = &modelCursor{end: rapid.IntRange(0, 5).Draw(r, "rows"), hours: c.hours}
+		messages = append(messages, &pgproto3.Parse{Query: "select i || '@' || " + hour + " from range($1::int) t(i)"},
+			&pgproto3.Bind{DestinationPortal: name, Parameters: [][]byte{fmt.Append(nil, c.cursors[name].end)}})
+	}
+	limit := rapid.IntRange(0, 3).Draw(r, "limit")
+	want := c.cursors[name].fetch(limit)
+	got, err := c.exchange(append(messages, &pgproto3.Execute{Portal: name, MaxRows: uint32(limit)}, &pgproto3.Sync{})...)
+	return rig.Expect(got == want && err == nil, "got %q, %v, want %q", got, err, want)
+}
+
+func (m *modelCursor) fetch(limit int) string {
+	var rows []string
+	for m.next < m.end {
+		rows = append(rows, fmt.Sprint(m.next, "@", m.hours))
+		m.next++
+		if len(rows) == limit {
+			return strings.Join(rows, " ") + " ..."
+		}
+	}
+	return strings.Join(append(rows, fmt.Sprint("SELECT ", len(rows))), " ")
+}
