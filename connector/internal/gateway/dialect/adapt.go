@@ -20,6 +20,7 @@ var Setup string
 type Query struct {
 	SQL         string
 	UsesCatalog bool // it needs PostgreSQL's catalog, or the functions that belong to it
+	names       names
 }
 
 // Adapt returns the query for a statement. arguments has an expression for each parameter: NULL, a string
@@ -40,7 +41,7 @@ func (s Statement) Adapt(arguments []string) Query {
 			a.adaptName(i)
 		}
 	}
-	return Query{SQL: a.String(), UsesCatalog: a.usesCatalog}
+	return Query{SQL: a.String(), UsesCatalog: a.usesCatalog, names: namesIn(s)}
 }
 
 // operators maps those to which DuckDB's parser gives another meaning to macros of Setup. DuckDB anchors
@@ -194,7 +195,7 @@ func (a *adapter) interpolateAsDouble(i int) {
 		end--
 	}
 	if start < end {
-		a.out[start-1].Text += " with_fraction("
-		a.out[end].Text = ")" + a.out[end].Text
+		a.out[start-1].Text += " ("
+		a.out[end].Text = ")::double " + a.out[end].Text
 	}
 }

@@ -36,7 +36,7 @@ func FuzzAdapt(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text, argument string) {
 		statements, _ := Split(text)
 		for _, s := range statements {
-			s.ColumnName(text)
+			ColumnName(text)
 			original := slices.Clone(s)
 			adapted := s.Adapt([]string{Quote(argument)}).SQL
 			if !slices.Equal(s, original) {

@@ -40,7 +40,8 @@ var adaptations = []struct{ text, want string }{
 	{`select 1, unnest(a) b from unnest(a) t(x), unnest(a) join unnest(b) on true, unnest(c) where true`, ""},
 	{`select substring(f(a, b) from 'x+')`, `select substring_matching(f(a, b), 'x+')`},
 	{`select substring(a from 2), substring(a, 1, '2')`, ""},
-	{`percentile_cont(.5) within group (order by a desc)`, `percentile_cont(.5) within group (order by with_fraction( a )desc)`},
+	{`percentile_cont(.5) within group (order by a desc)`, `percentile_cont(.5) within group (order by ( a )::double desc)`},
+	{`select '{1}'::float[], cast('{}' as text[])`, `select array_in('{1}')::double[], cast( array_in('{}') as text[])`},
 	{`select 1-$1,$2::int, $3`, `select 1- (-1), 'a~b'::int, $3`},
 	{`select $2::regclass`, `select regclass('a~b')`},
 	{"select 'a'\n$2\n'c'", `select 'a' 'a~b' 'c'`},
@@ -104,7 +105,7 @@ func TestANameThatOnlyLooksLikeAnExpressionIsKept(t *testing.T) {
 		`select sum(x) from t`:                 "sum",
 		`select sum(x) from (select * from t)`: "sum",
 	} {
-		if got := only(t, text).ColumnName("sum(x)"); got != want {
+		if got := only(t, text).Adapt(nil).ColumnName("sum(x)"); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}

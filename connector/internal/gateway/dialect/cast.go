@@ -22,17 +22,28 @@ func (a *adapter) isType(i int) bool {
 }
 
 func (a *adapter) adaptType(i int) {
+	literal := ""
+	if operand := a.in.At(i - 2); operand.Kind == String {
+		literal = operand.Value()
+	}
+	if strings.HasPrefix(literal, "{") && a.in.At(i+1).Is("[") { // DuckDB's arrays have square brackets
+		a.calls[i-2] = append(a.calls[i-2], "array_in")
+		a.out[i-2].Text += ")"
+	}
 	switch name := a.in[i].name(); name {
 	case "regclass", "regtype", "regnamespace", "regproc":
 		a.usesCatalog = true
 		if a.in.At(i + 1).Is("[") {
 			a.replaceWord(i, "text")
-		} else {
-			a.castByCall(i, name)
+			return
+		}
+		a.castByCall(i, name)
+		if literal != "" && a.in.At(i+1).Is("::") && a.in.At(i+2).Is("text") {
+			a.castByCall(i+2, name) // from the OID back to the name
 		}
 	case "bytea":
 		// In DuckDB, \x applies only to the next two digits.
-		if operand := a.in.At(i - 2); operand.Kind == String && isHexFormat(operand.Value()) {
+		if isHexFormat(literal) {
 			a.castByCall(i, "bytea")
 		}
 	default:

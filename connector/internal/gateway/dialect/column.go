@@ -4,7 +4,6 @@ package dialect
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 )
 
@@ -12,25 +11,34 @@ const unnamed = "?column?"
 
 // ColumnName is like the function, but keeps a name that only looks like an expression. Superset writes
 // sum(total) AS "sum(total)", and the columns of a star or a pivot can have any names.
-func (s Statement) ColumnName(duckdbName string) string {
-	name, quoted := ColumnName(duckdbName), QuoteName(duckdbName)
-	if name == duckdbName || slices.ContainsFunc(s, func(t Token) bool { return t.Text == quoted || t.Is("pivot") }) {
-		return duckdbName
-	}
-	hasCall := slices.ContainsFunc(s, func(t Token) bool { return t.Is(name) })
-	if !hasCall && s.hasStar() {
+func (q Query) ColumnName(duckdbName string) string {
+	name := ColumnName(duckdbName)
+	isFromStar := q.names.hasStar && !q.names.words[name]
+	if q.names.quoted[duckdbName] || q.names.words["pivot"] || isFromStar {
 		return duckdbName
 	}
 	return name
 }
 
-func (s Statement) hasStar() bool {
+// names is what a statement reveals about the names of its columns.
+type names struct {
+	words, quoted map[string]bool
+	hasStar       bool
+}
+
+func namesIn(s Statement) names {
+	n := names{words: map[string]bool{}, quoted: map[string]bool{}, hasStar: s.At(0).isAny("from", "table")}
 	for i, t := range s {
-		if t.Is("*") && s.At(i-1).isAny("select", "distinct", ",", ".") {
-			return true
+		switch {
+		case t.Kind == Word:
+			n.words[t.Value()] = true
+		case t.Kind == QuotedName:
+			n.quoted[t.Value()] = true
+		case t.Is("*") && s.At(i-1).isAny("select", "distinct", ",", "."):
+			n.hasStar = true
 		}
 	}
-	return s.At(0).isAny("from", "table")
+	return n
 }
 
 // ColumnName returns PostgreSQL's name for a column that DuckDB has named after its expression, such as
@@ -67,8 +75,12 @@ func ColumnName(duckdbName string) string {
 
 // functionNames has the functions that DuckDB or Adapt has renamed.
 var functionNames = map[string]string{
-	"count_star":      "count",
-	"quantile_cont":   "percentile_cont",
-	"quantile_disc":   "percentile_disc",
-	substringMatching: "substring",
+	"count_star":       "count",
+	"like_escape":      unnamed,
+	"ilike_escape":     unnamed,
+	"not_like_escape":  unnamed,
+	"not_ilike_escape": unnamed,
+	"quantile_cont":    "percentile_cont",
+	"quantile_disc":    "percentile_disc",
+	substringMatching:  "substring",
 }

@@ -5,8 +5,9 @@ SET preserve_identifier_case = false;
 CREATE MACRO memory.main.version() AS 'PostgreSQL 15.0 (Nyala with DuckDB ' || system.main.version() || ')';
 CREATE MACRO memory.main.current_database() AS 'nyala';
 CREATE MACRO memory.main.current_catalog() AS 'nyala';
-CREATE MACRO memory.main.current_schema() AS 'main';
-CREATE MACRO memory.main.current_schemas(implicit) AS if(implicit, ['pg_catalog', 'main'], ['main']);
+CREATE MACRO memory.main.current_schemas(implicit) AS
+  if(implicit, ['pg_catalog'], []) || regexp_extract_all(system.main.current_setting('search_path'), 'nyala\."?(\w+)', 1);
+CREATE MACRO memory.main.current_schema() AS memory.main.current_schemas(false)[1];
 
 -- LIKE and ILIKE, in which a backslash escapes. DuckDB folds the condition if the pattern is a constant, and then optimizes as usual.
 CREATE MACRO memory.main."~~"(content, pattern) AS
@@ -38,7 +39,16 @@ CREATE MACRO memory.main."->>@"(document, step) AS json_extract_string(document,
 CREATE MACRO memory.main."|>@"(document, steps) AS json_extract(document, memory.main.json_pointer_of(steps));
 CREATE MACRO memory.main."|>>@"(document, steps) AS json_extract_string(document, memory.main.json_pointer_of(steps));
 
--- Arrays.
+-- Arrays. array_in reads a literal such as {a,"b c",NULL}.
+CREATE MACRO memory.main.array_in(literal) AS CASE
+  WHEN regexp_full_match(literal, '\{("(\\.|[^"\\])*"|[^{}"\\])*\}', 's') THEN list_transform(
+    regexp_extract_all(literal[2:-2], '"(\\.|[^"\\])*"|[^,\s]([^,]*[^,\s])?', 0, 's'),
+    lambda element_: CASE
+      WHEN element_[1] = '"' THEN regexp_replace(element_[2:-2], '\\(.)', '\1', 'gs')
+      WHEN upper(element_) <> 'NULL' THEN element_
+    END)
+  ELSE error('malformed or nested array literal: write ARRAY[...]')
+END;
 CREATE MACRO memory.main.array_lower(elements, dimension) AS if(array_length(elements, dimension) > 0, 1, NULL);
 CREATE MACRO memory.main.array_upper(elements, dimension) AS nullif(array_length(elements, dimension), 0)::INT;
 CREATE MACRO memory.main.string_to_array(content, separator) AS TABLE SELECT string_split(content, separator) AS string_to_array;
@@ -57,6 +67,3 @@ CREATE MACRO memory.main.date_bin
 
 -- The cast of a literal in PostgreSQL's hex format.
 CREATE MACRO memory.main.bytea(literal) AS unhex(literal[3:]);
-
--- The operand of percentile_cont, which may be an interval.
-CREATE MACRO memory.main.with_fraction(quantity) AS quantity * 1::DOUBLE;

@@ -62,8 +62,8 @@ func HasFunction(name string) bool { return functions()[name] != "" }
 
 // defaultSettings are those that clients read, and that a session need not have.
 var defaultSettings = map[string]string{
+	"default_table_access_method":   "heap",
 	"default_transaction_isolation": "read committed",
-	"max_identifier_length":         "255",
 	"max_index_keys":                "32",
 	"search_path":                   "main",
 	"server_version_num":            "150000",

@@ -68,7 +68,7 @@ CREATE MACRO memory.pg.regnamespace
 CREATE MACRO memory.pg.regproc(word) AS replace(word::TEXT, 'pg_catalog.', '');
 
 -- Tables and their primary keys.
-CREATE MACRO memory.pg.pg_table_is_visible(id) AS NOT starts_with(getvariable('pg_relation_names')[id::INT], 'system.');
+CREATE MACRO memory.pg.pg_table_is_visible(id) AS list_contains(getvariable('pg_visible_oids'), id::INT);
 CREATE MACRO memory.pg_private.key_list(id) AS '(' || list_aggregate(getvariable('pg_key_columns')[id::INT], 'string_agg', ', ') || ')';
 CREATE MACRO memory.pg.pg_get_constraintdef(id, pretty := false) AS 'PRIMARY KEY ' || memory.pg_private.key_list(id);
 CREATE MACRO memory.pg.pg_get_indexdef(id, number := 0, pretty := false) AS

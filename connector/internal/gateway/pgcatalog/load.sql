@@ -58,24 +58,27 @@ SELECT oid, relname AS conname, relnamespace AS connamespace, 'p' AS contype, in
   true AS convalidated, true AS conislocal, true AS connoinherit
 FROM memory.pg.pg_index JOIN memory.pg.pg_class ON oid = indexrelid;
 
--- The variables of functions.sql.
+-- The variables of functions.sql. A relation is visible if its name alone finds it. A table precedes a primary key of the same name.
 CREATE OR REPLACE TABLE memory.pg_private.names AS
-SELECT key AS oid, 'pg_catalog' AS nspname, value AS relname
-FROM (SELECT unnest(map_entries(getvariable('pg_catalog_names')), max_depth := 2))
-UNION ALL
-SELECT oid, getvariable('pg_schema_names')[relnamespace], relname FROM memory.pg.pg_class;
-
-SET VARIABLE pg_relation_names = (
-  SELECT map(list(oid), list(if(nspname = 'system', 'system.', '') || memory.pg.quote_ident(relname))) FROM memory.pg_private.names
+SELECT *, nullif(strpos('pg_catalog,' || getvariable('pg_settings')['search_path'], nspname), 0) AS precedence,
+  precedence IS NOT NULL AND row_number() OVER (PARTITION BY relname ORDER BY precedence, oid % 2) = 1 AS visible
+FROM (
+  SELECT key AS oid, 'pg_catalog' AS nspname, value AS relname
+  FROM (SELECT unnest(map_entries(getvariable('pg_catalog_names')), max_depth := 2))
+  UNION ALL
+  SELECT oid, getvariable('pg_schema_names')[relnamespace], relname FROM memory.pg.pg_class
 );
--- If a name has several meanings, pg_catalog precedes the tables, and they precede the primary keys.
+
+SET VARIABLE pg_visible_oids = (SELECT list(oid) FROM memory.pg_private.names WHERE visible);
+SET VARIABLE pg_relation_names = (
+  SELECT map(list(oid), list(if(visible, '', nspname || '.') || memory.pg.quote_ident(relname))) FROM memory.pg_private.names
+);
 SET VARIABLE pg_relation_oids = (
   SELECT map(list(spelling), list(oid))
   FROM (
-    SELECT DISTINCT ON (spelling) spelling, oid
-    FROM (SELECT *, unnest([nspname || '.' || relname, if(nspname = 'system', NULL, relname)]) AS spelling FROM memory.pg_private.names)
-    WHERE spelling IS NOT NULL
-    ORDER BY nspname <> 'pg_catalog', oid % 2
+    SELECT relname AS spelling, oid FROM memory.pg_private.names WHERE visible
+    UNION ALL
+    SELECT nspname || '.' || relname, arg_min(oid, oid % 2) FROM memory.pg_private.names GROUP BY ALL
   )
 );
 SET VARIABLE pg_key_columns = (

@@ -22,6 +22,7 @@ SET VARIABLE pg_type_oids = (
 
 -- load.sql sets these. DuckDB needs their types to create the functions.
 SET VARIABLE pg_settings = MAP {'': ''};
+SET VARIABLE pg_visible_oids = [0];
 SET VARIABLE pg_relation_oids = MAP {'': 0};
 SET VARIABLE pg_relation_names = MAP {0: ''};
 SET VARIABLE pg_key_columns = MAP {0: ['']};
