@@ -192,7 +192,7 @@ func (cur *cursor) columnsOf(query dialect.Query) (columns []column, _ error) {
 	err := cur.withLease(func(lease *engine.Lease) error {
 		described, err := lease.Describe(query.SQL)
 		for _, d := range described {
-			columns = append(columns, column{fieldText(dialect.ColumnName(d.Name)), pgvalue.TypeOf(d.Type, query.UsesCatalog)})
+			columns = append(columns, column{fieldText(query.ColumnName(d.Name)), pgvalue.TypeOf(d.Type, query.UsesCatalog)})
 		}
 		return err
 	})
