@@ -158,11 +158,15 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 	return err
 }
 
+// completeResults makes DuckDB finish a query before it prints a row. In the formats that it streams,
+// DuckDB 1.5 does not report an error after the first full buffer, and exits with status 0.
+const completeResults = "SET streaming_buffer_size = '1000TB'; "
+
 // attachStatement sets the default schema explicitly, because DuckDB would not find the main
 // namespace otherwise. The token is in the environment, because other users can read arguments.
 func attachStatement(client *api.Client, caFile string) string {
 	quoted := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	before, login := "SET TimeZone = 'UTC'; ", "AUTHORIZATION_TYPE 'none'"
+	before, login := "SET TimeZone = 'UTC'; "+completeResults, "AUTHORIZATION_TYPE 'none'"
 	if client.Token != "" {
 		before, login = before+"CREATE SECRET nyala (TYPE iceberg, TOKEN getenv('NYALA_TOKEN')); ", "SECRET nyala"
 	}
