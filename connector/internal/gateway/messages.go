@@ -136,17 +136,6 @@ func (c *session) handleBind(m *pgproto3.Bind) error {
 	return nil
 }
 
-func (c *session) literals(s *statement, f formats, values [][]byte) (literals []string, _ error) {
-	for i, value := range values {
-		literal, err := c.codec.Literal(s.parameters[i], f.of(i), value)
-		if err != nil {
-			return nil, sqlstate.Errorf(sqlstate.InvalidParameterValue, "parameter $%d: %v", i+1, err)
-		}
-		literals = append(literals, literal)
-	}
-	return literals, nil
-}
-
 // formats says which values are text and which are binary. It has no code, one for all values, or one for each.
 type formats []int16
 

@@ -51,11 +51,16 @@ type session struct {
 	portals    map[string]*portal
 }
 
-// serve runs a connection to its end. It calls loginEnded once.
-func (s *Server) serve(ctx context.Context, conn net.Conn, loginEnded func()) {
+func (s *Server) newSession(ctx context.Context, conn net.Conn) *session {
 	c := &session{server: s, key: newCancelKey(), statements: map[string]*statement{}, portals: map[string]*portal{}}
 	c.ctx, c.end = context.WithCancelCause(ctx)
 	c.use(conn)
+	return c
+}
+
+// serve runs a connection to its end. It calls loginEnded once.
+func (s *Server) serve(ctx context.Context, conn net.Conn, loginEnded func()) {
+	c := s.newSession(ctx, conn)
 	loginEnded = sync.OnceFunc(loginEnded)
 	var reading sync.WaitGroup
 	// The second lets the last error reach the client.

@@ -23,7 +23,7 @@ const (
 type statement struct {
 	text       string // its tokens would take many times the memory
 	isQuery    bool
-	parameters []uint32 // their types; 0 if the client has named none
+	parameters []parameter
 
 	// A driver describes a statement once, and decodes all later results by those columns. So each execution is compared
 	// with them. The first description sets these fields.
@@ -38,9 +38,8 @@ type column struct {
 
 func newStatement(tokens dialect.Statement, types []uint32) (*statement, error) {
 	isQuery, err := classify(tokens)
-	s := &statement{text: tokens.String(), isQuery: isQuery, parameters: make([]uint32, max(len(types), tokens.Parameters()))}
-	copy(s.parameters, types)
-	return s, err
+	parameters := parametersOf(tokens, types)
+	return &statement{text: withSets(tokens, parameters).String(), isQuery: isQuery, parameters: parameters}, err
 }
 
 func tokensOf(text string) (dialect.Statement, error) {
@@ -49,7 +48,7 @@ func tokensOf(text string) (dialect.Statement, error) {
 }
 
 func (s *statement) size() int {
-	size := overheadBytes + len(s.text) + 4*len(s.parameters) + sizeOfTexts(s.describedWith)
+	size := overheadBytes + len(s.text) + 8*len(s.parameters) + sizeOfTexts(s.describedWith)
 	for _, c := range s.columns {
 		size += overheadBytes + len(c.name)
 	}
@@ -120,7 +119,11 @@ func (c *session) describeStatement(name string) error {
 			return err
 		}
 	}
-	c.send(&pgproto3.ParameterDescription{ParameterOIDs: s.parameters})
+	types := make([]uint32, len(s.parameters))
+	for i, p := range s.parameters {
+		types[i] = p.oid
+	}
+	c.send(&pgproto3.ParameterDescription{ParameterOIDs: types})
 	c.sendColumns(s.columns, nil)
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,7 +61,10 @@ func startSecured(t *testing.T, o rig.Options) *rig.Cluster {
 func startGateway(t *testing.T, c *rig.Cluster, flags ...string) *gateway {
 	ports := rig.FreePorts(t, 2)
 	g := &gateway{t: t, cluster: c, address: rig.Loopback(ports[0]), http: rig.Loopback(ports[1])}
-	flags = append(flags, "--listen", g.address, "--http", g.http, "--server", strings.Join(c.Addresses(), ","))
+	flags = append(flags, "--listen", g.address, "--http", g.http)
+	if !slices.Contains(flags, "--server") {
+		flags = append(flags, "--server", strings.Join(c.Addresses(), ","))
+	}
 	if c.CAFile != "" {
 		flags = append(flags, "--ca-file", c.CAFile, "--cert-file", "access/sql.crt", "--key-file", "access/sql.key")
 	}

@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	slow    = "select sleep_ms(40000)"
-	endless = "select i from range(1000000000000) t(i)"
-	running = "nyala_sql_statements_running"
+	slow      = "select sleep_ms(40000)"
+	endless   = "select i from range(1000000000000) t(i)"
+	failsLate = "select if(i < 500000, i, error('late')) as i from range(600000) t(i)"
+	running   = "nyala_sql_statements_running"
 )
 
 func (g *gateway) log() string { return string(rig.Must(os.ReadFile(g.Log))) }
@@ -113,7 +114,7 @@ func TestLimitsOfMemoryAndSize(t *testing.T) {
 
 func TestShortResultsNeverLookComplete(t *testing.T) {
 	g, c := startWithEvents(t)
-	c.wantError("select if(i < 500000, i, error('late')) from range(600000) t(i)", "22000", "late")
+	c.wantError(failsLate, "22000", "late")
 	c.wantError("select if(i < 500000, '1', 'x')::int from range(600000) t(i)", "22P02", "convert")
 	rows := c.PgConn().ExecParams(t.Context(), endless, nil, nil, nil, nil)
 	for range 1000 {
@@ -127,6 +128,39 @@ func TestShortResultsNeverLookComplete(t *testing.T) {
 	}
 	c.want("select count(*) from events", "2")
 	g.awaitMetric(`nyala_sql_statements_total{result="failed"}`, 1)
+}
+
+func TestSQLCommandReportsLateErrors(t *testing.T) {
+	c := startCluster(t, twoTables)
+	for _, format := range []string{"table", "csv", "csv-safe", "ndjson"} {
+		for _, isScript := range []bool{false, true} {
+			cmd := sqlCommand(t, c, "--config", c.Config, "--format", format)
+			if isScript {
+				cmd.Stdin = strings.NewReader(failsLate + ";\n")
+			} else {
+				cmd.Args = append(cmd.Args, failsLate)
+			}
+			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "Error: late") {
+				t.Errorf("a short result looks complete: --format %s: got %d bytes, %v", format, len(out), err)
+			}
+		}
+	}
+}
+
+func TestLargeResultsKeepTheirOrderInLittleMemory(t *testing.T) {
+	_, c := startWithEvents(t, "--memory", "256MiB")
+	const count = 4_000_000
+	sql := fmt.Sprintf("select i, repeat('x', 120 + i %% 2) from (from range(%d) t(i) order by i desc)", count)
+	rows, want := c.PgConn().ExecParams(t.Context(), sql, nil, nil, nil, nil), count
+	for rows.NextRow() {
+		want--
+		if got := string(rows.Values()[0]); got != strconv.Itoa(want) {
+			t.Fatalf("got the row %s, want %d", got, want)
+		}
+	}
+	if _, err := rows.Close(); err != nil || want != 0 {
+		t.Errorf("%d rows are missing: %v", want, err)
+	}
 }
 
 func TestEnginesEndWithTheirStatements(t *testing.T) {
@@ -171,9 +205,7 @@ func TestEnginesAreBoundedAndReplaced(t *testing.T) {
 	}
 }
 
-// This test waits for the gateway's minute, so it runs beside the other long one.
 func TestUnreadResultsReleaseTheirEngines(t *testing.T) {
-	t.Parallel()
 	g, c := startWithEvents(t)
 	c.want("begin", "")
 	rig.Must(c.exchange(&pgproto3.Parse{Query: endless}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}))

@@ -50,12 +50,42 @@ func TestPreparedStatementRejectsChangedColumns(t *testing.T) {
 	const all, some = "select * from events where id = $1", "select id, 'x' from events where id = $1"
 	rig.Check(t, cmp.Or(read(all), read(some)))
 	g.cluster.Define(t, strings.NewReplacer("name: a,", "name: b,", "name: events,", "name: events, dropped_columns: [a],").Replace(twoTables))
-	g.cluster.Nyala(t, "apply", "--config", g.cluster.Config, "--yes")
+	g.cluster.Nyala(t, "apply", g.cluster.Config, "--yes")
 	c.await("select column_name from (describe events)", "id\nb")
 	if err := read(all); !isError(err, "0A000", "result type") {
 		t.Errorf("a new column under a dropped one's name: got %v", err)
 	}
 	rig.Check(t, cmp.Or(read(all), read(some))) // pgx prepares it again
+}
+
+func TestParametersWithoutTypes(t *testing.T) {
+	_, c := startWithEvents(t)
+	for _, q := range []struct {
+		sql   string
+		value any
+		want  string
+	}{
+		{"select $1", "it's", "it's"},
+		{"select $1", nil, "<nil>"},
+		{"select $1::bigint * 2", 21, "42"},
+		{"select cast($1 as double precision) / 2", 1, "0.5"},
+		{"select len($1::text[])", []string{"a,b", "]"}, "2"},
+		{"select a from events order by id offset $1", 1, "two"},
+		{"select count(*) from events where a like $1", "o%", "1"},
+		{"select count(*) from events where a = any($1)", []string{"one", "') or ('"}, "1"},
+		{"select count(*) from events where a = any($1)", []string{}, "0"},
+		{"select count(*) from events where id <> all($1)and true", []int{}, "2"},
+		{"select count(*) from events where id != all($1)", []int{2, 3}, "1"},
+		{"select date_trunc($1, timestamptz '2026-05-05 00:00:00Z')::text", "year", "2026-01-01 00:00:00+00"},
+	} {
+		var got any
+		if err := c.QueryRow(t.Context(), q.sql, q.value).Scan(&got); err != nil || fmt.Sprint(got) != q.want {
+			t.Errorf("%s with %v: got %v, %v, want %s", q.sql, q.value, got, err, q.want)
+		}
+	}
+	if _, err := c.Exec(t.Context(), "select unhex('0102') = $1", []byte{1, 2}); !isError(err, "22023", "::bytea") {
+		t.Errorf("bytes without a cast: got %v", err)
+	}
 }
 
 // modelClient is a connection, and what it should return.

@@ -34,6 +34,7 @@ func prepareScript(o Options, proxy *relay.Proxy, zone string) string {
 		"SET GLOBAL s3_endpoint = "+text(proxy.Address),
 		"SET GLOBAL s3_url_style = 'path'",
 		"SET GLOBAL s3_use_ssl = false",
+		"SET GLOBAL httpfs_connection_caching = true",
 		"SET GLOBAL TimeZone = "+text(zone),
 		fmt.Sprintf("SET GLOBAL memory_limit = '%d bytes'", o.MemoryBytes),
 		fmt.Sprintf("SET GLOBAL threads = %d", runtime.GOMAXPROCS(0)),
@@ -50,6 +51,7 @@ func lockScript(proxy *relay.Proxy) string {
 	return script(
 		"SET GLOBAL temp_directory = ''",
 		fmt.Sprintf("SET GLOBAL allowed_directories = [%s, %s]", text(catalog), text(bucket)),
+		"SET GLOBAL allowed_paths = ["+text(standardOutput)+"]",
 		"SET GLOBAL enable_external_access = false",
 		"SET GLOBAL lock_configuration = true",
 	)

@@ -5,7 +5,8 @@
 //
 //  1. No text of a client reaches DuckDB's shell, which has commands such as .system. A statement is
 //     hex-encoded inside query(), which accepts only one SELECT (engine.go).
-//  2. DuckDB's settings allow only the cluster's catalog and bucket, and are then locked (confine.go).
+//  2. DuckDB's settings allow only the cluster's catalog and bucket and the engine's own output, and are then
+//     locked (confine.go).
 //  3. Those settings still let a URL name another S3 server. So all requests go to a relay.Proxy.
 //  4. Some table functions change settings despite the lock. Their engine is not used again (engine.go).
 //  5. DuckDB does not count all its memory, so on Linux the process's size is watched too (lease.go).

@@ -87,6 +87,14 @@ func (e *engine) reset(ctx context.Context) bool {
 
 // selectScript is the only way in which a client's statement reaches an engine. values is a list of expressions of
 // type VARCHAR over the statement's columns.
+//
+// A plain SELECT would be simpler. But DuckDB 1.5's shell does not report an error that follows its first megabyte of
+// rows, so a short result would look complete. It also buffers a parallel scan without limit.
 func selectScript(sql, values string) string {
-	return "SELECT to_json([" + values + "]) FROM query(" + text(sql) + ");\n"
+	return fmt.Sprintf("COPY (SELECT to_json([%s]) FROM query(%s)) TO '%s' (%s);\n", values, text(sql), standardOutput, plainLines)
 }
+
+const (
+	standardOutput = "/dev/fd/1"
+	plainLines     = "FORMAT csv, QUOTE '', ESCAPE '', HEADER false, USE_TMP_FILE false"
+)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	memoryPoll = 20 * time.Millisecond
+	watchEvery = 20 * time.Millisecond
 	// A process may exceed DuckDB's limit by a quarter and by this much, for what DuckDB does not count.
 	memorySlackBytes = 128 << 20
 )
@@ -44,10 +44,10 @@ func newLease(ctx context.Context, p *Pool, e *engine) *Lease {
 	return l
 }
 
-// watch kills the engine when the statement is cancelled, or uses too much memory.
+// watch kills the engine when the statement is cancelled, has lost a file, or uses too much memory.
 func (l *Lease) watch() {
 	process, limit := l.engine.shell.process, l.pool.options.MemoryBytes
-	poll := time.NewTicker(memoryPoll)
+	poll := time.NewTicker(watchEvery)
 	defer poll.Stop()
 	for {
 		select {
@@ -57,6 +57,9 @@ func (l *Lease) watch() {
 			process.Kill()
 			return
 		case <-poll.C:
+			if err := l.engine.proxy.FatalFailure(); err != nil {
+				l.cancel(err)
+			}
 			if privateBytes(process.PID()) > limit+limit/4+memorySlackBytes {
 				l.cancel(l.outOfMemory())
 			}
@@ -71,7 +74,12 @@ func (l *Lease) outOfMemory() error {
 
 // explain replaces an error of DuckDB with its cause.
 func (l *Lease) explain(err error) error {
-	if err == nil || err == io.EOF {
+	if err == nil {
+		return nil
+	}
+	if fatal := l.engine.proxy.FatalFailure(); fatal != nil { // even if DuckDB has not noticed it
+		l.cancel(fatal)
+	} else if err == io.EOF {
 		return err
 	}
 	if sqlstate.Of(err) == sqlstate.OutOfMemory { // DuckDB advises settings that a client cannot change
@@ -110,8 +118,7 @@ func (l *Lease) Describe(sql string) (columns []Column, _ error) {
 
 // Select starts a statement. values are expressions of type VARCHAR, in which #1 is the statement's first column.
 func (l *Lease) Select(sql string, values []string) {
-	// The second statement fails if the first has aborted the transaction, even if the shell has not reported that.
-	l.engine.shell.send(selectScript(sql, strings.Join(values, ", ")) + script("SELECT 1 WHERE false"))
+	l.engine.shell.send(selectScript(sql, strings.Join(values, ", ")))
 }
 
 // Next returns a row, which is valid until the next call. It returns io.EOF only if the result is complete.

@@ -57,8 +57,9 @@ type exception struct {
 	Message string `json:"exception_message"`
 }
 
-// parseError returns nil if a line is not an error.
+// parseError returns nil if a line is not an error. COPY does not end its last row's line before an error.
 func parseError(line []byte) error {
+	line = line[max(0, bytes.Index(line, []byte(`{"exception_type":`))):] // in a row, the quotes would be escaped
 	var e exception
 	if json.Unmarshal(line, &e) != nil || e.Type == "" {
 		return nil

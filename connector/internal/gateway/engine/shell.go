@@ -103,7 +103,7 @@ func (s *shell) next() ([][]byte, error) {
 			rowBytesMax>>20)
 	}
 	s.process.Kill()
-	return nil, cmp.Or(failure, fmt.Errorf("engine: DuckDB ended before its result was complete (%s)", child.Cause(s.process.Wait())))
+	return nil, cmp.Or(failure, fmt.Errorf("engine: DuckDB ended before its result was complete: %v", s.process.Wait()))
 }
 
 // run runs a script with a small result. Null is returned as "".

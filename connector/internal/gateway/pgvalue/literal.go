@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/big"
 	"regexp"
 	"strconv"
 	"strings"
@@ -28,6 +29,32 @@ var parameterTypes = map[uint32]string{
 	pgtype.TimestampOID: "TIMESTAMP", pgtype.TimestamptzOID: "TIMESTAMPTZ",
 }
 
+// typeAliases has the names in SQL that differ from those in PostgreSQL's catalog.
+var typeAliases = map[string]string{
+	"boolean": "bool", "smallint": "int2", "int": "int4", "integer": "int4", "bigint": "int8", "real": "float4", "float": "float8",
+	"double": "float8", "double precision": "float8", "decimal": "numeric", "blob": "bytea", "character varying": "varchar",
+	"timestamp with time zone": "timestamptz", "timestamp without time zone": "timestamp", "char": "bpchar",
+}
+
+// OIDOf returns the type with a name in SQL, or its array. It returns 0 if a parameter cannot have that type.
+func OIDOf(name string, isArray bool) uint32 {
+	types := pgtype.NewMap()
+	t, ok := types.TypeForName(cmp.Or(typeAliases[name], name))
+	if ok {
+		_, ok = parameterTypes[t.OID]
+	}
+	if ok && isArray {
+		t, ok = types.TypeForName("_" + t.Name)
+	}
+	if !ok {
+		return 0
+	}
+	return t.OID
+}
+
+// hexBytes matches PostgreSQL's text for bytes. DuckDB would take all but the first byte for characters.
+var hexBytes = regexp.MustCompile(`^\\x(?:[0-9a-f]{2})*$`)
+
 // Literal returns an expression for a parameter: NULL, a string, or something in parentheses. Null is nil, and the
 // OID is 0 if the client has named no type.
 func (c *Codec) Literal(oid uint32, format int16, value []byte) (string, error) {
@@ -41,6 +68,9 @@ func (c *Codec) Literal(oid uint32, format int16, value []byte) (string, error) 
 	if value == nil {
 		return cast("NULL", name), nil
 	}
+	if oid == 0 && (format == pgtype.BinaryFormatCode || hexBytes.Match(value)) {
+		return "", errors.New("it may be bytes or text: name its type, as in $1::bytea or $1::text")
+	}
 	if oid == pgtype.ByteaOID {
 		var bytes []byte
 		err := c.types.Scan(oid, format, value, &bytes)
@@ -51,9 +81,9 @@ func (c *Codec) Literal(oid uint32, format int16, value []byte) (string, error) 
 		return "", err
 	}
 	if oid == pgtype.NumericOID {
-		name, err = decimalFor(text)
+		return decimalLiteral(strings.TrimSpace(text))
 	}
-	return cast(stringLiteral(text), name), err
+	return cast(stringLiteral(text), name), nil
 }
 
 func cast(literal, typeName string) string {
@@ -95,7 +125,7 @@ const digitsMax = 38
 
 var (
 	errTooManyDigits = fmt.Errorf("a numeric can have at most %d digits", digitsMax)
-	decimalPattern   = regexp.MustCompile(`^\s*[-+]?0*(\d*)\.?(\d*)(?:[eE]([-+]?\d{1,4}))?\s*$`)
+	decimalPattern   = regexp.MustCompile(`^[-+]?0*(\d*)\.?(\d*)(?:[eE]([-+]?\d{1,4}))?$`)
 )
 
 // isHugeNumeric checks the binary format's count of digits, weight and scale. Ten bytes can stand for 100,000 digits.
@@ -111,8 +141,8 @@ func isHugeNumeric(value []byte) bool {
 	return false
 }
 
-// decimalFor returns the type that holds a number exactly. DuckDB's bare DECIMAL would round it to three places.
-func decimalFor(number string) (string, error) {
+// decimalLiteral chooses the type that holds a number exactly. DuckDB's bare DECIMAL would round it to three places.
+func decimalLiteral(number string) (string, error) {
 	m := decimalPattern.FindStringSubmatch(number)
 	if m == nil {
 		return "", fmt.Errorf("got %.40q, want a finite number", number)
@@ -123,7 +153,11 @@ func decimalFor(number string) (string, error) {
 	if precision > digitsMax {
 		return "", errTooManyDigits
 	}
-	return fmt.Sprintf("DECIMAL(%d,%d)", precision, scale), nil
+	exact, ok := new(big.Rat).SetString(number) // DuckDB checks the precision before it applies an exponent
+	if !ok {
+		return "", fmt.Errorf("got %.40q, want a number", number)
+	}
+	return fmt.Sprintf("('%s'::DECIMAL(%d,%d))", exact.FloatString(scale), precision, scale), nil
 }
 
 // elementOf returns the type of an array's elements.
@@ -140,6 +174,21 @@ func (c *Codec) listLiteral(element uint32, format int16, value []byte) (string,
 	if value == nil {
 		return cast("NULL", cmp.Or(parameterTypes[element], "VARCHAR")+"[]"), nil
 	}
+	elements, err := c.elementLiterals(element, format, value)
+	return "([" + elements + "])", err
+}
+
+// SetLiteral returns what follows IN for an array without a type.
+func (c *Codec) SetLiteral(format int16, value []byte) (string, error) {
+	if value == nil {
+		return "(NULL)", nil
+	}
+	elements, err := c.elementLiterals(0, format, value)
+	return "(" + cmp.Or(elements, "SELECT NULL WHERE false") + ")", err
+}
+
+// elementLiterals separates the elements of an array by commas.
+func (c *Codec) elementLiterals(element uint32, format int16, value []byte) (string, error) {
 	// The elements stay undecoded, so that each passes the checks of Literal. In the binary format, arrays differ only in them.
 	var array pgtype.Array[*string]
 	if err := c.types.Scan(pgtype.TextArrayOID, format, value, &array); err != nil {
@@ -159,5 +208,5 @@ func (c *Codec) listLiteral(element uint32, format int16, value []byte) (string,
 			return "", err
 		}
 	}
-	return "([" + strings.Join(literals, ", ") + "])", nil
+	return strings.Join(literals, ", "), nil
 }

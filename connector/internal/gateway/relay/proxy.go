@@ -35,7 +35,8 @@ type Proxy struct {
 	serving sync.WaitGroup
 	mu      struct {
 		sync.Mutex
-		failure error // of the last request that has failed; ClearFailure resets it
+		failure error // of the last request that has failed, or the first fatal one; ClearFailure resets it
+		isFatal bool
 	}
 }
 
@@ -67,28 +68,45 @@ func (p *Proxy) Failure() error {
 	return p.mu.failure
 }
 
-// ClearFailure prepares for the next statement.
-func (p *Proxy) ClearFailure() { p.setFailure(nil) }
-
-func (p *Proxy) setFailure(err error) {
+// FatalFailure is Failure if the cluster or a file was not available. The engine must then be killed, because DuckDB 1.5
+// may wait forever for a manifest that it could not read.
+func (p *Proxy) FatalFailure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.failure = err
+	if !p.mu.isFatal {
+		return nil
+	}
+	return p.mu.failure
+}
+
+// ClearFailure prepares for the next statement.
+func (p *Proxy) ClearFailure() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.failure, p.mu.isFatal = nil, false
+}
+
+func (p *Proxy) setFailure(err error, isFatal bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.mu.isFatal {
+		p.mu.failure, p.mu.isFatal = err, isFatal
+	}
 }
 
 func (p *Proxy) serve(w http.ResponseWriter, r *http.Request) {
 	out, ok := p.admit(r)
 	if !ok {
-		p.setFailure(ErrForbidden)
+		p.setFailure(ErrForbidden, false)
 		http.Error(w, ErrForbidden.Error(), http.StatusForbidden)
 		return
 	}
-	err := p.Failure()
-	if sqlstate.Of(err) != sqlstate.CannotConnectNow { // otherwise the engine's own retries would multiply the wait
+	err := p.FatalFailure()
+	if err == nil { // otherwise the engine's own retries would multiply the wait
 		err = p.cluster.do(r.Context(), out, func(res *http.Response) error { return p.respond(w, r, res) })
 	}
 	if err != nil && r.Context().Err() == nil {
-		p.setFailure(err)
+		p.setFailure(err, true)
 	}
 	if sqlstate.Of(err) == sqlstate.IOError {
 		panic(http.ErrAbortHandler) // the response has begun, and must not look complete
@@ -148,8 +166,8 @@ var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 // noteRejection ignores a table that is not found, because the engine looks for many names in the catalog.
 func (p *Proxy) noteRejection(r *http.Request, status int, message string) {
 	if status != http.StatusNotFound && status != http.StatusGone {
-		p.setFailure(rejection(status, message))
+		p.setFailure(rejection(status, message), live.IsObject(r))
 	} else if live.IsObject(r) {
-		p.setFailure(sqlstate.Errorf(sqlstate.SnapshotTooOld, "a file of the snapshot is not available: %s", message))
+		p.setFailure(sqlstate.Errorf(sqlstate.SnapshotTooOld, "a file of the snapshot is not available: %s", message), true)
 	}
 }

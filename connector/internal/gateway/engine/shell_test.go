@@ -1,0 +1,97 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"nyala/connector/internal/gateway/relay"
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+// fakeDuckDB writes a program that responds to lines by some cases of sh, and that knows .print.
+func fakeDuckDB(t *testing.T, cases string) string {
+	path := filepath.Join(t.TempDir(), "duckdb")
+	script := `#!/bin/sh
+		[ "$1" != -version ] || { echo "$VERSION (Name) 0123"; exit; }
+		while read -r line; do case $line in .print*) echo "${line#* }" ;; ` + cases + " esac; done"
+	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func failsWith(exception string) string { return `echo '{"exception_type":"` + exception + `"}' ;;` }
+
+func TestOnlyTheMarkerCompletesAResult(t *testing.T) {
+	for response, want := range map[string]sqlstate.Code{
+		`echo '["a"]' ;;`:                           "",
+		`echo '["a"]'; exit ;;`:                     sqlstate.InternalError,
+		`echo '["a"]'; echo 'a line of a log' ;;`:   sqlstate.InternalError,
+		`printf '["a"]';` + failsWith("Conversion"): sqlstate.InvalidText,
+	} {
+		s, err := startShell(fakeDuckDB(t, "*) "+response), []string{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.run(t.Context(), "SELECT"); sqlstate.Of(err) != want {
+			t.Errorf("wrong end of a result: %s: got %v, want the code %q", response, err, want)
+		}
+		s.close()
+	}
+}
+
+func TestUnconfinedDuckDBIsRejected(t *testing.T) {
+	noCommands := fmt.Sprintf("*%x*) ", "CREATE") + failsWith("Parser")
+	noFiles := fmt.Sprintf("*%x*) ", "read_blob") + failsWith("Permission")
+	for cases, want := range map[string]string{"": "run a command", noCommands: "read a file", noCommands + noFiles: "reach another"} {
+		o := Options{Program: Program{Path: fakeDuckDB(t, cases)}, Cluster: relay.NewCluster(nil, slog.Default())}
+		if err := NewPool(o).CheckConfinement(t.Context()); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestFindNamesTheCommandThatInstalls(t *testing.T) {
+	withoutExtensions := filepath.Dir(fakeDuckDB(t, "*LOAD*) "+failsWith("IO")))
+	for _, c := range []struct{ path, version, want string }{
+		{t.TempDir(), "", installProgram}, {withoutExtensions, "v2.0.1", installProgram}, {withoutExtensions, "v1.5.5", installExtensions},
+	} {
+		t.Setenv("PATH", c.path)
+		t.Setenv("VERSION", c.version)
+		if _, err := Find(t.Context()); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("version %q: got %v, want %q", c.version, err, c.want)
+		}
+	}
+}
+
+func FuzzParseRow(f *testing.F) {
+	for _, line := range []string{`["a",null,""]`, `["\"\\\u0000"]`, `["a\`, `[null`, `["a"]{"exception_type":"IO"}`} {
+		f.Add([]byte(line))
+	}
+	f.Fuzz(func(t *testing.T, line []byte) {
+		parseError(line)
+		row, ok := parseRow(nil, line)
+		if !utf8.Valid(line) {
+			return
+		}
+		encoded, _ := json.Marshal([]any{string(line), nil})
+		if got, ok := parseRow(nil, encoded); !ok || !bytes.Equal(got[0], line) || got[0] == nil || got[1] != nil {
+			t.Errorf("%s: got %q", encoded, got)
+		}
+		var want []*string
+		isEqual := func(got []byte, want *string) bool {
+			return (got == nil) == (want == nil) && (want == nil || string(got) == *want)
+		}
+		if ok && json.Unmarshal(line, &want) == nil && !slices.EqualFunc(row, want, isEqual) {
+			t.Errorf("%s: got %q", line, row)
+		}
+	})
+}
