@@ -334,6 +334,10 @@ sequences: ## random settings and operations against a model; prints a shrunk fa
 test-mistakes: ## the mutations that are detected quickly
 	$(GOTEST) -tags mistakes -timeout 30m -count 1 ./tools/mistakes
 
+.PHONY: test-sql-guards
+test-sql-guards: ## the mutations of the SQL gateway whose tests need DuckDB; needs Linux and python3 with venv
+	$(GOTEST) -tags mistakes -timeout 30m -count 1 -run NamedTests ./tools/mistakes -duckdb $(ARGS)
+
 mistakes: ## mutation testing: breaks each safety rule, and expects a test to fail; SHARD=2/6
 	$(GOTEST) -tags mistakes ./tools/mistakes -count 1 -timeout 0 -v -all $(if $(SHARD),-shard $(SHARD))
 

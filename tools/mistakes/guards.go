@@ -25,7 +25,8 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
 	healthGuards(), totalGuards(), verdictGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
-	rereadGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards())
+	rereadGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
+	gatewayGuards(), duckDBGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

@@ -17,9 +17,10 @@ import (
 )
 
 var (
-	all   = flag.Bool("all", false, "run all mutations, not only those that are detected quickly")
-	first = flag.Int("seed", 1, "the first simulation seed for each mutation")
-	seeds = flag.Int("seeds", 0, "how many seeds it plays at most; 0 means those of the table")
+	all    = flag.Bool("all", false, "run all mutations, not only those that are detected quickly")
+	duckDB = flag.Bool("duckdb", false, "of the named tests, run those that need DuckDB instead of the others")
+	first  = flag.Int("seed", 1, "the first simulation seed for each mutation")
+	seeds  = flag.Int("seeds", 0, "how many seeds it plays at most; 0 means those of the table")
 )
 
 const root = "../.."
@@ -86,6 +87,9 @@ func TestNamedTestsFindMistakes(t *testing.T) {
 	}
 	binaries := map[string]func() string{}
 	for _, g := range guards {
+		if *duckDB != (g.pkg == duckDBTests) {
+			continue
+		}
 		g.pkg = packages[g.mutation]
 		if binaries[g.pkg] == nil {
 			binaries[g.pkg] = sync.OnceValue(func() string { return build(t, g.pkg) })
@@ -118,7 +122,11 @@ func build(t *testing.T, room string) string {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, strings.ReplaceAll(room, "/", "_")+".test")
-	cmd := exec.Command("go", "test", "-c", "-tags", "invariants", "-overlay", overlay, "-o", binary, "./"+room)
+	tags := "invariants"
+	if room == duckDBTests {
+		tags += ",foreign"
+	}
+	cmd := exec.Command("go", "test", "-c", "-tags", tags, "-overlay", overlay, "-o", binary, "./"+room)
 	cmd.Dir = from
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("the mutated code does not compile; update the mutations in tools/mistakes: %v\n%s", err, out)

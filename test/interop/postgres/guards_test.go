@@ -74,8 +74,8 @@ func TestStatementsCannotWriteOrRunCommands(t *testing.T) {
 	_, c := startWithEvents(t)
 	dir := t.TempDir()
 	for _, sql := range []string{
+		"select $$');\n.system touch DIR/quoted\nselect ('$$", "select $$'));\n.system touch DIR/quoted\nselect (('$$",
 		"copy (select 1) to 'DIR/copy'", "attach 'DIR/db'", "select 1\n.output DIR/output\n", "select 1;\n.system touch DIR/system\n",
-		"select $$'));\n.system touch DIR/quoted\n$$", "select $$');\n.system touch DIR/quoted\n$$",
 		"select 1 as \"\n.system touch DIR/name\n\"", "set application_name = $$');\n.system touch DIR/setting\n$$; from pg_settings",
 		"from enable_logging(storage := 'file', storage_path := 'DIR/log')",
 		"from enable_profiling(format := 'json', save_location := 'DIR/profile.json')",

@@ -1,0 +1,82 @@
+package mistakes
+
+// Guards of the SQL gateway.
+
+const (
+	gatewayPackage = "connector/internal/gateway"
+	// duckDBTests need the tag foreign, so their mutations run apart from the others.
+	duckDBTests = "test/interop/postgres"
+)
+
+func gatewayGuards() []guard {
+	const never, omitted = `($code && !$broken)`, "if !$broken {\n$code\n}"
+	one := func(name, file, code, with, test, finding string) guard {
+		return guard{rule{name, []edit{{gatewayPackage + "/" + file, code, with}}}, gatewayPackage, test, finding}
+	}
+	const proxy, proxyTest = "relay/proxy.go", "TestProxyForwardsOnlyReadsOfTables"
+	return []guard{
+		one("the engines' proxy forwards writes", proxy, `!isRead`, never, proxyTest, "has forwarded"),
+		one("the engines' proxy accepts any host", proxy, `r.Host != p.Address`, never, proxyTest, "has forwarded"),
+		one("the engines' proxy accepts dots in a path", proxy, `path.Clean(r.URL.Path) != r.URL.Path`, never, proxyTest, "has forwarded"),
+		one("the engines' proxy lends its token", proxy, `!hasKey`, never, proxyTest, "has forwarded"),
+		one("the engines' proxy forwards any route", proxy, `!strings.HasPrefix(r.URL.Path, live.CatalogPath+"/")`, never,
+			proxyTest, "has forwarded"),
+		one("the engines' proxy completes a short file", proxy, `sqlstate.Of(err) == sqlstate.IOError`, never, proxyTest, "a short file"),
+		one("the gateway fails over to another cluster", "relay/cluster.go", `s.bucket != c.mu.bucket`, never,
+			"TestWrongNodesGetNoRequest", "a wrong node"),
+		one("the gateway passes tokens on in plain text", "relay/cluster.go", `!node.TLS`, never, "TestWrongNodesGetNoRequest", "a wrong node"),
+		one("the gateway skips unexpected output", "engine/shell.go", `!isRow`, never, "TestOnlyTheMarkerCompletesAResult", "wrong end"),
+		one("the gateway requests a password in plain text", "login.go", `return errNeedsTLS`, omitted,
+			"TestPasswordIsNeverRequestedInPlainText", "Cleartext"),
+		one("the gateway accepts any number of sessions", "server.go", `len(s.mu.sessions) >= sessionsMax`, never,
+			"TestLimitsOfConnections", "53300"),
+		one("a session holds any number of bytes", "statement.go", `size > heldBytesMax`, never, "TestLimitsOfConnections", "too many"),
+	}
+}
+
+func duckDBGuards() []guard {
+	const never, omitted = `($code && !$broken)`, "if !$broken {\n$code\n}"
+	one := func(name, file, code, with, test, finding string) guard {
+		return guard{rule{name, []edit{{gatewayPackage + "/" + file, code, with}}}, duckDBTests, test, finding}
+	}
+	instead := func(text string) string { return "map[bool]string{false: $code, true: " + text + "}[$broken]" }
+	const confine, limits, rights = "engine/confine.go", "TestLimitsOfMemoryAndSize", "TestRightsApplyToEachStatement"
+	return []guard{
+		// The gateway's own check finds these two, and the gateway exits.
+		one("an engine may use files", confine, `"SET GLOBAL enable_external_access = false"`, instead(`""`),
+			"TestStatementsCannotReadFiles", "gateway"),
+		one("an engine has no proxy", confine, `"SET GLOBAL http_proxy = "+text(proxy.Address)`, instead(`""`),
+			"TestStatementsCannotReachOtherServers", "gateway"),
+
+		one("an engine's settings are not locked", confine, `"SET GLOBAL lock_configuration = true"`, instead(`""`),
+			"TestStatementsCannotWriteOrRunCommands", "lock_configuration|has written"),
+		one("a client's text reaches DuckDB's shell", "engine/lease.go", `selectScript("DESCRIBE "+sql, "column_name, column_type")`,
+			instead(`"SELECT to_json([column_name, column_type]) FROM query('DESCRIBE " + sql + "');"`),
+			"TestStatementsCannotWriteOrRunCommands", "has written"),
+		one("an engine has the gateway's environment", "engine/shell.go", `cmd.Env, cmd.Stdout, cmd.Stderr = environment, childOutput, childOutput`,
+			"$code\nif $broken {\ncmd.Env = nil\n}", "TestStatementsCannotReadFiles", "environment"),
+		one("an engine is reused with changed settings", "engine/engine.go", `fmt.Sprint(rows) == e.settings`, `($code || $broken)`,
+			"TestStatementsLeaveNoSettingsBehind", "has changed"),
+		one("tokens share an engine", "engine/pool.go", `e.key == key`, `($code || $broken)`, rights, "salaries"),
+		one("a token is checked only at the login", "cursor.go", `rights, err := c.checkToken(cur.ctx)`,
+			"$code\nif $broken && err != nil {\nrights.Readable, err = []string{\"events\"}, nil\n}", rights, "28P01"),
+		one("the gateway uses a node's key", "certificate.go", `mayBeOfNode(pair, c.options.ClusterCAs)`, never,
+			"TestGatewayRejectsUnsafeSetUps", "a node's certificate"),
+		one("an engine's size is not watched", "engine/lease.go", `privateBytes(process.PID()) > limit+limit/4+memorySlackBytes`, never,
+			limits, "53200"),
+		one("a result has any size", "portal.go", `cur.bytes+size > limit`, never, limits, "max-result"),
+		one("a statement has any time", "cursor.go", `timeout := c.settings.timeout()`, "$code\nif $broken {\ntimeout = time.Hour\n}",
+			"TestTimeLimits", "57014"),
+		one("DuckDB's shell streams a result", "engine/lease.go", `selectScript(sql, strings.Join(values, ", "))`,
+			instead(`"SELECT to_json([" + strings.Join(values, ", ") + "]) FROM query(" + text(sql) + ");"`),
+			"TestShortResultsNeverLookComplete", "late"),
+		one("an engine waits for a lost file", "relay/proxy.go", `return nil
+	}
+	return p.mu.failure`, "return nil\n}\nif $broken {\nreturn nil\n}\nreturn p.mu.failure", "TestStatementRestartsWhenAFileIsGone", "timeout"),
+		one("a prepared statement returns other columns", "portal.go", `return errColumnsChanged`, omitted,
+			"TestPreparedStatementRejectsChangedColumns", "a new column"),
+		one("engines are children of pip's script", "engine/program.go",
+			`p.Path, err = os.Readlink(path.Join("/proc", path.Base(path.Dir(value)), "exe"))`, omitted,
+			"TestEnginesEndWithTheirStatements", "left behind"),
+	}
+}
