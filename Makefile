@@ -247,8 +247,8 @@ test-openapi: ## schemathesis against the OpenAPI document; needs python3 with v
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/openapi $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
-test-dashboards: ## conditions and aggregates against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2 or -condition.seed=2
-	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
+test-dashboards: ## conditions, aggregates and time macros against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2, -condition.seed=2 or -utc.seed=2
+	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|TimeMacros|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
 .PHONY: test-sql
 test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, python3 with venv, a JDK and mvn
@@ -257,6 +257,10 @@ test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, 
 .PHONY: test-dbt
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
+
+.PHONY: bench-time
+bench-time: ## grouping by time in nyala sql, beside DuckDB's built-in functions
+	$(GOTEST) -tags foreign -run '^$$' -bench GroupByTime -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
 	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)

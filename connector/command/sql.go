@@ -90,11 +90,15 @@ shows how to install them offline.`,
 		if err != nil {
 			return err
 		}
+		macros, err := timeMacros(c.Context(), client, duckdb, statements)
+		if err != nil {
+			return err
+		}
 		attach := []string{"-cmd", attachStatement(client, t.caFile) + views}
 		if client.Token != "" { // CREATE SECRET prints a row
 			attach = slices.Concat([]string{"-cmd", ".output " + os.DevNull}, attach, []string{"-cmd", ".output"})
 		}
-		cmd := exec.Command(duckdb, append(attach, sqlFormats[format]...)...)
+		cmd := exec.Command(duckdb, slices.Concat(attach, macros, sqlFormats[format])...)
 		cmd.Env = append(os.Environ(), "NYALA_TOKEN="+client.Token)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, p.stdout, p.stderr
 		if len(statements) == 0 && isTerminal(p.stdin) { // DuckDB's prompt needs the real terminal

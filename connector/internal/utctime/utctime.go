@@ -2,6 +2,86 @@ package utctime
 
 // The statements that prepare a session.
 
-// Setup returns statements that a session runs once, and that print nothing. duckdbVersion is the result
-// of version(), such as "v1.5.5". A version that is not tested gets no statements.
-func Setup(duckdbVersion string) string { return "" }
+import (
+	"embed"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+)
+
+// testedVersion is the only version whose calls are replaced, because the macros depend on details of its binder.
+const testedVersion = "v1.5.5"
+
+// Schema has the macros of Setup: one with the name of each function that Replaces reports, and DateCast.
+const Schema = "memory.utc"
+
+// DateCast is the macro for a cast to date.
+const DateCast = Schema + ".as_date"
+
+// partFunctions take a time, and return a part of it.
+var partFunctions = []string{
+	"epoch", "second", "minute", "hour", "day", "dayofmonth", "dayofweek", "weekday", "isodow", "dayofyear", "dayname",
+	"week", "weekofyear", "yearweek", "month", "monthname", "last_day", "quarter", "year", "isoyear",
+}
+
+var functions = append([]string{"date_trunc", "datetrunc", "date_part", "datepart", "strftime", "time_bucket"}, partFunctions...)
+
+// Replaces reports whether Schema has a macro for a function, whose name is in lower case.
+func Replaces(function string) bool { return slices.Contains(functions, function) }
+
+// Setup returns statements that a session runs once, and that print nothing. They create Schema.
+// duckdbVersion starts with v1.5. Unless it is the tested one, the macros call the built-in functions.
+func Setup(duckdbVersion string) string {
+	return script{Schema: Schema, IsTested: duckdbVersion == testedVersion, Parts: partFunctions}.render("fast.sql")
+}
+
+// MayHelp reports whether a query names a function that SetupShell replaces. It also rules out
+// named arguments, whose names a built-in function ignores and a macro does not.
+func MayHelp(query string) bool {
+	if strings.Contains(query, ":=") || strings.Contains(query, "=>") {
+		return false
+	}
+	return regexp.MustCompile(`(?i)\b(extract|` + strings.Join(functions, "|") + `)\s*\(`).MatchString(query)
+}
+
+// SetupShell returns statements after which calls use the macros without naming them, in statements
+// that read only the given tables. The statements print nothing, and must follow USE nyala.main. A
+// version that is not tested gets none.
+func SetupShell(duckdbVersion string, tables []string) string {
+	if duckdbVersion != testedVersion {
+		return ""
+	}
+	s := script{Schema: "nyala_utc.fast", IsTested: true, Parts: partFunctions, Functions: strings.Join(functions, "|")}
+	for _, table := range tables {
+		if len(s.Tables) < tablesBytesMax {
+			s.Tables += " " + strings.ReplaceAll(strings.ToLower(table), "'", "''")
+		}
+	}
+	return s.render("shell.sql")
+}
+
+// tablesBytesMax keeps the statements within the 128 KiB that Linux allows for an argument.
+const tablesBytesMax = 64 << 10
+
+//go:embed *.sql
+var templates embed.FS
+
+// script is the input of the templates.
+type script struct {
+	Schema    string
+	IsTested  bool
+	Parts     []string
+	Functions string // separated by |
+	Tables    string // separated by spaces
+}
+
+// render returns a template's statements without their comments.
+func (s script) render(name string) string {
+	var text strings.Builder
+	t := template.New("").Funcs(template.FuncMap{"words": strings.Fields})
+	if err := template.Must(t.ParseFS(templates, "*.sql")).ExecuteTemplate(&text, name, s); err != nil {
+		panic(err)
+	}
+	return regexp.MustCompile(`(?m)^\s*--.*\n`).ReplaceAllString(text.String(), "")
+}

@@ -37,7 +37,7 @@ const dashboardRows = `id,event_time,country,price
 `
 
 // block returns the first code block of a page that contains a text.
-func block(t *testing.T, page, containing string) string {
+func block(t testing.TB, page, containing string) string {
 	text, err := os.ReadFile(filepath.Join("..", "..", "..", page))
 	rig.Check(t, err)
 	for _, m := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
@@ -50,9 +50,9 @@ func block(t *testing.T, page, containing string) string {
 }
 
 // checkPins expects the versions that a text installs to be the tested ones.
-func checkPins(t *testing.T, text string) { checkPinsIn(t, "requirements.txt", text) }
+func checkPins(t testing.TB, text string) { checkPinsIn(t, "requirements.txt", text) }
 
-func checkPinsIn(t *testing.T, requirements, text string) {
+func checkPinsIn(t testing.TB, requirements, text string) {
 	tested, err := os.ReadFile(requirements)
 	rig.Check(t, err)
 	pins := regexp.MustCompile(`[\w-]+==[\d.]+`).FindAllString(text, -1)
@@ -68,7 +68,7 @@ func checkPinsIn(t *testing.T, requirements, text string) {
 
 // installExtensions runs the offline installation of docs/query/engines.md in a new home, which it returns. The
 // packages are already there.
-func installExtensions(t *testing.T) string {
+func installExtensions(t testing.TB) string {
 	bin, home := filepath.Dir(python(t, "requirements.txt").Path), t.TempDir()
 	pip, script, _ := strings.Cut(block(t, "docs/query/engines.md", "INSTALL"), "\n")
 	checkPins(t, pip)

@@ -41,6 +41,7 @@ func (s Statement) Adapt(arguments []string) Query {
 			a.adaptName(i)
 		}
 	}
+	a.useTimeMacros()
 	return Query{SQL: a.String(), UsesCatalog: a.usesCatalog, names: namesIn(s)}
 }
 

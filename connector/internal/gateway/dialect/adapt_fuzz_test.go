@@ -60,5 +60,6 @@ func literals(s Statement, argument string) (texts []string) {
 			texts = append(texts, t.Text)
 		}
 	}
-	return texts
+	// The unit of EXTRACT becomes a string.
+	return slices.DeleteFunc(texts, func(text string) bool { return slices.Contains(extractUnits, strings.Trim(text, "'")) })
 }

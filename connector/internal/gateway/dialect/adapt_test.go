@@ -32,7 +32,7 @@ var adaptations = []struct{ text, want string }{
 	{`where (a || b)::regclass = cast(c as regclass)`, `where regclass((a || b)) = regclass(c)`},
 	{`from system.gaps join "system"."gaps" on true, system.x`, `from nyala.system.gaps join nyala.system."gaps" on true, nyala.system.x`},
 	{`from (system.gaps cross join b)`, `from (nyala.system.gaps cross join b)`},
-	{`select extract(day from system.at), a is distinct from system.b, system.c from t order by 1, system.cpu`, ""},
+	{`select extract(era from system.at), a is distinct from system.b, system.c from t order by 1, system.cpu`, ""},
 	{`from nyala.system.gaps, main.events, unnest(system.disks)`, ""},
 	{`select "main"."events".* from main.events`, `select "events".* from main.events`},
 	{`from nyala.information_schema.tables`, `from memory.pg_information.tables`},

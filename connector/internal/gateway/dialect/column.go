@@ -44,7 +44,7 @@ func namesIn(s Statement) names {
 // ColumnName returns PostgreSQL's name for a column that DuckDB has named after its expression, such as
 // sum for sum(x). It returns other names unchanged.
 func ColumnName(duckdbName string) string {
-	tokens, err := tokenize(duckdbName)
+	tokens, err := tokenize(withDateCasts(duckdbName))
 	if err != nil {
 		return duckdbName
 	}
