@@ -4,7 +4,9 @@
 // installed into the user's cache directory, at the versions in pom.xml and requirements.txt.
 //
 // Before that, it runs YCSB against Nyala and HBase (ycsb.go), and compares gets, short scans and
-// puts with Kudu's (random.go). The directory ycsb has YCSB's bindings for both systems.
+// puts with Kudu's (random.go). The directory ycsb has YCSB's bindings for both systems. It also
+// runs a dashboard's queries through the SQL gateway and in ClickHouse (dashboard.go). That part needs
+// only Python, and has the versions of test/interop/engines/requirements.txt.
 //
 // The systems run one at a time, each with new data directories and a new consumer group. A peer's
 // clock starts when its servers run and its table exists. Nyala's starts with its processes, so it

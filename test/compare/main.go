@@ -71,6 +71,11 @@ func compare(ctx context.Context, o options) error {
 			return err
 		}
 	}
+	if o.only == "" || o.only == "dashboard" {
+		if err := compareDashboards(ctx, o); err != nil || o.only == "dashboard" {
+			return err
+		}
+	}
 	return compareColumnStores(ctx, o.binaries[0], o.only, o.events, o.runs)
 }
 

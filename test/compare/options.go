@@ -27,9 +27,9 @@ type options struct {
 func parseOptions(args []string) (o options, err error) {
 	f := flag.NewFlagSet("compare", flag.ExitOnError)
 	binaries := f.String("binary", "./nyala", "the nyala program; with -only ycsb, a list to measure each in turn")
-	f.StringVar(&o.only, "only", "", "run only one part: ycsb, random or ingest")
+	f.StringVar(&o.only, "only", "", "run only one part: ycsb, dashboard, random or ingest")
 	f.IntVar(&o.runs, "runs", 3, "runs of each measurement; the tables have the medians")
-	f.Int64Var(&o.events, "events", 4_000_000, "ingest: number of events in the topic")
+	f.Int64Var(&o.events, "events", 4_000_000, "ingest and dashboard: number of events")
 	systems := f.String("systems", "nyala,hbase", "ycsb: the systems")
 	names := f.String("workloads", "C,B,A,E", "ycsb: the workloads that follow the load, in order; may be empty")
 	f.Int64Var(&o.rows, "rows", 1_000_000, "ycsb: number of rows to load")
@@ -54,7 +54,8 @@ func (o options) validate(arguments []string) error {
 		}
 	}
 	need(len(arguments) == 0, "got the arguments %q, want only flags", arguments)
-	need(slices.Contains([]string{"", "ycsb", "random", "ingest"}, o.only), "-only %s: want ycsb, random or ingest", o.only)
+	need(slices.Contains([]string{"", "ycsb", "dashboard", "random", "ingest"}, o.only),
+		"-only %s: want ycsb, dashboard, random or ingest", o.only)
 	need(o.events > 0 && min(o.runs, o.seconds, o.warmUp) > 0, "want -events, -runs, -seconds and -warm-up of at least 1")
 	need(o.rows >= loadThreads, "-rows %d: want at least %d", o.rows, loadThreads)
 	need(len(o.binaries) == 1 || o.only == "ycsb", "-binary: a list needs -only ycsb")

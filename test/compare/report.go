@@ -45,11 +45,9 @@ func report(w io.Writer, b backlog, systems []*system) error {
 		}
 	}
 	notes = append(notes, "Compactions that Nyala finished in a run: "+strings.Join(compactions, ", ")+".")
-	load, _ := os.ReadFile("/proc/loadavg") // it is only a note
-	first, _, _ := strings.Cut(string(load), " ")
 	_, err := fmt.Fprintf(w, "%s reference events in %d partitions of Kafka %s, lz4; median of %d\n"+
 		"%d cores, shared by all processes and the broker; load %s at the end. CPU excludes the broker.\n\n%s\n\n%s\n",
-		humanize.Comma(b.events), partitions, kafka.Version, len(systems[0].runs), runtime.NumCPU(), first, t.Render(),
+		humanize.Comma(b.events), partitions, kafka.Version, len(systems[0].runs), runtime.NumCPU(), loadAverage(), t.Render(),
 		strings.Join(notes, "\n\n"))
 	return err
 }
@@ -66,6 +64,12 @@ func reportRandom(w io.Writer, ours, kudu rates) error {
 	_, err := fmt.Fprintf(w, "%s flushed rows in 4 tablets, 3 replicas, fsync; median of %d. The clients share the %d cores.\n\n%s\n\n",
 		humanize.Comma(randomRows), len(ours[operations[0].name]), runtime.NumCPU(), t.Render())
 	return err
+}
+
+func loadAverage() string {
+	load, _ := os.ReadFile("/proc/loadavg") // it is only a note
+	first, _, _ := strings.Cut(string(load), " ")
+	return first
 }
 
 func median(all []float64) float64 {
