@@ -130,7 +130,7 @@ func (c *session) start(p *portal) error {
 		return err
 	}
 	if p.statement.columns == nil {
-		err = c.remember(p.statement, columns, p.arguments)
+		err = c.recordColumns(p.statement, columns, p.arguments)
 	} else {
 		err = p.checkColumns(columns)
 	}

@@ -66,8 +66,8 @@ type Server struct {
 
 var (
 	errStopping = sqlstate.Errorf(sqlstate.AdminShutdown, "the gateway is stopping: connect again")
-	errNeedsTLS = sqlstate.Errorf(sqlstate.InvalidAuthorization, "the cluster is secured, so the gateway needs --cert-file and --key-file: "+
-		"nyala access cert --sql HOST creates them")
+	errNeedsTLS = sqlstate.Errorf(sqlstate.InvalidAuthorization,
+		"the cluster is secured, so the gateway needs --cert-file and --key-file: nyala access cert --sql HOST creates them")
 )
 
 // New checks the certificate, the nodes that respond, and DuckDB's confinement. The cluster may still be down.

@@ -84,8 +84,8 @@ func (s *settings) set(name, value string, isLocal bool) error {
 }
 
 func unknownSetting(name string) error {
-	return sqlstate.Errorf(sqlstate.UndefinedObject, "the gateway has no setting %.100q: it applies TimeZone, statement_timeout and search_path",
-		name)
+	return sqlstate.Errorf(sqlstate.UndefinedObject,
+		"the gateway has no setting %.100q: it applies TimeZone, statement_timeout and search_path", name)
 }
 
 func (s *settings) resetAll() {

@@ -93,14 +93,14 @@ func (c *session) checkHeld(size int) error {
 		size += len(name) + p.size()
 	}
 	if size > heldBytesMax || len(c.statements)+len(c.portals) >= heldMax {
-		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "a connection can hold %d prepared statements and portals, of %d MiB together: "+
-			"close some", heldMax, heldBytesMax>>20)
+		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded,
+			"a connection can hold %d prepared statements and portals, of %d MiB together: close some", heldMax, heldBytesMax>>20)
 	}
 	return nil
 }
 
-// remember stores the description that a client gets.
-func (c *session) remember(s *statement, columns []column, arguments []string) error {
+// recordColumns stores the description that a client gets.
+func (c *session) recordColumns(s *statement, columns []column, arguments []string) error {
 	described := statement{columns: columns, describedWith: arguments}
 	if err := c.checkHeld(described.size()); err != nil {
 		return err
@@ -152,7 +152,7 @@ func (c *session) describeWithoutArguments(s *statement) error {
 		return err
 	}
 	cur.close()
-	return c.remember(s, columns, arguments)
+	return c.recordColumns(s, columns, arguments)
 }
 
 func (c *session) sendColumns(columns []column, f formats) {

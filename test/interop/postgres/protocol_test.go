@@ -49,7 +49,8 @@ func TestPreparedStatementRejectsChangedColumns(t *testing.T) {
 	}
 	const all, some = "select * from events where id = $1", "select id, 'x' from events where id = $1"
 	rig.Check(t, cmp.Or(read(all), read(some)))
-	g.cluster.Define(t, strings.NewReplacer("name: a,", "name: b,", "name: events,", "name: events, dropped_columns: [a],").Replace(twoTables))
+	change := strings.NewReplacer("name: a,", "name: b,", "name: events,", "name: events, dropped_columns: [a],")
+	g.cluster.Define(t, change.Replace(twoTables))
 	g.cluster.Nyala(t, "apply", g.cluster.Config, "--yes")
 	c.await("select column_name from (describe events)", "id\nb")
 	if err := read(all); !isError(err, "0A000", "result type") {

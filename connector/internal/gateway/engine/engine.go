@@ -60,7 +60,8 @@ func startEngine(ctx context.Context, o Options, key Key, attaches bool) (*engin
 	rows, err := shell.run(ctx, script+lockScript(proxy)+settingsScript)
 	if err != nil {
 		e.close()
-		return nil, cmp.Or(context.Cause(ctx), proxy.Failure(), fmt.Errorf("engine: set up DuckDB: %v: restart the gateway if it has changed", err))
+		err = fmt.Errorf("engine: set up DuckDB: %v: restart the gateway if it has changed", err)
+		return nil, cmp.Or(context.Cause(ctx), proxy.Failure(), err)
 	}
 	e.settings = fmt.Sprint(rows)
 	return e, nil

@@ -66,7 +66,8 @@ func TestRequestFailsOverToAnotherNode(t *testing.T) {
 			defer cancel()
 			go c.Run(ctx)
 			var got string
-			if err := c.Get(ctx, "", "/", &got); got != "second" || c.Ready() != nil {
+			err := c.Get(ctx, "", "/", &got)
+			if got != "second" || c.Ready() != nil {
 				t.Errorf("no failover from a node that is %s: got %q, %v", state, got, err)
 			}
 		})
