@@ -27,6 +27,7 @@ type cluster struct {
 	config  string
 	kafka   *broker.Broker
 	nodes   launch.Nodes
+	gateway *gateway // set by startGateway, and reset by stopGateway
 	guard   *guard
 	exits   chan *launch.Exit // unexpected exits of the nodes
 }
@@ -103,8 +104,9 @@ func (c *cluster) start(n *launch.Node) error {
 	return err
 }
 
-// stop stops the running nodes gracefully.
+// stop stops the gateway and the running nodes gracefully.
 func (c *cluster) stop() error {
+	c.stopGateway()
 	return launch.Each(c.nodes, func(n *launch.Node) error {
 		if !n.Running() {
 			return nil
@@ -116,8 +118,9 @@ func (c *cluster) stop() error {
 	})
 }
 
-// close kills the nodes that are still running, and closes the broker.
+// close ends the processes that are still running, and closes the broker.
 func (c *cluster) close() error {
+	c.stopGateway()
 	c.nodes.Kill()
 	err := c.guard.close()
 	c.kafka.Close()

@@ -41,7 +41,7 @@ func Command() *cobra.Command {
 		Use:   "demo",
 		Short: "Run a local cluster, and verify that no row is lost or duplicated",
 		Long: `Runs three nodes, a Kafka broker and an event producer on this machine, until Ctrl-C or for the
-duration of --for.
+duration of --for. If DuckDB is installed, it also runs the SQL gateway, and prints a psql command.
 
 It then exports the table as Parquet, and looks for every produced record in the table and in the
 export. The exit status is 0 if each is present exactly once, and 3 if not. A second Ctrl-C skips

@@ -1,6 +1,7 @@
 // Package demo runs a complete cluster on one machine: three node processes, and a Kafka broker and
 // a producer in this process. At the end, it exports the table and verifies that each record is
 // present exactly once. The subcommands broker and produce stand in for Kafka in the tutorial.
+// If DuckDB is installed, a fourth process is the SQL gateway.
 //
 // The check is independent of the code under test. The producer keeps a hash of each event that the
 // broker acknowledged, by partition and offset (tally). Each row of a scan and of the exported

@@ -134,6 +134,7 @@ func (d *demo) show(ctx context.Context, end <-chan struct{}, temporary bool) er
 	if err := d.await(ctx, end); err != nil {
 		return err
 	}
+	d.offerSQL(ctx, end)
 	ctx, abort := context.WithCancelCause(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { d.restartEnded(ctx, abort) })
@@ -195,8 +196,12 @@ func (d *demo) suggest() {
 	for _, line := range []string{"status%s", "scan events%s --limit 5", "scan events%s --where 'tenant = 7' --count", "offsets%s"} {
 		s.printf("  %s", s.in(bold, os.Args[0]+" "+fmt.Sprintf(line, server)))
 	}
-	sql := os.Args[0] + " sql" + server + ` "select country, count(*) from events group by 1"`
+	const query = `"select country, count(*) from events group by 1"`
+	sql := os.Args[0] + " sql" + server + " " + query
 	s.printf("  %s    # needs duckdb on the PATH", s.in(bold, sql))
+	if c.gateway != nil {
+		s.printf("  %s", s.in(bold, "psql "+c.gateway.url()+" -c "+query))
+	}
 	if d.options.chaos {
 		s.printf("while %s is down, use --server %s", c.nodes[0].ID, c.nodes[1].HTTP)
 	}

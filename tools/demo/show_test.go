@@ -52,7 +52,7 @@ func (u *eagerUser) Write(p []byte) (int, error) {
 }
 
 // TestDemo runs a short but complete demo with real processes. DuckDB is replaced by a script that
-// succeeds, so nyala sql only shows that the catalog responds.
+// succeeds, so nyala sql only shows that the catalog responds, and the gateway does not start.
 func TestDemo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts node processes, and runs in real time")
@@ -77,6 +77,9 @@ func TestDemo(t *testing.T) {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it did not say %q:\n%s", want, out.String())
 		}
+	}
+	if text := out.String(); strings.Count(text, "pip install duckdb-cli") != 1 || strings.Contains(text, "postgresql://") {
+		t.Errorf("want one command that installs DuckDB, and no address of a gateway:\n%s", text)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "exports", "events", "_manifest.json")); err != nil {
 		t.Error(err)
