@@ -66,11 +66,12 @@ build: ## ./nyala for this machine
 	@[ -x nyala ] || echo 'building nyala; the first build takes a few minutes, because it downloads and compiles the libraries'
 	$(GO) build -o nyala .
 
-install: build ## nyala, its systemd unit, example files and the manual, below PREFIX=/usr/local
+install: build ## nyala, its systemd units, example files and the manual, below PREFIX=/usr/local
 	mkdir -p $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system $(DESTDIR)$(PREFIX)/share/nyala
 	cp nyala $(DESTDIR)$(PREFIX)/bin/nyala
 	sed 's|/usr/bin/|$(PREFIX)/bin/|' packaging/nyala@.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/nyala@.service
-	cp configs/examples/*.yaml $(DESTDIR)$(PREFIX)/share/nyala/
+	sed 's|/usr/bin/|$(PREFIX)/bin/|' packaging/nyala-sql.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/nyala-sql.service
+	cp configs/examples/*.yaml packaging/nyala-sql.env $(DESTDIR)$(PREFIX)/share/nyala/
 	cp -R packaging/container packaging/helm packaging/monitoring $(DESTDIR)$(PREFIX)/share/nyala/
 	mkdir -p $(DESTDIR)$(PREFIX)/share/doc/nyala/configs
 	ln -sfn ../../nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/packaging
@@ -91,23 +92,31 @@ dist: nfpm ## all files of a release, in bin/dist; needs python3 with venv, a JD
 	@rm -rf $(BIN)/dist
 	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/dist wheel jar chart $(PLATFORMS)
 
-test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, file, dpkg-deb and rpm
+test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, file, dpkg-deb, rpm and systemd
 	packaging/test $(VERSION) $(BIN)/dist $(PLATFORMS)
 
-.PHONY: image test-containers test-monitoring
+.PHONY: image-context image image-sql test-containers test-monitoring
 IMAGE  ?= localhost/nyala:dev
 ENGINE ?= docker
 ARCH   ?= $(shell $(GO) env GOARCH)
-image: ## the container image; IMAGE=localhost/nyala:dev ENGINE=docker (or podman, buildah) ARCH=arm64
+IMAGE_SQL ?= localhost/nyala-sql:dev
+image-context:
 	GOOS=linux GOARCH=$(ARCH) $(GO) build -ldflags '-s -w -X nyala/connector/command.version=$(VERSION)' -o $(BIN)/nyala-image .
 	packaging/container/context $(BIN)/nyala-image $(BIN)/image
+
+image: image-context ## the container image; IMAGE=localhost/nyala:dev ENGINE=docker (or podman, buildah) ARCH=arm64
 	$(ENGINE) build --platform linux/$(ARCH) --label org.opencontainers.image.version=$(VERSION) \
 		--file $(BIN)/image/Containerfile --tag $(IMAGE) $(BIN)/image
 
-test-containers: ## the image, Compose file and Helm chart; needs root on Linux, buildah, umoci, runc, openssl and micromamba
+image-sql: image-context ## the SQL gateway's image, with DuckDB; needs python3 with venv; IMAGE_SQL=localhost/nyala-sql:dev SQL_BASE=IMAGE
+	packaging/container/context-sql $(ARCH) $(BIN)/image
+	$(ENGINE) build --platform linux/$(ARCH) --label org.opencontainers.image.version=$(VERSION) \
+		$(if $(SQL_BASE),--build-arg BASE=$(SQL_BASE)) --file $(BIN)/image/Containerfile-sql --tag $(IMAGE_SQL) $(BIN)/image
+
+test-containers: ## the images, Compose file and Helm chart; needs root on Linux, buildah, umoci, runc, openssl, python3 with venv and micromamba
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/manual/containers $(ARGS)
 
-test-monitoring: ## the alert rules and the dashboard; needs prometheus and promtool
+test-monitoring: ## the alert rules and the dashboard; needs prometheus, promtool and python3 with venv
 	$(GOTEST) -tags foreign -count 1 ./test/interop/prometheus
 
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"

@@ -102,6 +102,7 @@ need() {
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
 		python3) packages+=(python3 python3-venv) ;;
+		systemd-analyze) packages+=(systemd) ;;
 		fsfreeze | nsenter | setpriv | unshare) packages+=(util-linux) ;;
 		*) packages+=("$program") ;;
 		esac

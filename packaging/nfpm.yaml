@@ -14,6 +14,8 @@ contents:
   - {src: "nyala", dst: /usr/bin/nyala, file_info: {mode: 0755}}
   - {src: "nyala.yaml", dst: /etc/nyala/nyala.yaml, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "nyala@.service", dst: /usr/lib/systemd/system/nyala@.service, file_info: {mode: 0644}}
+  - {src: "nyala-sql.service", dst: /usr/lib/systemd/system/nyala-sql.service, file_info: {mode: 0644}}
+  - {src: "nyala-sql.env", dst: /etc/nyala-sql/environment, type: config|noreplace, file_info: {mode: 0644}}
   - {src: "sysusers.conf", dst: /usr/lib/sysusers.d/nyala.conf, file_info: {mode: 0644}}
   - {src: "completion/nyala.bash", dst: /usr/share/bash-completion/completions/nyala, file_info: {mode: 0644}}
   - {src: "completion/_nyala", dst: /usr/share/zsh/vendor-completions/_nyala, file_info: {mode: 0644}}

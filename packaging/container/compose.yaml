@@ -35,6 +35,24 @@ services:
     ports: ["127.0.0.1:7483:7481"]
     volumes: [n3:/var/lib/nyala, ./nyala.yaml:/etc/nyala/nyala.yaml:ro]
 
+  # The SQL gateway. Run `make image-sql`, and then `docker compose --profile sql up`.
+  sql:
+    profiles: [sql]
+    image: localhost/nyala-sql:dev
+    command: sql --listen :5432 --http :7490 --server n1:7481,n2:7481,n3:7481 --concurrency 2 --memory 256MiB --log-format json
+    ports: ["127.0.0.1:${NYALA_SQL_PORT:-5432}:5432", "127.0.0.1:7490:7490"]
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: [no-new-privileges:true]
+    mem_limit: 3200m # 3 x concurrency x (1.25 x memory + 128 MiB) for DuckDB, and 512 MiB for the gateway
+    stop_grace_period: 35s
+    restart: unless-stopped
+    depends_on: [n1, n2, n3]
+    healthcheck: # the image has no curl
+      test: [CMD, duckdb, -c, "SET force_download = true; SET http_retries = 0; FROM read_csv('http://127.0.0.1:7490/ready')"]
+      interval: 10s
+      start_period: 1m
+
   kafka:
     image: &kafka docker.io/apache/kafka:4.3.1
     ports: ["127.0.0.1:9092:9094"]

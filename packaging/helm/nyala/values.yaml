@@ -4,7 +4,7 @@ image: ""                      # required: the image that `make image` built, in
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []           # names of secrets
 
-nodes: 3                       # listed in the configuration; a change restarts no pod
+nodes: 3                       # listed in the configuration; a change restarts no node
 pods: null                     # running; by default all nodes. Set it while new nodes lack a certificate
 updateStrategy: RollingUpdate  # or OnDelete: an upgrade restarts no pod, and is allowed while one is down
 clusterDomain: cluster.local
@@ -38,3 +38,17 @@ podAnnotations: {}
 env: []                        # for ${env:NAME} in config
 volumes: []                    # for further files, such as Kafka's credentials
 volumeMounts: []
+
+# The SQL gateway. Of the nodes' settings for pods, it shares only imagePullPolicy and imagePullSecrets.
+sql:
+  enabled: false
+  image: ""                    # required: the image that `make image-sql` built, in your registry
+  replicas: 2
+  tlsSecret: ""                # has the gateway's own tls.crt and tls.key; by default NAME-sql-tls
+  concurrency: 2               # statements at a time in each pod
+  memoryMiB: 512               # for each statement
+  resources: {}                # by default one core, and the memory that the two values above can need
+  args: []                     # further flags of nyala sql, such as --timeout=1m
+  nodeSelector: {}
+  tolerations: []
+  podAnnotations: {}

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dustin/go-humanize"
+
 	"nyala/test/internal/rig"
 )
 
@@ -40,7 +42,8 @@ func startKubernetes(t *testing.T) {
 		--tls-cert-file DIR/server.crt --tls-private-key-file DIR/accounts.key --service-account-issuer test
 		--service-account-key-file DIR/accounts.key --service-account-signing-key-file DIR/accounts.key`)
 	await(t, "the API server is ready", prints("ok", `kubectl get --raw /readyz`))
-	start(`kube-controller-manager --secure-port 0 --leader-elect=false --controllers statefulset,serviceaccount,disruption,garbagecollector
+	start(`kube-controller-manager --secure-port 0 --leader-elect=false
+		--controllers statefulset,deployment,replicaset,serviceaccount,disruption,garbagecollector
 		--kubeconfig ` + os.Getenv("KUBECONFIG"))
 	sh(`kubectl create namespace prod; kubectl label namespace prod pod-security.kubernetes.io/enforce=restricted`)
 	await(t, "the service account exists", prints("serviceaccount/default", `kubectl get serviceaccount default -o name`))
@@ -54,7 +57,8 @@ type pod struct {
 		Containers                    []struct {
 			LivenessProbe, ReadinessProbe struct{ HTTPGet struct{ Path, Port string } }
 
-			Env []struct {
+			Args []any
+			Env  []struct {
 				Name, Value string
 				ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 			}
@@ -95,17 +99,24 @@ func schedule(name string) pod {
 	return get[pod]("pod", name)
 }
 
-// prepare does a kubelet's work for a pod: it fills the volumes, and describes the container.
+// prepare is preparePod for a node, which also has a DNS name.
 func (s *site) prepare(name string) *container {
-	p := schedule(name)
-	spec := p.Spec
-	k := spec.Containers[0]
+	spec := get[pod]("pod", name).Spec
 	peers := get[struct{ Spec object }]("service", spec.Subdomain).Spec
 	if peers["clusterIP"] != "None" || peers["publishNotReadyAddresses"] != true {
 		s.t.Fatalf("pods that are not ready get no DNS name from %v", peers)
 	}
-	c := &container{hostname: spec.Hostname, dnsName: spec.Hostname + "." + spec.Subdomain + ".prod.svc.cluster.local",
-		memory: int64(rig.Must(strconv.Atoi(strings.TrimSuffix(k.Resources.Limits.Memory, "Gi")))) << 30}
+	c := s.preparePod(name)
+	c.hostname, c.dnsName = spec.Hostname, spec.Hostname+"."+spec.Subdomain+".prod.svc.cluster.local"
+	return c
+}
+
+// preparePod does a kubelet's work for a pod: it fills the volumes, and describes the container.
+func (s *site) preparePod(name string) *container {
+	p := schedule(name)
+	spec := p.Spec
+	k := spec.Containers[0]
+	c := &container{pod: name, args: k.Args, memory: int64(rig.Must(humanize.ParseBytes(k.Resources.Limits.Memory)))}
 	for _, v := range k.Env {
 		if label, ok := strings.CutPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels"); ok {
 			v.Value = p.Metadata.Labels[strings.Trim(label, "[']")]
@@ -143,7 +154,7 @@ func (s *site) prepare(name string) *container {
 // awaitProbes waits until a pod passes its probes, which use neither TLS nor a token.
 func (s *site) awaitProbes(c *container) {
 	s.t.Helper()
-	k, ports := get[pod]("pod", c.hostname).Spec.Containers[0], map[string]int{}
+	k, ports := get[pod]("pod", c.pod).Spec.Containers[0], map[string]int{}
 	for _, p := range k.Ports {
 		ports[p.Name] = p.ContainerPort
 	}
@@ -223,10 +234,12 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 		s.awaitProbes(s.all[i])
 	}
 	s.ingest("the nodes have moved")
+	s.checkChartGateway()
 
 	// The other branches of the templates.
 	sh(`helm template open $1 --set image=nyala:test,nodes=1,access.enabled=false,antiAffinity=preferred,storage.className=fast \
 		--set zoneSpread=required,racks.open-0=a \
+		--set 'sql.enabled=true,sql.image=sql,sql.replicas=0,sql.args={--timeout=1m},sql.podAnnotations.a=b,sql.nodeSelector.a=b' \
 		--set 'imagePullSecrets={pull},serviceAccountName=default,podAnnotations.a=b,nodeSelector.a=b,tolerations[0].operator=Exists' \
 		--set 'env[0].name=A,volumes[0].name=a,volumes[0].secret.secretName=a,volumeMounts[0].name=a,volumeMounts[0].mountPath=/a' |
 		kubectl apply --validate=strict -f -`, chart)
@@ -285,6 +298,11 @@ func TestChartRejectsWrongValues(t *testing.T) {
 		"pods=4":               "pods cannot exceed nodes",
 		"cluster.replicas=5":   "cannot exceed nodes",
 		"access.tlsSecret=tls": "no effect",
+
+		"sql.enabled=true":                          "sql.image is missing",
+		"sql.memory=1Gi":                            "'memory' not allowed",
+		"sql.enabled=true,sql.tlsSecret=db-tls":     "the nodes' secret",
+		"sql.enabled=true,sql.args={--memory=8GiB}": "use sql.concurrency and sql.memoryMiB",
 	} {
 		_, err := try(`helm template db $1 --set image=nyala:test,access.enabled=false --set "$2"`, chart, values)
 		if !strings.Contains(fmt.Sprint(err), want) {

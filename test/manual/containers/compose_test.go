@@ -4,6 +4,7 @@ package containers
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -11,18 +12,25 @@ import (
 	"nyala/test/internal/rig"
 )
 
+const composeFile = "../../../packaging/container/compose.yaml"
+
+func TestComposeOmitsTheGatewayByDefault(t *testing.T) {
+	rig.Check(t, prints("kafka n1 n2 n3 topic", `docker-compose --file $1 config --services | sort | xargs`, composeFile)())
+}
+
 func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 	var project struct {
 		Services map[string]struct {
 			Hostname    string
 			Memory      int64 `json:"mem_limit,string"`
 			ReadOnly    bool  `json:"read_only"`
+			Command     []any
 			Tmpfs       []string
 			Volumes     []struct{ Type, Source, Target string }
 			Healthcheck struct{ Test []string }
 		}
 	}
-	config := sh(`docker-compose --file ../../../packaging/container/compose.yaml config --format json`)
+	config := sh(`docker-compose --file $1 --profile sql config --format json`, composeFile)
 	rig.Check(t, json.Unmarshal([]byte(config), &project))
 	s := newSite(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
@@ -42,6 +50,16 @@ func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 		}
 		s.all = append(s.all, c)
 	}
+	service := project.Services["sql"]
+	sql := &container{image: sqlImage, hostname: "sql", args: service.Command, memory: service.Memory, readOnly: service.ReadOnly}
+	checkGateway := func() error { _, err := s.exec(sql, service.Healthcheck.Test[1:]...); return err }
+	s.gateways = append(s.gateways, sql)
+	s.start(sql, 10)
+	await(t, "the gateway is unhealthy without nodes", func() error {
+		err := checkGateway()
+		return rig.Expect(strings.Contains(fmt.Sprint(err), "HTTP 503"), "got %v, want status 503", err)
+	})
+
 	n1, n2, n3 := s.all[0], s.all[1], s.all[2]
 	for i, c := range s.all {
 		s.start(c, 11+i)
@@ -51,6 +69,8 @@ func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 	healthCheck := project.Services["n1"].Healthcheck.Test[1:]
 	await(t, "the health check passes", func() error { _, err := s.exec(n1, healthCheck...); return err })
 	rig.Must(s.exec(n1, "nyala", "export", "events", "--to", "/tmp/events"))
+	await(t, "the gateway's health check passes", checkGateway)
+	s.awaitRowsBySQL(sql, "the gateway serves the rows")
 
 	s.unplug(n3)
 	for range 3 { // the first failures change how n1 queries n3
@@ -77,4 +97,6 @@ func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 		s.start(c, 31+i)
 	}
 	s.ingest("all nodes have new addresses")
+	s.awaitRowsBySQL(sql, "the gateway follows them")
+	s.stop(sql)
 }

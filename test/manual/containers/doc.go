@@ -1,4 +1,4 @@
-// Package containers tests the image, the Compose file and the Helm chart. Run it with make
+// Package containers tests the images, the Compose file and the Helm chart. Run it with make
 // test-containers, as root on Linux.
 //
 // It needs no container engine and no kubelet. The test reads what Compose and Kubernetes make of the

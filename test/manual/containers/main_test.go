@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ import (
 	"nyala/tools/child"
 )
 
-// built is the directory with the binary and the unpacked image. It is set only inside the namespace.
+// built is the directory with the binary and the unpacked images. It is set only inside the namespace.
 var built = os.Getenv("NYALA_CONTAINERS_BUILT")
 
 // gateway is the address of the test and its broker. No route leads to the machine's networks.
@@ -29,6 +30,24 @@ func TestMain(m *testing.M) {
 	sh(`ip link set lo up; ip link add hub address 02:00:00:00:00:01 type bridge; ip address add $1/24 dev hub; ip link set hub up`, gateway)
 	os.Exit(m.Run())
 }
+
+// buildImages takes the directory, the binary and the architecture. To need no registry, it gives
+// the SQL gateway's image a base with only this machine's glibc and libstdc++.
+const buildImages = `
+../../../packaging/container/context "$2" "$1/context"
+../../../packaging/container/context-sql $3 "$1/context"
+cd "$1"
+buildah="buildah --root $1/storage --runroot $1/run --storage-driver vfs"
+base=$($buildah from scratch)
+find context/duckdb -type f | xargs ldd | grep -oE '/[^ ]*/(ld-linux[^ ]*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)\.so\.[0-9])' |
+	sort -u | xargs cp --dereference --parents --target-directory "$($buildah mount $base)"
+$buildah commit $base localhost/base
+$buildah bud --isolation chroot --tag image context
+$buildah bud --isolation chroot --tag image-sql --pull-never --build-arg BASE=localhost/base --file context/Containerfile-sql context
+for name in image image-sql; do
+	$buildah push $name oci:oci:$name
+	umoci unpack --image oci:$name $name
+done`
 
 func buildAndRerun() int {
 	if os.Getuid() != 0 {
@@ -45,11 +64,7 @@ func buildAndRerun() int {
 		path += ":" + filepath.Dir(rig.Must(foreign.Conda(p[0], p[1], p[2])))
 	}
 	rig.Must(0, os.Setenv("CGO_ENABLED", "0"))
-	sh(`../../../packaging/container/context "$2" "$1/context"; cd "$1"
-		buildah="buildah --root $1/storage --runroot $1/run --storage-driver vfs"
-		$buildah bud --isolation chroot --tag nyala context
-		$buildah push nyala oci:oci:nyala
-		umoci unpack --image oci:nyala image`, dir, rig.Must(rig.Build(dir)))
+	sh(buildImages, dir, rig.Must(rig.Build(dir)), runtime.GOARCH)
 	cmd := exec.Command("unshare", append([]string{"--net"}, os.Args...)...)
 	cmd.Env = append(os.Environ(), "NYALA_CONTAINERS_BUILT="+dir, "PATH="+path+":"+os.Getenv("PATH"), "KUBECONFIG="+dir+"/kubeconfig",
 		"HOME="+dir)

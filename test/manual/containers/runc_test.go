@@ -3,11 +3,14 @@
 package containers
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,6 +25,9 @@ type object = map[string]any
 // container is what Compose or Kubernetes asks a runtime for. The image supplies the rest.
 type container struct {
 	hostname, dnsName string
+	pod               string // its name in Kubernetes
+	image             string // a directory in built; by default the nodes' image
+	args              []any  // replace the image's CMD
 	memory            int64
 	readOnly          bool
 	env               []any // NAME=value
@@ -39,7 +45,8 @@ type site struct {
 	t        *testing.T
 	dir      string
 	token    string
-	all      []*container
+	all      []*container // the nodes
+	gateways []*container // for SQL
 	producer *broker.Producer
 }
 
@@ -52,7 +59,7 @@ func newSite(t *testing.T) *site {
 	s.producer = rig.Must(broker.NewProducer(broker.ProducerOptions{Brokers: b.Addresses(), Topic: "app-events", Partitions: partitions}))
 	t.Cleanup(s.producer.Close)
 	t.Cleanup(func() {
-		for _, c := range s.all {
+		for _, c := range slices.Concat(s.all, s.gateways) {
 			s.unplug(c)
 			if t.Failed() {
 				t.Logf("%s:\n%s", c.hostname, child.Tail(s.log(c), 25))
@@ -82,12 +89,16 @@ func (s *site) start(c *container, host int) {
 	}
 	rig.Must(0, os.WriteFile(s.dir+"/hosts", []byte(hosts), 0o644))
 
+	image := filepath.Join(built, cmp.Or(c.image, "image"))
 	var spec object
-	rig.Must(0, json.Unmarshal(rig.Must(os.ReadFile(built+"/image/config.json")), &spec))
+	rig.Must(0, json.Unmarshal(rig.Must(os.ReadFile(image+"/config.json")), &spec))
 	process := spec["process"].(object)
 	process["terminal"], process["noNewPrivileges"], process["capabilities"] = false, true, object{}
 	process["env"] = append(process["env"].([]any), c.env...)
-	spec["hostname"], spec["root"] = c.hostname, object{"path": built + "/image/rootfs", "readonly": c.readOnly}
+	if c.args != nil {
+		process["args"] = slices.Concat(process["args"].([]any)[:1], c.args)
+	}
+	spec["hostname"], spec["root"] = c.hostname, object{"path": image + "/rootfs", "readonly": c.readOnly}
 	spec["linux"].(object)["resources"].(object)["memory"] = object{"limit": c.memory}
 	own := *c
 	own.bind(s.dir+"/hosts", "/etc/hosts", "ro")
@@ -110,10 +121,12 @@ func (s *site) unplug(c *container) {
 	_, _ = s.runc("delete", "--force", s.id(c))
 }
 
+var stopped = regexp.MustCompile(`"(node|gateway) stopped"`)
+
 // stop sends SIGTERM, and waits for a graceful exit.
 func (s *site) stop(c *container) {
 	s.t.Helper()
-	stops := func() int { return strings.Count(string(rig.Must(os.ReadFile(s.log(c)))), `"node stopped"`) }
+	stops := func() int { return len(stopped.FindAll(rig.Must(os.ReadFile(s.log(c))), -1)) }
 	before := stops()
 	rig.Must(s.runc("kill", s.id(c), "TERM"))
 	await(s.t, c.hostname+" stops", func() error { _, err := s.runc("delete", s.id(c)); return err })

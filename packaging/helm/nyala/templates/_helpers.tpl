@@ -24,6 +24,22 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ .Values.access.tokensSecret | default (printf "%s-tokens" .Release.Name) }}
 {{- end -}}
 
+{{/* The gateway has another name, so that the nodes' services, budget and anti-affinity do not select its pods. */}}
+{{- define "nyala.sqlSelector" -}}
+app.kubernetes.io/name: nyala-sql
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "nyala.sqlLabels" -}}
+{{ include "nyala.sqlSelector" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end -}}
+
+{{/* Is empty if the gateway runs without TLS. */}}
+{{- define "nyala.sqlTLSSecret" -}}
+{{ .Values.sql.tlsSecret | default (.Values.access.enabled | ternary (printf "%s-sql-tls" .Release.Name) "") }}
+{{- end -}}
+
 {{/* nyala.yaml. The user's part stays text, because Helm would turn its integers into floats. */}}
 {{- define "nyala.config" -}}
 {{- $name := include "nyala.name" . -}}
@@ -77,9 +93,9 @@ access: open
 {{- pick .Values "cluster" "clusterDomain" "config" "access" | toJson | sha256sum -}}
 {{- end -}}
 
-{{/* Stays the same in an upgrade that only scales, and so restarts no pod. */}}
+{{/* Stays the same in an upgrade that only scales or changes the SQL gateway, and so restarts no node. */}}
 {{- define "nyala.rolloutChecksum" -}}
-{{- list .Chart.Version (omit .Values "nodes" "pods" "racks") | toJson | sha256sum -}}
+{{- list .Chart.Version (omit .Values "nodes" "pods" "racks" "sql") | toJson | sha256sum -}}
 {{- end -}}
 
 {{/*
