@@ -1,10 +1,11 @@
 # Prometheus alert rules for Nyala. They expect one scrape job for each cluster, with "nyala" in its name.
+# Its SQL gateways need another job, whose name also ends with "sql-gateway".
 # The pages that the remedies name are in the docs directory of the package.
 groups:
   - name: nyala
     rules:
       - alert: NyalaNodeDown
-        expr: up{job=~".*nyala.*"} == 0
+        expr: up{job=~".*nyala.*", job!~".*sql-gateway"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -13,7 +14,7 @@ groups:
           remedy: Read the error on the targets page of Prometheus. If the node is stopped, read its log and start it.
 
       - alert: NyalaUnreachable
-        expr: max by (job) (up{job=~".*nyala.*"}) == 0
+        expr: max by (job) (up{job=~".*nyala.*", job!~".*sql-gateway"}) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -258,3 +259,40 @@ groups:
           summary: The nodes of {{ $labels.job }} run {{ $value }} versions of Nyala.
           description: An upgrade was not finished. Features of a new data format wait until all nodes support it.
           remedy: Query nyala_build_info for the remaining nodes, and upgrade them; see "A rolling upgrade" in docs/operate/upgrade.md.
+
+      - alert: NyalaSQLNotReady
+        expr: min by (job, instance) (nyala_sql_ready == 0 or up{job=~".*nyala.*sql-gateway"} == 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The SQL gateway {{ $labels.instance }} is not ready, or cannot be scraped.
+          description: It is stopped, no node is ready, DuckDB does not start, its certificate has expired, or its clock is behind.
+          remedy: Request its /ready for the reason, and see "A gateway is not ready" in docs/operate/runbooks.md.
+
+      - alert: NyalaSQLStatementsFail
+        expr: >-
+          sum by (job, instance) (rate(nyala_sql_statements_total{result="failed"}[5m]))
+          > 0.05 * sum by (job, instance) (rate(nyala_sql_statements_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Over 5 % of the statements fail on the SQL gateway {{ $labels.instance }}.
+          description: The cluster does not serve a table, or DuckDB exits. Invalid and cancelled statements, and those over a limit, do not count.
+          remedy: Search the gateway's log for "statement failed", and see "Statements fail" in docs/operate/runbooks.md.
+
+      - alert: NyalaSQLStatementsWait
+        expr: quantile_over_time(0.5, nyala_sql_statements_waiting[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Statements wait for their turn most of the time on the SQL gateway {{ $labels.instance }}.
+          description: Slow statements use all of its --concurrency, or more arrive than it can run.
+          remedy: Search the gateway's log for "slow statement", and see "Statements wait" in docs/operate/runbooks.md.
+
+      - alert: NyalaSQLCertificateExpires
+        expr: nyala_sql_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the SQL gateway {{ $labels.instance }} has less than 14 days left.
+          description: It has not been renewed. Once it expires, clients reject it, and the gateway is not ready.
+          remedy: Run nyala access cert --sql HOST, and see "A gateway's certificate expires" in docs/operate/runbooks.md.

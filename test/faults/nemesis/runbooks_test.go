@@ -34,7 +34,7 @@ var incidents = map[string]func(*operator){
 }
 
 // withoutCommands are the runbooks that only explain. If one gets commands, it needs an incident.
-var withoutCommands = []string{"A broken link", "A mistaken recovery"}
+var withoutCommands = []string{"A broken link", "A mistaken recovery", "The SQL gateway"}
 
 // sections returns the sections of a page in docs/operate that start with prefix.
 func sections(t *testing.T, name, prefix string) []string {

@@ -51,6 +51,14 @@ const (
 	lagUnknown = `nyala_cluster_connector_lag_unknown{connector="app",`
 	expiry     = `nyala_certificate_expiry_timestamp_seconds{file="cert_file",`
 	lifetime   = `nyala_certificate_lifetime_seconds{file="cert_file",`
+
+	// The series of a SQL gateway name their job.
+	sqlJob        = `job="nyala-sql-gateway",`
+	sqlUp         = `up{` + sqlJob
+	sqlReady      = `nyala_sql_ready{` + sqlJob
+	sqlStatements = `nyala_sql_statements_total{` + sqlJob
+	sqlWaiting    = `nyala_sql_statements_waiting{` + sqlJob
+	sqlExpiry     = `nyala_sql_certificate_expiry_timestamp_seconds{` + sqlJob
 )
 
 // healthy is a cluster for which nothing fires. A second node is up, unless a case changes "b".
@@ -68,6 +76,7 @@ var healthy = series{
 	`nyala_memory_used_bytes{`: "94+0x180", `nyala_memory_limit_bytes{`: "100+0x180",
 	expiry: "86400+0x180", lifetime: "86400+0x180", `nyala_cluster_severity{`: one, lagUnknown: zero,
 	backupAge: "7000+0x180", `nyala_backup_interval_seconds{to="/backups",`: "3600+0x180",
+	sqlUp: one, sqlReady: one, sqlStatements + `result="ok",`: rising, sqlWaiting: zero, sqlExpiry: "1300000+0x180",
 }
 
 // Each case changes the healthy cluster, and lists all alerts that then fire.
@@ -115,6 +124,15 @@ var cases = []struct {
 	{"NyalaExportLate", series{`nyala_cluster_export_overdue_seconds{table="events",to="/lake/events",`: rising}},
 	{"NyalaScrubLate", series{`nyala_cluster_node_scrub_overdue_seconds{node="n1",`: rising}},
 	{"NyalaVersionsDiffer", series{`nyala_build_info{version="2",`: one}},
+	{"NyalaSQLNotReady", series{sqlReady: zero}},
+	{"NyalaSQLNotReady", series{sqlUp: zero, sqlReady: "1 stale"}},
+	{"", series{sqlUp: "1+0x178 0 1", sqlReady: "1+0x178 stale 0"}}, // a restart
+	{"NyalaSQLStatementsFail", series{sqlStatements + `result="failed",`: "0+4x180"}},
+	{"", series{sqlStatements + `result="failed",`: "0+2x180"}},
+	{"", series{sqlStatements + `result="invalid",`: rising, sqlStatements + `result="limit",`: rising}},
+	{"NyalaSQLStatementsWait", series{sqlWaiting: strings.Repeat("3 3 3 0 ", 45) + "3"}},
+	{"", series{sqlWaiting: strings.Repeat("20 0 0 0 ", 45) + "20"}}, // a dashboard refreshes all its panels at once
+	{"NyalaSQLCertificateExpires", series{sqlExpiry: "1200000+0x180"}},
 }
 
 type object = map[string]any
@@ -139,7 +157,10 @@ func TestEachAlertFiresForItsCauseAlone(t *testing.T) {
 		all["b"] = one
 		maps.Copy(all, c.changes)
 		for name, values := range all {
-			name += `job="nyala",instance="a"}`
+			if !strings.Contains(name, sqlJob) {
+				name += `job="nyala",`
+			}
+			name += `instance="a"}`
 			if strings.HasPrefix(name, "b") {
 				name = `up{job="nyala",instance="b"}`
 			}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/test/foreign"
 	"nyala/test/internal/rig"
 )
 
@@ -37,6 +38,8 @@ scrape_configs:
     tls_config: {ca_file: access/ca.crt}
     authorization: {credentials_file: token}
     static_configs: [{targets: [%q]}]
+  - job_name: nyala-sql-gateway
+    static_configs: [{targets: [%q]}]
 `
 
 // notInDemo matches the metrics of features that the demo does not use.
@@ -44,6 +47,8 @@ var notInDemo = regexp.MustCompile(`nyala_(backup|export|certificate|cluster_par
 
 func TestPrometheusScrapesTheDemo(t *testing.T) {
 	dir := t.TempDir()
+	duckdb, err := foreign.DuckDB()
+	rig.Check(t, err)
 	nyala, deadline := rig.Binary(t), time.Now().Add(150*time.Second)
 	await := func(what string, done func() bool) { // all waits share the deadline
 		t.Helper()
@@ -60,8 +65,9 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 	c.Secure(t)
 	rig.Check(t, os.WriteFile(dir+"/token", []byte(c.NewToken(t, "prometheus", "monitor")), 0o600))
 	c.Start(t, c.Nodes...)
+	gateway := startGateway(t, c, duckdb)
 	n, address := demo.Cluster.Nodes, rig.Loopback(rig.FreePort(t))
-	config := fmt.Appendf(nil, scrapes, rulesFile, n[0].HTTP, n[1].HTTP, n[2].HTTP, c.Nodes[0].HTTP)
+	config := fmt.Appendf(nil, scrapes, rulesFile, n[0].HTTP, n[1].HTTP, n[2].HTTP, c.Nodes[0].HTTP, gateway)
 	rig.Check(t, os.WriteFile(dir+"/prometheus.yaml", config, 0o600))
 	rig.StartServer(t, "Prometheus", exec.Command("prometheus", "--config.file", dir+"/prometheus.yaml",
 		"--web.listen-address", address, "--storage.tsdb.path", dir+"/tsdb"))
@@ -91,6 +97,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		})
 	}
 	awaitData(`sum(nyala_cluster_healthy{job="$job"}) == 3 and sum(nyala_cluster_table_rows{job="$job"}) > 0`)
+	awaitData(`nyala_sql_ready == 1`)
 	var profiles sync.WaitGroup
 	for range 2 { // a node records one at a time, so the other gets a 503
 		profiles.Go(func() { rig.Must(http.Get("http://" + n[0].HTTP + "/debug/pprof/profile?seconds=2")).Body.Close() })
@@ -137,7 +144,24 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		t.Errorf("a rule cannot be evaluated: %s", rules)
 	}
 
-	res := rig.Must(http.Get("http://" + n[0].HTTP + "/metrics"))
+	lintMetrics(t, n[0].HTTP)
+	lintMetrics(t, gateway)
+}
+
+// startGateway starts a SQL gateway for a secured cluster, and returns the address of its metrics.
+func startGateway(t *testing.T, c *rig.Cluster, duckdb []string) string {
+	c.Nyala(t, "access", "cert", "--sql", "127.0.0.1", "--config", c.Config)
+	address := rig.Loopback(rig.FreePort(t))
+	cli := rig.CLI{Binary: c.Binary, Dir: c.Dir, Env: append(os.Environ(), duckdb...)}
+	server := rig.StartServer(t, "the gateway", cli.Command(context.Background(), "sql", "--config", c.Config,
+		"--listen", "127.0.0.1:0", "--http", address, "--cert-file", "access/sql.crt", "--key-file", "access/sql.key"))
+	server.AwaitListening(t, time.Minute, address)
+	return address
+}
+
+func lintMetrics(t *testing.T, address string) {
+	t.Helper()
+	res := rig.Must(http.Get("http://" + address + "/metrics"))
 	defer res.Body.Close()
 	lint := exec.Command("promtool", "check", "metrics")
 	lint.Stdin = res.Body

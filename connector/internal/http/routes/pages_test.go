@@ -24,6 +24,7 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/feature"
+	"nyala/connector/internal/gateway"
 	"nyala/connector/internal/http/openapi"
 	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/status"
@@ -218,6 +219,15 @@ Each node reports only its own share of records, bytes and replicas, so sum thos
 
 | metric | type | labels | description |
 |---|---|---|---|
+%s
+## The SQL gateway
+
+A [gateway](../query/sql.md) serves these metrics at its ´--http´ address. A statement's ´result´ is ´ok´, ´invalid´ for an error in
+the statement or a missing right, ´cancelled´, ´limit´ if it exceeded its time, memory or size, or ´failed´ if the gateway or the cluster
+could not serve it.
+
+| metric | type | labels | description |
+|---|---|---|---|
 %s`
 
 // description matches prometheus.Desc.String, which is the only access to a description's parts.
@@ -267,5 +277,26 @@ func TestMetricsPage(t *testing.T) {
 	}
 	slices.Sort(cluster)
 	slices.Sort(node)
-	checkPage(t, "metrics.md", "the node's collectors", fmt.Sprintf(metricsPage, strings.Join(cluster, ""), strings.Join(node, "")))
+	page := fmt.Sprintf(metricsPage, strings.Join(cluster, ""), strings.Join(node, ""), gatewayMetricRows(t))
+	checkPage(t, "metrics.md", "the collectors of the node and the gateway", page)
+}
+
+// gatewayMetricRows uses a scrape, because each of the gateway's metrics has a series from its start.
+func gatewayMetricRows(t *testing.T) (rows string) {
+	families, err := gateway.SampleMetrics().Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		if !strings.HasPrefix(f.GetName(), "nyala_") {
+			continue
+		}
+		var labels []string
+		for _, label := range f.GetMetric()[0].GetLabel() {
+			labels = append(labels, label.GetName())
+		}
+		kind := strings.ToLower(f.GetType().String())
+		rows += fmt.Sprintf("| `%s` | %s | %s | %s |\n", f.GetName(), kind, strings.Join(labels, ", "), f.GetHelp())
+	}
+	return rows
 }
