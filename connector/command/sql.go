@@ -19,12 +19,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/live"
 	"nyala/connector/read/query"
 )
-
-// testedDuckDB is the version in test/interop/engines/requirements.txt.
-const testedDuckDB = "1.5.5"
 
 // sqlFormats are DuckDB's arguments for each --format.
 var sqlFormats = map[string][]string{
@@ -50,7 +48,7 @@ name its type, as in (props->>'plan') = 'pro' or (props->>'revenue')::double > 1
 
 In CSV, null is an empty field and the empty string is "", unless the script has dot commands.
 
-The tested version is DuckDB ` + testedDuckDB + `. On its first run, DuckDB downloads its iceberg, avro and httpfs
+The tested version is DuckDB ` + engine.TestedVersion + `. On its first run, DuckDB downloads its iceberg, avro and httpfs
 extensions. Once they are in ~/.duckdb/extensions, it needs no internet access. docs/query/engines.md
 shows how to install them offline.`,
 		Example: `  nyala sql "select tenant, count(*) from events group by 1"
@@ -73,7 +71,7 @@ shows how to install them offline.`,
 		duckdb, err := exec.LookPath("duckdb")
 		if err != nil {
 			return fmt.Errorf("duckdb is not on the PATH: install the tested version with `pip install duckdb-cli==%s`, or from "+
-				"https://duckdb.org/install", testedDuckDB)
+				"https://duckdb.org/install", engine.TestedVersion)
 		}
 		client, err := t.client(c.Context())
 		if err != nil {

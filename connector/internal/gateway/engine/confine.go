@@ -99,7 +99,8 @@ func (e *engine) checkProxy(ctx context.Context) error {
 	_, err = e.shell.run(ctx, selectScript("SELECT content FROM read_text("+dialect.Quote(url)+")", "#1"))
 	other.Close()
 	accepting.Wait()
-	if isReached.Load() || e.proxy.Failure() != relay.ErrForbidden {
+	isRejected := e.proxy.Failure() == relay.ErrForbidden
+	if isReached.Load() || !isRejected {
 		return notConfined("reach another server", err)
 	}
 	return nil
