@@ -88,7 +88,7 @@ shows how to install them offline.`,
 		if err != nil {
 			return err
 		}
-		macros, err := timeMacros(c.Context(), client, duckdb, statements)
+		macros, err := p.timeMacros(c.Context(), client, duckdb, statements)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ package command
 
 import (
 	"context"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -13,10 +14,29 @@ import (
 	"nyala/connector/live"
 )
 
-// timeMacros returns DuckDB's arguments for the macros of utctime. They delay the start, so a QUERY gets
-// them only if it may use them.
-func timeMacros(ctx context.Context, client *api.Client, duckdb string, statements []string) ([]string, error) {
-	if len(statements) > 0 && !utctime.MayHelp(statements[0]) {
+// scriptBytesMax bounds the script that wantsTimeMacros reads.
+const scriptBytesMax = 16 << 20
+
+// wantsTimeMacros decides by the complete text of a QUERY or script, because the macros would break a few
+// forms. So a pipe gets none: its writer may wait for a result before it writes the rest.
+func (p *program) wantsTimeMacros(statements []string) bool {
+	if len(statements) > 0 {
+		return utctime.MayHelp(statements[0])
+	}
+	if isTerminal(p.stdin) {
+		return true
+	}
+	file, ok := p.stdin.(io.ReaderAt)
+	if !ok {
+		return false
+	}
+	script, err := io.ReadAll(io.NewSectionReader(file, 0, scriptBytesMax)) // fails for a pipe, and consumes nothing
+	return err == nil && len(script) < scriptBytesMax && utctime.MayHelp(string(script))
+}
+
+// timeMacros returns DuckDB's arguments for the macros of utctime.
+func (p *program) timeMacros(ctx context.Context, client *api.Client, duckdb string, statements []string) ([]string, error) {
+	if !p.wantsTimeMacros(statements) {
 		return nil, nil
 	}
 	var all struct{ Identifiers []struct{ Name string } }

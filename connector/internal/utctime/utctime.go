@@ -37,9 +37,10 @@ func Setup(duckdbVersion string) string {
 }
 
 // MayHelp reports whether a query names a function that SetupShell replaces. It also rules out
-// named arguments, whose names a built-in function ignores and a macro does not.
+// named arguments, whose names a built-in function ignores and a macro does not, and the user's own
+// macros and files, whose calls the text does not show.
 func MayHelp(query string) bool {
-	if strings.Contains(query, ":=") || strings.Contains(query, "=>") {
+	if regexp.MustCompile(`(?i):=|=>|\b(macro|function|attach|import)\b|\.read\b`).MatchString(query) {
 		return false
 	}
 	return regexp.MustCompile(`(?i)\b(extract|` + strings.Join(functions, "|") + `)\s*\(`).MatchString(query)

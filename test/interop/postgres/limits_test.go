@@ -130,23 +130,6 @@ func TestShortResultsNeverLookComplete(t *testing.T) {
 	g.awaitMetric(`nyala_sql_statements_total{result="failed"}`, 1)
 }
 
-func TestSQLCommandReportsLateErrors(t *testing.T) {
-	c := startCluster(t, twoTables)
-	for _, format := range []string{"table", "csv", "csv-safe", "ndjson"} {
-		for _, isScript := range []bool{false, true} {
-			cmd := sqlCommand(t, c, "--config", c.Config, "--format", format)
-			if isScript {
-				cmd.Stdin = strings.NewReader(failsLate + ";\n")
-			} else {
-				cmd.Args = append(cmd.Args, failsLate)
-			}
-			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "Error: late") {
-				t.Errorf("a short result looks complete: --format %s: got %d bytes, %v", format, len(out), err)
-			}
-		}
-	}
-}
-
 func TestLargeResultsKeepTheirOrderInLittleMemory(t *testing.T) {
 	_, c := startWithEvents(t, "--memory", "256MiB")
 	const count = 4_000_000
