@@ -147,6 +147,8 @@ func (a *adapter) adaptCall(i int) {
 			a.replaceWord(i, substringMatching)
 			a.out[end-2] = Token{Kind: Symbol, Text: ","}
 		}
+	case "any":
+		a.searchKeyList(i, end)
 	case "percentile_cont":
 		a.interpolateAsDouble(end + 1)
 	case "json_build_object":
@@ -179,6 +181,15 @@ func (a *adapter) nameColumnAfterAlias(i int) {
 	isKeyword := alias.isAny(clauses...) || alias.isAny(joinWords...)
 	if alias.isName() && !isKeyword && !a.in.At(i+1).Is("(") {
 		a.out[i].Text += "(" + alias.Text + ")"
+	}
+}
+
+// searchKeyList turns = ANY(indkey) into IN indkey, because DuckDB rejects ANY in the condition of an outer
+// join. The two agree only for lists without nulls, such as the catalog's keys.
+func (a *adapter) searchKeyList(i, end int) {
+	isKeyList := slices.Contains([]string{"indkey", "conkey", "confkey"}, a.in[end-1].name()) && a.around[end-1].operand == i+2
+	if isKeyList && a.in.At(i-1).Is("=") {
+		a.out[i-1], a.out[i], a.out[i+1], a.out[end] = Token{Text: " IN "}, Token{}, Token{}, Token{Space: " "}
 	}
 }
 

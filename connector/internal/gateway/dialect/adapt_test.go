@@ -42,6 +42,7 @@ var adaptations = []struct{ text, want string }{
 	{`select substring(a from 2), substring(a, 1, '2')`, ""},
 	{`percentile_cont(.5) within group (order by a desc)`, `percentile_cont(.5) within group (order by ( a )::double desc)`},
 	{`select '{1}'::float[], cast('{}' as text[])`, `select array_in('{1}')::double[], cast( array_in('{}') as text[])`},
+	{`on a = any(i.indkey)or a = any(b) or a = any(select conkey)`, `on a IN i.indkey or a = any(b) or a = any(select conkey)`},
 	{`select 1-$1,$2::int, $3`, `select 1- (-1), 'a~b'::int, $3`},
 	{`select $2::regclass`, `select regclass('a~b')`},
 	{"select 'a'\n$2\n'c'", `select 'a' 'a~b' 'c'`},

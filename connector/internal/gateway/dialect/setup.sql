@@ -67,3 +67,16 @@ CREATE MACRO memory.main.date_bin
 
 -- The cast of a literal in PostgreSQL's hex format.
 CREATE MACRO memory.main.bytea(literal) AS unhex(literal[3:]);
+
+-- to_timestamp and to_date, with the patterns that Superset and Metabase use. In a macro, strptime's format must be a literal.
+CREATE MACRO memory.main.parse_by_pattern(content, pattern) AS CASE pattern
+  WHEN 'YYYY-MM-DD' THEN strptime(content, '%Y-%m-%d')
+  WHEN 'YYYY-MM-DD HH24:MI:SS' THEN strptime(content, '%Y-%m-%d %H:%M:%S')
+  WHEN 'YYYY-MM-DD HH24:MI:SS.US' THEN strptime(content, '%Y-%m-%d %H:%M:%S.%f')
+  WHEN 'YYYYMMDDHH24MISS' THEN strptime(content, '%Y%m%d%H%M%S')
+  ELSE error('the pattern ' || pattern || ' is not supported: use strptime')
+END;
+CREATE MACRO memory.main.to_date(content, pattern) AS memory.main.parse_by_pattern(content, pattern)::DATE;
+CREATE MACRO memory.main.to_timestamp
+  (unix_time) AS system.main.to_timestamp(unix_time),
+  (content, pattern) AS memory.main.parse_by_pattern(content, pattern)::TIMESTAMPTZ;
