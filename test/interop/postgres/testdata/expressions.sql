@@ -1,0 +1,123 @@
+-- Queries that people write, and each adaptation. A blank line ends each.
+
+-- the order of nulls
+select user_id, rank() over (order by user_id desc) from events order by user_id, event_id
+
+-- aggregates and their names
+select count(*), sum(total), avg(total), stddev(score), min(url), bool_or(paid), sum(event_id) / count(*), max(tenant)::text,
+  count(*) filter (where paid) as Paid, sum(tenant) as "sum(tenant)", string_agg(distinct country, ',' order by country)
+from events
+
+-- percentiles
+select percentile_cont(0.33) within group (order by total desc), percentile_disc(0.5) within group (order by score),
+  percentile_cont(0.5) within group (order by user_id + 1 asc nulls first)
+from events
+
+-- distinct on
+select distinct on (tenant) tenant, event_id, lag(total) over (order by event_id) from events order by tenant, event_time desc
+
+-- like
+select url like '/p\_1%', url not like '%\_%', url ilike '/P\_' || tenant || '%', url not ilike '%\_2', url like '/p_1%',
+  url like '/p!_1%' escape '!', 'a\b' like 'a\\b', country like null, '/px1' like replace(url, '_', '\_')
+from events order by event_id
+
+-- adapted operators as groups
+select url like '%\_1%' as a, url ~ '2' as b, props->>'plan' as c, count(*) from events
+group by url like '%\_1%', url ~ '2', props->>'plan' having max(url) like '/%' order by url like '%\_1%', url ~ '2', props->>'plan'
+
+-- adapted operators with qualified columns and subqueries
+select main.events.url like '%1', (select max(url) from events) like '%9', count(*) from main.events
+where exists (select 1 from types t where url like '%' || t.id) group by main.events.url like '%1' order by 1
+
+-- regular expressions
+select url ~ 'p_1', url !~ '1$', url ~* 'P_1', url !~* 'X', E'a\nb' ~ 'a.b', ~tenant, url operator(pg_catalog.~) '2' collate "default",
+  substring(url from '_([0-9])'), substring(url, '(x)?[0-9]'), substring(url from '[(]?(?:p).'), regexp_replace(url, '[a-z]', 'x', 'g')
+from events order by event_id
+
+-- JSON
+select props->>'plan', props->'sizes'->>-1, props::jsonb#>>'{sizes,0}', (props::json#>'{sizes}')->>1, geo->>'city', 'x' || (props->>'none'),
+  json_build_object('a', tenant)->>'a'
+from events where paid and props->>'plan' <> 'p0' and (props->'sizes'->>0)::int > 9 order by event_id
+
+-- numbers
+select event_id::float / 3, (score / 1000)::numeric as small, round(score::numeric, 2), total::numeric / 7, total::int, 2 ^ tenant,
+  log(100 * event_id), -event_id % 7, greatest(user_id, null), ceil(score), numeric '1.23456' as literal
+from events order by event_id
+
+-- times
+select date_trunc('week', event_time), event_time at time zone 'Europe/Oslo' as oslo, event_time::date - date '2020-01-01',
+  extract(isodow from event_time) as weekday, date_part('week', event_time), event_time + interval '1 month'
+from events order by event_id
+
+-- date_bin
+select date_bin('7 minutes', event_time, '2020-01-01'), date_bin(interval '2 days', event_time::timestamp, timestamp '2030-01-01 03:00')
+from events order by event_id
+
+-- date_bin as a group
+select date_bin('10 days', event_time, '2020-01-01'), count(*) from events
+group by date_bin('10 days', event_time, '2020-01-01') order by date_bin('10 days', event_time, '2020-01-01')
+
+-- date_bin by its alias
+select date_bin('1 day', event_time, '2020-01-01') as bin, count(*) from events group by bin order by bin
+
+-- text and bytes
+select split_part(url, '_', 2), concat(country, null, 1), paid::text, lpad(url, 9, '.'), position('1' in url), url::name,
+  '\x00ff41'::bytea as bytes, format('%s %I %L 100%%', tenant, url, country)
+from events order by event_id
+
+-- a series that fills gaps
+select d, count(event_id) from generate_series(timestamptz '2025-12-30', timestamptz '2026-01-05', interval '1 day') d
+left join events on date_trunc('day', event_time) = d group by d order by d
+
+-- arrays
+select n, n = any(array[1, 3]), array_upper(array[n, n], 1) from unnest(array[1, 2]) as n order by n
+
+-- array literals
+select n, n is null, 2 = any('{1, 2}'::int[]), 1 = any('{}'::int[])
+from unnest('{ a b ,it''s,[,"x,\"}",null,"NULL",""}'::text[]) n order by 1
+
+-- the session
+select current_database(), current_catalog, current_schema, current_schema(), left(pg_catalog.version(), 13)
+
+-- the user
+select current_user, session_user, user, current_setting('TimeZone'), current_schemas(true)
+
+-- each spelling of a table
+select count(*) from events union all select count(*) from main.events union all select count(*) from "main"."events"
+union all select count(*) from nyala.main.events union all select count(*) from system.gaps
+union all select count(system.gaps.topic) from system.gaps union all select count(*) from nyala.system.gaps order by 1
+
+-- tables with names like the catalog's
+select main.types.*, relations.id, pg_events.id, own.id, "Page-Views".id
+from main.types, relations, pg_events, main.pg_type own, "Page-Views"
+
+-- the same in a catalog statement
+select types.id, relations.id, pg_events.id, own.id, pg_type.typname
+from types, relations, pg_events, main.pg_type own, pg_type where pg_type.oid = 16
+
+-- another search path: no rows
+set search_path = system
+
+-- what it finds
+select current_schema, (select count(*) from gaps) as gaps, 'main.events'::regclass::text as qualified, to_regclass('events'), relname
+from pg_class where pg_table_is_visible(oid) and relkind = 'r' and relnamespace <> 11 order by relname
+
+-- the usual search path: no rows
+reset search_path
+
+-- names and OIDs
+select attrelid::regclass::text as relation, attname, atttypid::regtype::text as type, format_type(atttypid, atttypmod),
+  atttypid = 'bigint'::regtype, to_regclass('missing') is null, '"Page-Views"'::regclass::text as other
+from pg_attribute where attrelid = 'main.events'::regclass and attnum > 0 order by attnum
+
+-- the details of columns
+select column_name, data_type, numeric_precision, numeric_precision_radix, numeric_scale, datetime_precision
+from information_schema.columns where table_schema = 'main' and table_name = 'events' order by ordinal_position
+
+-- the columns of a key, in an outer join
+select a.attname from pg_index i left join pg_attribute a on a.attrelid = i.indrelid and a.attnum = any(i.indkey)
+where i.indrelid = 'events'::regclass order by 1
+
+-- primary keys
+select indexname, indexdef, conkey, pg_get_constraintdef(oid) from pg_indexes join pg_constraint on conname = indexname
+where schemaname = 'main' order by 1
