@@ -263,6 +263,10 @@ test-dashboards: ## conditions, aggregates and time macros against DuckDB, and t
 test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
+.PHONY: test-superset
+test-superset: ## Apache Superset draws the demo's events through the SQL gateway; needs python3 with venv and chromium; ARGS="-superset.shot /tmp/chart.png"
+	$(GOTEST) -tags foreign -run Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
+
 .PHONY: test-dbt
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
