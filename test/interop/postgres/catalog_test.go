@@ -86,7 +86,9 @@ func TestClientsListTheSameTablesAsInPostgreSQL(t *testing.T) {
 		c.want("select 'events'::regclass, pg_table_size('events'), (select count(*) from pg_proc)", "1608350398|NULL|0")
 	})
 	t.Run("JDBC", func(t *testing.T) {
-		w.wantSameOutput(t, func(address string) string { return java(t, "Metadata.java", "jdbc:postgresql://"+address+"/nyala", "ana") },
+		w.wantSameOutput(t, func(address string) string {
+			return java(t, "Metadata.java", "jdbc:postgresql://"+address+"/nyala", "ana")
+		},
 			"INDEX_NAME=events_pkey TYPE=3 ORDINAL_POSITION=3 COLUMN_NAME=event_id ASC_OR_DESC=A", "TYPE_NAME=numeric COLUMN_SIZE=12")
 	})
 	t.Run("SQLAlchemy", func(t *testing.T) {

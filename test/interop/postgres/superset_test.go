@@ -12,15 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"nyala/test/foreign"
 	"nyala/test/internal/rig"
+	"nyala/test/internal/self"
 )
 
 var supersetShot = flag.String("superset.shot", "", "save the screenshot of the chart in this `file`")
@@ -29,48 +27,28 @@ func TestSupersetListsTablesAndDrawsTheDemosEvents(t *testing.T) {
 	const period = 30 * time.Second
 	python, err := foreign.Python("requirements-superset.txt")
 	rig.Check(t, err)
-	demo, address := startDemoWithGateway(t)
+	demo := startDemoRun(t, true)
+	url := strings.TrimPrefix(demo.awaitText(`psql postgresql://\S+`), "psql ")
+	cli := rig.CLI{Binary: self.Binary(t), Server: demo.awaitText(`127\.0\.0\.1:\d+`)}
 	start := time.Now().UTC().Truncate(time.Second)
 	end := start.Add(period)
 	origin := startSuperset(t, filepath.Dir(python))
 
 	// The counts are final once every partition has delivered a later event.
-	connect(t, twinURL(address)).await(fmt.Sprintf(
+	connect(t, url).await(fmt.Sprintf(
 		"select min(newest) > '%s' from (select max(event_time) as newest from events group by kafka_partition)",
 		end.Add(5*time.Second).Format(time.RFC3339)), "t")
-	counts, err := demo.Run(t.Context(), "scan", "events", "--format", "csv", "--group-by", "bucket(event_time,1s),country",
+	counts, err := cli.Run(t.Context(), "scan", "events", "--format", "csv", "--group-by", "bucket(event_time,1s),country",
 		"--aggregate", "count",
 		"--where", fmt.Sprintf("event_time >= '%s' and event_time < '%s'", start.Format(time.RFC3339), end.Format(time.RFC3339)))
 	rig.Check(t, err)
 	_, want, _ := strings.Cut(string(counts), "\n")
 
 	shot := cmp.Or(*supersetShot, filepath.Join(t.TempDir(), "chart.png"))
-	got := output(t, exec.Command(python, "chart.py", origin, twinURL(address), start.Format(time.DateTime), end.Format(time.DateTime), shot))
+	got := output(t, exec.Command(python, "chart.py", origin, url, start.Format(time.DateTime), end.Format(time.DateTime), shot))
 	if got != want || want == "" {
 		t.Errorf("the chart has the points\n%s\nbut nyala scan has\n%s", got, want)
 	}
-}
-
-// startDemoWithGateway runs nyala demo, and returns the address of a gateway for its first node.
-func startDemoWithGateway(t *testing.T) (cli rig.CLI, address string) {
-	cli = rig.CLI{Binary: rig.Binary(t), Dir: t.TempDir()}
-	demo := rig.StartServer(t, "demo", cli.Command(t.Context(), "demo", "--rate", "500", "--dir", "data"))
-	demo.Await(t, 3*time.Minute, func() error {
-		screen := string(rig.Must(os.ReadFile(demo.Log)))
-		cli.Server = regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(screen)
-		return rig.Expect(strings.Contains(screen, "in another terminal"), "the demo has no rows yet")
-	})
-	cli.Env = append(os.Environ(), rig.Must(foreign.DuckDB())...)
-	address = rig.Loopback(rig.FreePort(t))
-	gateway := rig.StartServer(t, "gateway", cli.Command(t.Context(), "sql", "--listen", address))
-	gateway.Await(t, time.Minute, func() error {
-		conn, err := pgx.Connect(t.Context(), twinURL(address))
-		if err != nil {
-			return err
-		}
-		return conn.Close(t.Context())
-	})
-	return cli, address
 }
 
 // startSuperset returns the URL of a new installation, whose password is in the environment.

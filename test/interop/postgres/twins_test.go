@@ -104,7 +104,7 @@ func (w twins) wantSameOutput(t *testing.T, run func(address string) string, tex
 	t.Helper()
 	got, want := run(w.gateway), run(w.postgres)
 	if got != want {
-		t.Errorf("the outputs differ. Only the gateway's has:\n%s\nOnly PostgreSQL's has:\n%s", otherLines(got, want), otherLines(want, got))
+		t.Errorf("only the gateway has:\n%s\nonly PostgreSQL has:\n%s", otherLines(got, want), otherLines(want, got))
 	}
 	for _, text := range texts {
 		if !strings.Contains(got, text) {
