@@ -70,9 +70,10 @@ func duckDBGuards() []guard {
 		one("DuckDB's shell streams a result", "engine/lease.go", `selectScript(sql, strings.Join(values, ", "))`,
 			instead(`"SELECT to_json([" + strings.Join(values, ", ") + "]) FROM query(" + text(sql) + ");"`),
 			"TestShortResultsNeverLookComplete", "late"),
-		one("an engine waits for a lost file", "relay/proxy.go", `return nil
+		one("an engine outlives the loss of a file", "relay/proxy.go", `return nil
 	}
-	return p.mu.failure`, "return nil\n}\nif $broken {\nreturn nil\n}\nreturn p.mu.failure", "TestStatementRestartsWhenAFileIsGone", "timeout"),
+	return p.mu.failure`, "return nil\n}\nif $broken {\nreturn nil\n}\nreturn p.mu.failure",
+			"TestStatementRestartsWhenAFileIsGone", "timeout|not available"),
 		one("a prepared statement returns other columns", "portal.go", `return errColumnsChanged`, omitted,
 			"TestPreparedStatementRejectsChangedColumns", "a new column"),
 		one("engines are children of pip's script", "engine/program.go",

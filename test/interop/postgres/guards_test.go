@@ -194,6 +194,16 @@ func TestRightsApplyToEachStatement(t *testing.T) {
 	}
 }
 
+func TestRenewedCertificateIsLoaded(t *testing.T) {
+	g := startGateway(t, startSecured(t, rig.Options{Definition: twoTables}))
+	byName := strings.Replace(g.url(), "127.0.0.1", "localhost", 1)
+	if g.logIn(byName) == nil {
+		t.Fatal("the first certificate already has the name")
+	}
+	g.cluster.Nyala(t, "access", "cert", "--sql", "localhost", "--config", g.cluster.Config)
+	g.cluster.Await(t, "the new certificate", func() error { return g.logIn(byName) })
+}
+
 func TestGatewayRejectsUnsafeSetUps(t *testing.T) {
 	c := startSecured(t, rig.Options{Definition: twoTables})
 	own := " --cert-file access/sql.crt --key-file access/sql.key"

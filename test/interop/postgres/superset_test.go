@@ -63,8 +63,8 @@ func startSuperset(t *testing.T, programs string) string {
 
 	superset, port := filepath.Join(programs, "superset"), rig.FreePort(t)
 	rig.Exec(t, home, superset, "db", "upgrade")
-	rig.Exec(t, home, superset, "fab", "create-admin", "--username", "admin", "--password", password, "--firstname", "Ana",
-		"--lastname", "Lyst", "--email", "ana@example.com")
+	rig.Exec(t, home, superset, "fab", "create-admin", "--username", "admin", "--password", password, "--firstname", "Demo",
+		"--lastname", "Admin", "--email", "admin@example.com")
 	rig.Exec(t, home, superset, "init")
 	server := rig.StartServer(t, "superset", exec.Command(superset, "run", "--host", "127.0.0.1", "--port", fmt.Sprint(port)))
 	server.AwaitListening(t, 3*time.Minute, rig.Loopback(port))

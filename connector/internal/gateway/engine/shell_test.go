@@ -59,6 +59,29 @@ func TestUnconfinedDuckDBIsRejected(t *testing.T) {
 	}
 }
 
+func TestEngineIsReusedOnlyWithItsRightsAndWhileItIsYoung(t *testing.T) {
+	p := NewPool(Options{
+		Program: Program{Path: fakeDuckDB(t, "")}, Cluster: relay.NewCluster(nil, slog.Default()), Concurrency: 1, MemoryBytes: 1 << 30,
+	})
+	defer p.Close()
+	use := func(tables string) *engine {
+		lease, err := p.Borrow(t.Context(), Key{Tables: tables})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer lease.Release()
+		return lease.engine
+	}
+	first := use("a b")
+	if use("a") == first || use("a b") != first {
+		t.Error("the tables do not choose the engine")
+	}
+	first.started = first.started.Add(-ageMax)
+	if use("a b") == first {
+		t.Error("an old engine is reused")
+	}
+}
+
 func TestFindNamesTheCommandThatInstalls(t *testing.T) {
 	withoutExtensions := filepath.Dir(fakeDuckDB(t, "*LOAD*) "+failsWith("IO")))
 	for _, c := range []struct{ path, version, want string }{

@@ -69,7 +69,7 @@ func (p *Proxy) Failure() error {
 }
 
 // FatalFailure is Failure if the cluster or a file was not available. The engine must then be killed, because DuckDB 1.5
-// may wait forever for a manifest that it could not read.
+// crashes or waits forever if it cannot read a manifest.
 func (p *Proxy) FatalFailure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
