@@ -103,6 +103,10 @@ const FeatureColumnRules Feature = "rounded times, first and last values by time
 // has the format of batch.ThirdSemantics and of rule.TypedJSON.
 const FeatureTypedJSON Feature = "conditions on the values in JSON"
 
+// FeatureCombinedDeletes: any node serves the delete files that cover several data files, and their
+// manifests.
+const FeatureCombinedDeletes Feature = "combined Iceberg delete files"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -173,8 +177,9 @@ var formatOfFeature = map[Feature]int{
 	FeaturePositions:     9,
 	FeatureTypedJSON:     9,
 
-	FeatureOmittedColumns: 9,
-	FeatureColumnRules:    9,
+	FeatureOmittedColumns:  9,
+	FeatureColumnRules:     9,
+	FeatureCombinedDeletes: 9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -3,6 +3,10 @@ package iceberg
 // Position delete files, which list the deleted rows of a data file.
 
 import (
+	"bytes"
+	"fmt"
+	"io"
+
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -31,3 +35,44 @@ func PositionDeletes(dataPath string, rows []uint32) ([]byte, error) {
 func PositionDeletesBy(e *rowset.Encoder, dataPath string, rows []uint32) ([]byte, error) {
 	return e.Positions(deleteSchema, dataPath, rows)
 }
+
+// CombinedDeletes returns a Parquet file that deletes rows of several data files. rows has the
+// ascending positions for each of their paths. Polars rejects such a file.
+func CombinedDeletes(e *rowset.Encoder, rows map[string][]uint32) ([]byte, error) {
+	return e.PositionsByPath(deleteSchema, rows)
+}
+
+// ReadPositions returns the positions in a result of PositionDeletes, unless it has more than limit.
+func ReadPositions(body []byte, limit int) (rows []uint32, err error) {
+	f, err := rowset.OpenReader("a delete file", inMemory{bytes.NewReader(body)}, int64(len(body)))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	if f.Schema().PositionOf(positionField) < 0 || int(f.Rows()) > limit {
+		return nil, fmt.Errorf("iceberg: got %d rows of %v, want at most %d positions", f.Rows(), schema.Names(f.Schema().Columns), limit)
+	}
+	scan, err := f.Scan(rowset.ScanOptions{Columns: []schema.Column{PositionColumn()}})
+	if err != nil {
+		return nil, err
+	}
+	defer scan.Close()
+	rows = make([]uint32, 0, f.Rows())
+	for {
+		b, err := scan.Next()
+		if err == io.EOF {
+			return rows, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range b.Columns[0].Int64s() {
+			rows = append(rows, uint32(row))
+		}
+	}
+}
+
+type inMemory struct{ *bytes.Reader }
+
+// Close implements io.Closer.
+func (inMemory) Close() error { return nil }

@@ -5,13 +5,14 @@
 //	ManifestList      Avro     the manifests of one snapshot
 //	Manifest          Avro     data files with the bounds of their columns, or delete files
 //	PositionDeletes   Parquet  the deleted rows of one data file
+//	CombinedDeletes   Parquet  the same for several data files, which Polars rejects
 //
 // The package is pure: it has no clock, files or goroutines. Equal arguments produce identical
 // bytes, so any node can recreate any object.
 //
 // The default spec is unpartitioned, because engines prune files by their bounds and Nyala's hash
 // function differs from Iceberg's. A StableManifest may be partitioned by Days, so that engines need
-// not read it. Each delete file refers to a single data file, because Polars rejects any other kind.
+// not read it.
 //
 // Engines cache objects by name, so a caller must never reuse a name for different content.
 package iceberg

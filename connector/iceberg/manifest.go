@@ -23,6 +23,8 @@ type File struct {
 	Size, Rows int64    // must be exact: readers locate the footer by Size
 	Columns    []Bounds // of a data file
 	Of         string   // of a delete file: the Path of its data file
+	// Through is set for CombinedDeletes. It is the greatest Path of the data files, and Of the least.
+	Through string `json:"-"`
 	// Snapshot and Sequence identify the earlier snapshot that added the file. 0 means the snapshot
 	// whose list refers to the manifest.
 	Snapshot, Sequence int64
@@ -150,6 +152,9 @@ func (s *entries) of(f *File) *entry {
 	if f.Of != "" { // some engines find the data file by the reference, others by the bounds
 		e.File.Content, e.File.Of = contentDeletes, &f.Of
 		columns = []Bounds{{ID: pathField, Lower: []byte(f.Of), Upper: []byte(f.Of)}}
+	}
+	if f.Through != "" {
+		e.File.Of, columns[0].Upper = nil, []byte(f.Through)
 	}
 	for _, c := range columns {
 		id := int32(c.ID)

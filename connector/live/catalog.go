@@ -160,7 +160,7 @@ func (s *Server) getTable(r *http.Request) (answer object, err error) {
 		return nil, err
 	}
 	err = withRetries(r.Context(), func(ctx context.Context) error {
-		p, err := s.settle(ctx, t.Name, skipsManifests(r))
+		p, err := s.settle(ctx, t.Name, layoutFor(r))
 		if err != nil {
 			return err
 		}
@@ -181,14 +181,6 @@ func (s *Server) getTable(r *http.Request) (answer object, err error) {
 		return err
 	})
 	return answer, err
-}
-
-// skipsManifests reports whether a request is from Iceberg's Java or Python library. Other clients get
-// no partition spec, because each has its own transforms: DuckDB 1.5 would skip no manifest, and would
-// reject a comparison with 'infinity'.
-func skipsManifests(r *http.Request) bool {
-	client := r.Header.Get("X-Client-Version")
-	return strings.HasPrefix(client, "Apache Iceberg") || strings.HasPrefix(client, "PyIceberg")
 }
 
 // pin resolves the text after the @ in a table's name to an instant.

@@ -2,6 +2,7 @@ package live_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -32,6 +33,20 @@ func liveFiles(c *clustertest.Cluster, id, uri string, files map[string][]byte) 
 		liveFiles(c, id, string(below), files)
 	}
 	return files
+}
+
+// listForDuckDB returns the manifest list that DuckDB gets for an instant.
+func listForDuckDB(c *clustertest.Cluster, id string, at int64) string {
+	url := fmt.Sprintf("http://%s:7481/iceberg/v1/namespaces/main/tables/events@%d", id, at)
+	r, err := http.NewRequestWithContext(c.T.Context(), http.MethodGet, url, nil)
+	c.Must(err)
+	r.Header.Set("User-Agent", "duckdb/v1.5.5")
+	res, err := c.Nodes[id].Peers.Users.Do(r)
+	c.Must(err)
+	defer res.Body.Close()
+	var answer struct{ Metadata iceberg.Table }
+	c.Must(json.NewDecoder(res.Body).Decode(&answer))
+	return answer.Metadata.Snapshots[0].List
 }
 
 func wantLiveFiles(c *clustertest.Cluster, files map[string][]byte) {
@@ -68,6 +83,10 @@ func TestLiveFilesOutliveTheirNode(t *testing.T) {
 		files := liveFiles(c, "n1", before.List, map[string][]byte{})
 		if len(files) != 3*4 {
 			t.Fatalf("got %d files, want of each tablet a DiskRowSet and a run, and deletes for both", len(files))
+		}
+		liveFiles(c, "n1", listForDuckDB(c, "n1", before.ID), files)
+		if len(files) != 3*4+1 {
+			t.Fatalf("got %d files, want also a combined delete file", len(files))
 		}
 		time.Sleep(time.Second)
 		c.Kill("n1", 0)

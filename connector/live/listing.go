@@ -15,7 +15,6 @@ import (
 	"nyala/connector/iceberg"
 	"nyala/connector/web"
 	"nyala/store"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -209,13 +208,11 @@ func hiddenBy(n name, p *store.Part) ([]uint32, error) {
 
 // makeFile generates the bytes of a file that are not stored on disk.
 func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
-	var encoder *rowset.Encoder
-	select {
-	case encoder = <-s.encoders:
-		defer func() { s.encoders <- encoder }()
-	case <-ctx.Done():
-		return nil, nil, context.Cause(ctx)
+	encoder, release, err := s.takeEncoder(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
+	defer release()
 	f = &file{}
 	bucket := bucketOf(s.reader.Node.Catalog().Cluster)
 	if n.isDeletes() {

@@ -39,6 +39,7 @@ type node struct {
 	opens   atomic.Int64 // counts the uses of tablets
 	opening func()       // if not nil, runs before each use
 	client  string       // the X-Client-Version of requests
+	agent   string       // their User-Agent
 }
 
 func newNode(tb testing.TB, tablets int, edits ...func(*schema.Schema)) *node {
@@ -137,6 +138,7 @@ func (n *node) do(method, uri, part string) *httptest.ResponseRecorder {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(method, strings.TrimPrefix(uri, "s3:/"), nil)
 	r.Header.Set("Range", part)
 	r.Header.Set("X-Client-Version", n.client)
+	r.Header.Set("User-Agent", n.agent)
 	if IsObject(r) {
 		n.server.ServeObject(w, r)
 	} else {

@@ -56,12 +56,15 @@ const (
 	kindRowSetDeletes kind = "%d/deletes/v%d-%d-rowset-%d-%x-%d-%x-at-%d-%d-%x.parquet"
 	kindLaterDeletes  kind = "%d/deletes/v%d-%d-rowset-%d-%x-%d-%x-at-%d-after-%d-%d-%x.parquet"
 	kindRunDeletes    kind = "%d/deletes/v%d-%d-run-%d-%d-%d-%x-at-%d-%d-%x.parquet"
-	kindAvro          kind = "%d/metadata/%d-%d-%d-%x.avro" // a manifest or a manifest list
+	kindCombined      kind = "%d/deletes/of/v%d-%d-%x.parquet" // format inserts the members
+	kindAvro          kind = "%d/metadata/%d-%d-%d-%x.avro"    // a manifest or a manifest list
 	kindMetadata      kind = "%d/metadata/%d-%d-%d-%x.metadata.json"
 	kindTicket        kind = "%d/metadata/%d-%d-ticket-%x-%d.avro"
 )
 
-var kinds = []kind{kindRowSet, kindRun, kindRowSetDeletes, kindLaterDeletes, kindRunDeletes, kindAvro, kindMetadata, kindTicket}
+var kinds = []kind{
+	kindRowSet, kindRun, kindRowSetDeletes, kindLaterDeletes, kindRunDeletes, kindCombined, kindAvro, kindMetadata, kindTicket,
+}
 
 // name is the key of an object in the bucket.
 type name struct {
@@ -73,7 +76,8 @@ type name struct {
 	of      digest // for a delete file, the digest of its data file
 	at      int64  // the instant of a delete file or a snapshot; 0 for a stable manifest
 	after   int64  // for kindLaterDeletes, the instant of the previous delete file
-	byDay   bool   // for an object of the entire table: as in present
+	layout  layout // for metadata, a manifest or a manifest list
+	members string // for kindCombined, the result of packMembers
 	ticket  ticket
 	digest
 }
@@ -84,6 +88,8 @@ func (n *name) fields() []any {
 	switch n.kind {
 	case kindTicket:
 		return append(all, &n.at, &n.ticket.process, &n.ticket.number)
+	case kindCombined:
+		return append(all, &n.size, &n.hash)
 	case kindRowSet, kindRowSetDeletes, kindLaterDeletes:
 		all = append(all, (*uint64)(&n.tablet), &n.part.RowSet, &n.part.Hash)
 	case kindRun, kindRunDeletes:
@@ -115,19 +121,25 @@ func (n name) String() string {
 	return fmt.Sprintf(n.format(), values...)
 }
 
-const byDayFolder = "/metadata/by-day/"
-
 func (n name) format() string {
-	if n.byDay {
-		return strings.Replace(string(n.kind), "/metadata/", byDayFolder, 1)
+	if n.kind == kindCombined { // a folder, because caches on disk may reuse the name of a file
+		return strings.Replace(string(n.kind), "/of/", "/of/"+n.members+"/", 1)
 	}
-	return string(n.kind)
+	return strings.Replace(string(n.kind), "/metadata/", "/metadata/"+string(n.layout), 1)
 }
+
+// folders matches what format inserts.
+var folders = regexp.MustCompile(`^\d+/(?:metadata/(` + string(layoutByDay+"|"+layoutCombined) + `)|deletes/of/([-\w]+)/)`)
 
 // parseName is the inverse of String.
 func parseName(key string) (name, bool) {
+	var inserted name
+	if m := folders.FindStringSubmatch(key); m != nil {
+		inserted = name{layout: layout(m[1]), members: m[2]}
+	}
 	for _, k := range kinds {
-		n := name{kind: k, byDay: strings.Contains(key, byDayFolder)}
+		n := inserted
+		n.kind = k
 		if _, err := fmt.Sscanf(key, n.format(), n.fields()...); err == nil && n.String() == key {
 			return n, n.size > 0 || k == kindTicket
 		}

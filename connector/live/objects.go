@@ -105,7 +105,11 @@ func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (siz
 	if n.tablet != 0 {
 		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size))
 	}
-	body, err := s.tableObject(ctx, n)
+	object := s.tableObject
+	if n.kind == kindCombined {
+		object = s.combinedFile
+	}
+	body, err := object(ctx, n)
 	copy(b, body[min(off, int64(len(body))):])
 	return int64(len(body)), err
 }
@@ -195,7 +199,7 @@ func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.settle(ctx, table.Name, n.byDay)
+	p, err := s.settle(ctx, table.Name, n.layout)
 	if err != nil {
 		return nil, err
 	}

@@ -82,6 +82,16 @@ func New(reader *read.Reader, tablets *store.Manager) *Server {
 	return s
 }
 
+// takeEncoder waits for an idle encoder.
+func (s *Server) takeEncoder(ctx context.Context) (_ *rowset.Encoder, release func(), _ error) {
+	select {
+	case encoder := <-s.encoders:
+		return encoder, func() { s.encoders <- encoder }, nil
+	case <-ctx.Done():
+		return nil, nil, context.Cause(ctx)
+	}
+}
+
 // keep tells all nodes to retain a table's files, so that a query survives the loss of the replica
 // that listed them.
 func (s *Server) keep(table string) {

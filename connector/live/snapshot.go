@@ -30,12 +30,12 @@ type present struct {
 	checkpoints []catalog.Checkpoint // read before settling, so all that they cover is settled
 	bucket      string
 	ahead       int64 // how far Timestamp is ahead of the wall clock
-	byDay       bool  // the engine gets partitioned manifests, if the ranges allow that
+	layout      layout
 }
 
 // days returns the partition spec of the stable manifests.
 func (p *present) days() iceberg.Days {
-	if !p.byDay {
+	if p.layout != layoutByDay {
 		return iceberg.Days{}
 	}
 	return iceberg.DaysOf(p.Table.Schema)
@@ -43,13 +43,13 @@ func (p *present) days() iceberg.Days {
 
 // settle settles a table. The timestamp is never earlier than that of a previous call on any node,
 // because each tablet responds with its last timestamp, which that call advanced.
-func (s *Server) settle(ctx context.Context, table string, byDay bool) (p *present, err error) {
+func (s *Server) settle(ctx context.Context, table string, wanted layout) (p *present, err error) {
 	p = &present{checkpoints: s.reader.Node.Checkpoints()}
 	if p.Settled, err = s.reader.Settle(ctx, table, 0, read.AllTablets); err != nil {
 		return nil, err
 	}
 	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
-	p.byDay = byDay && p.Table.Schema.Range != nil
+	p.layout = wanted.ifPossible(p.View, p.Table)
 	p.bucket = bucketOf(p.View.Cluster)
 	if s.Clock != nil {
 		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)
@@ -134,7 +134,7 @@ func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) (con
 
 // nameAt returns a partial name for an object of the table as of an instant.
 func (p *present) nameAt(k kind, at int64) name {
-	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at, byDay: p.byDay}
+	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at, layout: p.layout}
 }
 
 // snapshotOf returns the snapshot for a manifest list, with its true time. DuckDB 1.5 uses the last
@@ -166,6 +166,11 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 	s.keep(p.Table.Name)
 	if made.contents, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
 		return builtList{}, err
+	}
+	if n.layout == layoutCombined {
+		if made.listings, err = s.combineDeletes(ctx, p.bucket, made.listings); err != nil {
+			return builtList{}, err
+		}
 	}
 	var all listing
 	for _, l := range made.listings {

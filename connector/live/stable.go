@@ -29,9 +29,9 @@ func (s *Server) stableOf(ctx context.Context, p *present, g group, q listingReq
 	defer s.filling()()
 	key := struct {
 		version uint32
-		byDay   bool
+		layout  layout
 		tablets [sha256.Size]byte
-	}{q.Version, p.byDay, g.fingerprint()}
+	}{q.Version, p.layout.stable(), g.fingerprint()}
 	st, err := obtain(ctx, s.facts, key, func() (*stable, int, error) {
 		st, _, err := s.makeStable(ctx, p, g, q)
 		if err != nil {
@@ -87,11 +87,11 @@ func (s *Server) makeStable(ctx context.Context, p *present, g group, q listingR
 		if len(files) == 0 {
 			continue
 		}
-		m, err := iceberg.StableManifest(iceberg.SchemaOf(p.Table.Schema.At(q.Version)), days, !p.byDay, files)
+		m, err := iceberg.StableManifest(iceberg.SchemaOf(p.Table.Schema.At(q.Version)), days, p.layout != layoutByDay, files)
 		if err != nil {
 			return nil, nil, err
 		}
-		n := s.publish(name{kind: kindAvro, table: q.Table, version: q.Version, byDay: p.byDay}, m.Body)
+		n := s.publish(name{kind: kindAvro, table: q.Table, version: q.Version, layout: p.layout.stable()}, m.Body)
 		bodies[n] = m.Body
 		m.Path, m.Body = n.uri(p.bucket), nil
 		st.manifests, st.names = append(st.manifests, m), append(st.names, n)

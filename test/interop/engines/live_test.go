@@ -89,6 +89,7 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	r.checkPast()
 	if e := r.engines[0]; e.name == "duckdb" {
 		r.checkOneInstant(e)
+		r.checkCombinedDeletes(e)
 	}
 	stop()
 	r.checkFilters(r.awaitAll("events", 3*time.Minute))
@@ -96,6 +97,14 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 		r.checkBloomFilters(e)
 	}
 	return r
+}
+
+// checkCombinedDeletes checks that the nodes have recognized DuckDB, so that the trial covers its layout.
+func (r *trial) checkCombinedDeletes(e *engine) {
+	files, err := e.query(request{SQL: "select path from duckdb_external_file_cache() where path like '%/deletes/of/%'"})
+	if len(files) == 0 {
+		r.t.Errorf("DuckDB has read no combined delete file: %v", err)
+	}
 }
 
 func (r *trial) change(f func(*model)) {
