@@ -26,6 +26,7 @@ const (
 	runRows    = 32 << 10
 	runBytes   = 4 << 20
 	runRowsMax = 1 << 20 // more than runRows plus the rows of any entry
+	runRowsMin = 256     // fewer are encoded faster than an engine opens another file
 )
 
 // PartID identifies a Part on all replicas of its tablet.
@@ -88,6 +89,9 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	for _, m := range s.mems {
 		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
 			n := runLength(left)
+			if n == len(left) {
+				n = withoutRecent(left)
+			}
 			own, _ := holdSpillFiles(m)
 			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime},
 				mem: memView{batches: left[:n], deletions: m.deletions}, spills: own, schema: columns})
@@ -116,6 +120,20 @@ func runLength(batches []memBatch) (n int) {
 				bytes += int(c.Stored().Offsets[c.Rows])
 			}
 		}
+	}
+	return n
+}
+
+// withoutRecent divides the last run, which may grow for minutes if writes are slow. It returns the
+// number of batches in the older part, which changes only once in each recentGrain. If that part would
+// be small, it returns the number of all batches.
+func withoutRecent(batches []memBatch) (n int) {
+	newest, rows := batches[len(batches)-1].insertTime, 0
+	for ; batches[n].insertTime < newest-newest%recentGrain; n++ {
+		rows += batches[n].rows.Rows
+	}
+	if rows < runRowsMin {
+		return len(batches)
 	}
 	return n
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// recentGrain is how often the deletions since the last flush get a new cut.
+// recentGrain is how often the deletions and the rows since the last flush are divided again.
 const recentGrain = Timestamp(16 * time.Second / time.Microsecond)
 
 // HiddenCuts returns ascending times that divide Hidden(at) into disjoint sets: Hidden of the first

@@ -44,3 +44,34 @@ func TestDeleteFilesFollowNewDeletions(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderRowsInMemoryKeepTheirFile(t *testing.T) {
+	const old = 2000
+	n := newNode(t, 1)
+	runsAfter := func(key int) []string {
+		t.Helper()
+		n.write(1, key, key+1)
+		list := n.load()[0].List
+		runs := n.namedBy(n.namedBy(list)[0])
+		if rows := n.rowsOf(list); len(runs) != 2 || rows != int64(key+1) {
+			t.Fatalf("got %d rows in %v, want %d in two files", rows, runs, key+1)
+		}
+		return runs
+	}
+	n.write(1, 0, old)
+	n.clock.Add(32e6 - n.clock.Load()%16e6)
+	first, second := runsAfter(old), runsAfter(old+1)
+	if first[0] != second[0] {
+		t.Errorf("got %s for the old rows, had %s", second[0], first[0])
+	}
+	want := [][]byte{n.get(second[0]), n.get(second[1])}
+	n.clock.Add(20e6)
+	runsAfter(old + 2)
+	n.flush(1)
+	n.forgetAll()
+	for i, uri := range second {
+		if !bytes.Equal(n.get(uri), want[i]) {
+			t.Errorf("%s has changed", uri)
+		}
+	}
+}
