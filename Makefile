@@ -309,8 +309,8 @@ tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SC
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
 	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/interop/engines -live.events $(EVENTS)
 
-bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of an updated table; 20 minutes; ARGS="-ranges.other BINARY"
-	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
+bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of updated tables; 25 minutes; ARGS="-ranges.other BINARY"
+	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates|Changes' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: compare
 compare: build ## benchmarks beside HBase, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only ycsb"

@@ -146,6 +146,10 @@ func (r *timer) inTurns(round func(label, binary string)) {
 // restart restarts the node, and gives DuckDB a new session without caches.
 func (r *timer) restart(binary string) {
 	rig.Check(r.t, r.Nodes[0].Node.Stop(time.Minute))
+	r.start(binary)
+}
+
+func (r *timer) start(binary string) {
 	rig.Check(r.t, r.Nodes[0].Node.Start(binary, r.Config))
 	r.AwaitReady(r.t)
 	_, err := r.duckdb.query(request{SQL: "select 1", Login: &login{URL: "http://" + r.balancer + "/iceberg"}})
