@@ -4,21 +4,21 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/parquet-go/parquet-go"
-
 	"nyala/connector/catalog"
+	"nyala/store/parquetin"
 )
 
 const duckDBAgent = "duckdb/v1.5.5(linux_amd64) cli"
 
 type deletion struct {
-	Path     string `parquet:"file_path"`
-	Position int64  `parquet:"pos"`
+	Path     string
+	Position int64
 }
 
 func (a deletion) compare(b deletion) int {
@@ -33,8 +33,13 @@ func (n *node) deletesOf(list string) (uris []string, all []deletion) {
 	for _, entry := range n.records(manifests[len(manifests)-1]) {
 		f := entry["data_file"].(map[string]any)
 		uri := f["file_path"].(string)
-		rows, err := parquet.Read[deletion](bytes.NewReader(n.get(uri)), f["file_size_in_bytes"].(int64))
+		in, err := parquetin.Open(io.NewSectionReader(bytes.NewReader(n.get(uri)), 0, f["file_size_in_bytes"].(int64)))
 		n.check(err)
+		var rows []deletion
+		for range in.Rows() {
+			n.check(in.Next())
+			rows = append(rows, deletion{strings.Clone(in.Take(0).(string)), in.Take(1).(int64)})
+		}
 		if int64(len(rows)) != f["record_count"] || !slices.IsSortedFunc(rows, deletion.compare) {
 			n.tb.Fatalf("%s: got %d rows, want %d in ascending order", uri, len(rows), f["record_count"])
 		}
