@@ -203,7 +203,7 @@ func (c *Cluster) do(ctx context.Context, r request, use func(*http.Response) er
 	var last error
 	for deadline := time.Now().Add(retryTimeout); time.Now().Before(deadline); {
 		for _, i := range c.candidates() {
-			err := c.doAt(ctx, i, r, use)
+			err := c.doAt(ctx, i, deadline, r, use)
 			if sqlstate.Of(err) != sqlstate.InternalError {
 				return err
 			}
@@ -213,7 +213,7 @@ func (c *Cluster) do(ctx context.Context, r request, use func(*http.Response) er
 			return context.Cause(ctx)
 		}
 	}
-	return sqlstate.Errorf(sqlstate.CannotConnectNow, "the cluster is unavailable: %v", cmp.Or(last, c.Ready()))
+	return sqlstate.Errorf(sqlstate.CannotConnectNow, "the cluster is unavailable: %v", cmp.Or(c.Ready(), last))
 }
 
 // candidates returns the usable nodes, the ready ones first. Their order is otherwise fixed, so that one node's
@@ -230,10 +230,10 @@ func (c *Cluster) candidates() []int {
 	return append(ready, others...)
 }
 
-func (c *Cluster) doAt(ctx context.Context, node int, r request, use func(*http.Response) error) error {
+func (c *Cluster) doAt(ctx context.Context, node int, deadline time.Time, r request, use func(*http.Response) error) error {
 	// A node that is frozen or cut off keeps its connections open, so only the probes notice it.
 	ctx, cancel := wait.Unless(ctx, probeEvery, func() error {
-		if states := c.States(); slices.ContainsFunc(states, NodeState.isReady) {
+		if states := c.States(); slices.ContainsFunc(states, NodeState.isReady) || time.Now().After(deadline) {
 			return states[node].Err
 		}
 		return nil

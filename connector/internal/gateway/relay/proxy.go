@@ -165,9 +165,14 @@ var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // noteRejection ignores a table that is not found, because the engine looks for many names in the catalog.
 func (p *Proxy) noteRejection(r *http.Request, status int, message string) {
-	if status != http.StatusNotFound && status != http.StatusGone {
-		p.setFailure(rejection(status, message), live.IsObject(r))
-	} else if live.IsObject(r) {
+	isMissing, isFile := status == http.StatusNotFound || status == http.StatusGone, live.IsObject(r)
+	switch {
+	case isFile && isMissing:
 		p.setFailure(sqlstate.Errorf(sqlstate.SnapshotTooOld, "a file of the snapshot is not available: %s", message), true)
+	case isFile && r.Header.Get("Authorization") == "":
+		// DuckDB 1.5 occasionally does this if a statement names a table twice. With this code, the statement starts again.
+		p.setFailure(sqlstate.Errorf(sqlstate.IOError, "DuckDB has requested a file without its keys: %s", message), true)
+	case !isMissing:
+		p.setFailure(rejection(status, message), isFile)
 	}
 }

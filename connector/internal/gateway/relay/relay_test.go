@@ -74,6 +74,19 @@ func TestRequestFailsOverToAnotherNode(t *testing.T) {
 	}
 }
 
+func TestRequestFailsWhenAllNodesAreFrozen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, first, second := newCluster(t)
+		*first, *second = "frozen", "frozen"
+		ctx, cancel := context.WithTimeout(t.Context(), 2*retryTimeout)
+		defer cancel()
+		go c.Run(ctx)
+		if err := c.Get(ctx, "", "/", new(string)); sqlstate.Of(err) != sqlstate.CannotConnectNow {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestRejectionIsNotRepeatedElsewhere(t *testing.T) {
 	c, first, _ := newCluster(t)
 	*first = "strict"
@@ -102,7 +115,7 @@ func fetch(p *Proxy, method, target, key string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	r.Header.Set("Authorization", "Bearer "+key)
+	request{header: r.Header}.setToken(key)
 	res, err := (&http.Transport{Proxy: http.ProxyURL(&url.URL{Host: p.Address}), DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
 		return "", err
@@ -138,6 +151,12 @@ func TestProxyForwardsOnlyReadsOfTables(t *testing.T) {
 	if got, err := fetch(p, "GET", file, "signature"); got != `"firstBearer signature"` {
 		t.Errorf("a file: got %s, %v", got, err)
 	}
+	*first = "strict"
+	fetch(p, "GET", file, "")
+	if err := p.FatalFailure(); sqlstate.Of(err) != sqlstate.IOError {
+		t.Errorf("a request without keys: got %v, want an error that restarts the statement", err)
+	}
+	p.ClearFailure()
 	*first = "dying"
 	if got, err := fetch(p, "GET", file, ""); err == nil || sqlstate.Of(p.Failure()) != sqlstate.IOError {
 		t.Errorf("a short file looks complete: %s", got)
