@@ -47,10 +47,37 @@ func (a *adapter) adaptType(i int) {
 			a.castByCall(i, "bytea")
 		}
 	default:
+		if types[name] == types["numeric"] {
+			a.castThroughText(i)
+		}
 		if types[name] != "" && !a.in.At(i+1).Is("(") {
 			a.replaceWord(i, types[name])
 		}
 	}
+}
+
+// decimalText is the macro that prints a number for a cast to a decimal.
+const decimalText = "decimal_text"
+
+// castThroughText adds a step to the cast whose type is at i. DuckDB scales a float in its own precision, so
+// the real 1000000 would become the decimal 999999.98.
+func (a *adapter) castThroughText(i int) {
+	previous, start, opener := a.in.At(i-1), a.around[i].operand, a.around[i].opener
+	switch {
+	case previous.Is("::") && a.startsOperand(start):
+		a.calls[start] = append(a.calls[start], decimalText)
+		a.out[i-1].Text = ")::"
+	case previous.Is("as") && a.in.At(opener-1).isAny("cast", "try_cast"):
+		a.out[opener].Text += decimalText + "("
+		a.out[i-1].Text = ") " + previous.Text
+	}
+}
+
+// startsOperand reports whether a token is certainly the start of an operand. The brackets in avg (x) are not.
+func (a *adapter) startsOperand(i int) bool {
+	previous := a.in.At(i - 1)
+	isOperator := previous.Kind == Symbol && !previous.isAny(")", "]", "}", ".", "::")
+	return isOperator || previous.isAny(beforeOperand...)
 }
 
 func isHexFormat(text string) bool {

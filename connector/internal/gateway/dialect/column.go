@@ -5,6 +5,8 @@ package dialect
 import (
 	"cmp"
 	"strings"
+
+	"nyala/connector/internal/utctime"
 )
 
 const unnamed = "?column?"
@@ -44,7 +46,7 @@ func namesIn(s Statement) names {
 // ColumnName returns PostgreSQL's name for a column that DuckDB has named after its expression, such as
 // sum for sum(x). It returns other names unchanged.
 func ColumnName(duckdbName string) string {
-	tokens, err := tokenize(withDateCasts(duckdbName))
+	tokens, err := tokenize(macrosAsCasts.Replace(duckdbName))
 	if err != nil {
 		return duckdbName
 	}
@@ -72,6 +74,9 @@ func ColumnName(duckdbName string) string {
 	}
 	return duckdbName
 }
+
+// macrosAsCasts restores the casts in DuckDB's name of a column, as far as ColumnName reads it.
+var macrosAsCasts = strings.NewReplacer(utctime.DateCast+"(", "CAST(", decimalText+"(", "CAST(")
 
 // functionNames has the functions that DuckDB or Adapt has renamed.
 var functionNames = map[string]string{

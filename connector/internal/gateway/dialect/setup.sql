@@ -65,6 +65,13 @@ CREATE MACRO memory.main.date_bin
   (width, moment TIMESTAMPTZ, origin) AS make_timestamptz(
     memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMPTZ)));
 
+-- A number as text for a cast to a decimal. It has no negative exponent, because DuckDB would round '9e-07' to 0.01. The lambda
+-- makes DuckDB evaluate the number only once.
+CREATE MACRO memory.main.without_exponent(digits) AS regexp_replace(digits, '^(-?)(\d)(?:\.(\d*))?[eE]-0*[1-9]\d*$',
+  '\1' || '0.' || repeat('0', least(try_cast(regexp_extract(digits, '\d+$') AS INT), 40) - 1) || '\2\3');
+CREATE MACRO memory.main.decimal_text(number) AS list_transform([number::TEXT],
+  lambda digits_: if(contains(digits_, 'e-') OR contains(digits_, 'E-'), memory.main.without_exponent(digits_), digits_))[1];
+
 -- The cast of a literal in PostgreSQL's hex format.
 CREATE MACRO memory.main.bytea(literal) AS unhex(literal[3:]);
 

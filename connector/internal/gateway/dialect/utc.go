@@ -152,8 +152,3 @@ func (a *adapter) isColumn(start, end int) bool {
 	isName := a.in[start].isName() && !a.in[start].Is("null")
 	return isName && (start+1 == end || a.in[start+1].Is(".") && a.isColumn(start+2, end))
 }
-
-// withDateCasts restores the casts in DuckDB's name of a column, as far as ColumnName reads it.
-func withDateCasts(duckdbName string) string {
-	return strings.ReplaceAll(duckdbName, utctime.DateCast+"(", "CAST(")
-}

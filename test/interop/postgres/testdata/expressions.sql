@@ -121,3 +121,12 @@ where i.indrelid = 'events'::regclass order by 1
 -- primary keys
 select indexname, indexdef, conkey, pg_get_constraintdef(oid) from pg_indexes join pg_constraint on conname = indexname
 where schemaname = 'main' order by 1
+
+-- Casts to numeric of windows, CASE and subqueries
+select event_id, round(max(score::real) over (order by event_id)::numeric, 2), round(case when tenant > 1 then score / 1e7 end::numeric, 3),
+  (select max(score) from events)::numeric(20,1) as highest, count(*) filter (where tenant = 1) over ()::numeric(9,1)
+from events order by event_id
+
+-- Casts to numeric of aggregates and groups
+select tenant::numeric, percentile_disc(0.5) within group (order by score)::numeric(20,2), sum(score::numeric(20,3)), count(*)::numeric
+from events group by tenant::numeric order by 1
