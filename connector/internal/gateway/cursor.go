@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,11 +19,13 @@ import (
 )
 
 const (
-	queryBytesMax = 8 << 20 // of the arguments in a query, which may repeat each parameter
-	columnsMax    = 10_000
+	columnsMax = 10_000
+	// crowdedTimeout replaces idleTimeout for a cursor that keeps other statements from running.
+	crowdedTimeout = 5 * time.Second
 )
 
-var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled, "canceling statement, because its client has read no rows for a minute")
+var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled,
+	"canceling statement, because its client has read no rows for a minute, or for %s while many cursors were open", crowdedTimeout)
 
 // cursor belongs to its session's goroutine. Other goroutines only cancel it, and release its engine.
 type cursor struct {
@@ -36,7 +37,8 @@ type cursor struct {
 	cancel        context.CancelCauseFunc
 	timeout, idle *time.Timer
 
-	query    dialect.Query // set by describe
+	tokens   dialect.Statement // set by describe, like the next two
+	query    dialect.Query
 	zone     *time.Location
 	columns  []column // set by start
 	attempts int
@@ -85,45 +87,12 @@ func (cur *cursor) release() {
 	}
 }
 
-// adapt returns the query with some arguments, in a form that DESCRIBE accepts.
-func (cur *cursor) adapt(arguments []string) (dialect.Query, error) {
-	tokens, err := tokensOf(cur.statement.text)
-	if tokens.At(0).Is("show") {
-		var text string
-		if text, err = cur.session.showQuery(tokens); err == nil {
-			tokens, err = tokensOf(text)
-		}
-	}
-	if err != nil {
-		return dialect.Query{}, err
-	}
-	size := 0
-	for _, t := range tokens {
-		if n := t.ParameterNumber(); n > 0 {
-			size += len(arguments[n-1])
-		}
-	}
-	if size > queryBytesMax {
-		return dialect.Query{}, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "with its parameters, the statement is longer than %d MiB",
-			queryBytesMax>>20)
-	}
-	if !slices.ContainsFunc(queryStarts, tokens.At(0).Is) { // DESCRIBE would take any other word for a table
-		return dialect.Query{}, syntaxError(tokens.At(0))
-	}
-	query := tokens.Adapt(arguments)
-	if tokens[0].Is("describe") || tokens[0].Is("summarize") {
-		query.SQL = "FROM (" + query.SQL + ")"
-	}
-	return query, nil
-}
-
-var queryStarts = strings.Fields("select with from values table pivot unpivot describe summarize (")
-
 // describe borrows an engine, begins a transaction there, and returns the query's columns.
 func (cur *cursor) describe(arguments []string) (columns []column, err error) {
-	if cur.query, err = cur.adapt(arguments); err != nil {
+	if cur.tokens, err = cur.session.queryTokens(cur.statement.text, arguments); err != nil {
 		return nil, err
 	}
+	cur.query = adapt(cur.tokens, arguments)
 	for {
 		cur.release()
 		cur.attempts++
@@ -181,11 +150,7 @@ func (cur *cursor) begin() error {
 
 // describeAgain returns the columns for other arguments, in the transaction of describe.
 func (cur *cursor) describeAgain(arguments []string) ([]column, error) {
-	query, err := cur.adapt(arguments)
-	if err != nil {
-		return nil, err
-	}
-	return cur.columnsOf(query)
+	return cur.columnsOf(adapt(cur.tokens, arguments))
 }
 
 func (cur *cursor) columnsOf(query dialect.Query) (columns []column, _ error) {
@@ -203,14 +168,18 @@ func (cur *cursor) columnsOf(query dialect.Query) (columns []column, _ error) {
 }
 
 // start runs the query that describe has returned the columns of.
-func (cur *cursor) start(columns []column) error {
+func (cur *cursor) start(columns []column, arguments []string) error {
+	tokens, err := cur.exactFractions(cur.tokens, arguments) // changes no column's type
+	if err != nil {
+		return err
+	}
 	cur.columns = columns
 	values := make([]string, len(columns))
 	for i, column := range columns {
 		values[i] = column.Expression(i + 1)
 	}
 	return cur.withLease(func(lease *engine.Lease) error {
-		lease.Select(cur.query.SQL, values)
+		lease.Select(adapt(tokens, arguments).SQL, values)
 		return nil
 	})
 }
@@ -228,17 +197,26 @@ func (cur *cursor) next() (row [][]byte, _ error) {
 func (cur *cursor) awaitClient() { cur.idle.Reset(idleTimeout) }
 
 func (cur *cursor) park() {
-	cur.isParked = true
 	_ = cur.withLease(func(lease *engine.Lease) error { // resume reports a cancellation
-		lease.Park()
+		keepsItsTurn := !lease.Park()
+		if keepsItsTurn && !cur.isParked {
+			cur.idle.Reset(crowdedTimeout)
+		}
 		return nil
 	})
+	cur.isParked = true
 }
 
 func (cur *cursor) resume() error {
 	cur.idle.Stop()
-	cur.isParked = false
 	cur.session.running.Store(cur)
+	if !cur.isParked {
+		return nil
+	}
+	cur.isParked = false
+	if _, err := cur.session.checkToken(cur.ctx); err != nil {
+		return err
+	}
 	return cur.withLease((*engine.Lease).Resume)
 }
 

@@ -1,6 +1,6 @@
 package gateway
 
-// The parameters of a prepared statement. Some drivers, such as pgx and asyncpg, name no types, because PostgreSQL infers
+// The parameters of a prepared statement. Some drivers, such as pgx and Node's pg, name no types, because PostgreSQL infers
 // them. DuckDB converts a string to the type that its context needs, except for bytes and arrays.
 
 import (

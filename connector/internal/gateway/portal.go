@@ -141,7 +141,7 @@ func (c *session) start(p *portal) error {
 	if err := p.formats.check(len(columns)); err != nil {
 		return err
 	}
-	return p.cursor.start(columns)
+	return p.cursor.start(columns, p.arguments)
 }
 
 // checkColumns returns an error if a client would misread a result with some columns. Otherwise, after a change of the

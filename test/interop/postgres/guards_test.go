@@ -172,14 +172,18 @@ func TestRightsApplyToEachStatement(t *testing.T) {
 	analyst.want("select a, current_user from events", "one|analyst")
 	analyst.wantError("from salaries", "42501", "lacks the right read:salaries")
 	analyst.wantError("from system.dead_letters", "42501", "lacks the right")
-	analyst.wantError("from read_parquet('"+file+"')", "42501", "")
+	analyst.wantError("from read_parquet('"+file+"')", "58030", "without its keys")
 	for _, sql := range []string{"from duckdb_secrets()", "from duckdb_databases()", "from duckdb_settings()"} {
 		if got, err := analyst.text(sql); err != nil || strings.Contains(got, token) {
 			t.Errorf("%s: got %s, %v, want rows without the token", sql, got, err)
 		}
 	}
 
+	analyst.openCursor()
 	g.cluster.Nyala(t, "token", "revoke", "analyst", "--config", g.cluster.Config)
+	if err := analyst.fetchRow(); !isError(err, "28P01", "token") {
+		t.Errorf("a cursor of a revoked token: got %v", err)
+	}
 	analyst.wantError("select 1", "28P01", "token")
 	analyst.wantError("from events", "28P01", "token")
 	colleague.want("select a from events", "one")

@@ -188,13 +188,40 @@ func TestEnginesAreBoundedAndReplaced(t *testing.T) {
 	}
 }
 
-func TestUnreadResultsReleaseTheirEngines(t *testing.T) {
-	g, c := startWithEvents(t)
+func (c *client) openCursor() {
 	c.want("begin", "")
 	rig.Must(c.exchange(&pgproto3.Parse{Query: endless}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}))
+}
+
+func (c *client) fetchRow() error {
+	_, err := c.exchange(&pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{})
+	return err
+}
+
+func TestIdleCursorsDoNotBlockOtherStatements(t *testing.T) {
+	g, c := startWithEvents(t, "--concurrency", "1")
+	cursors := []*client{connect(t, g.url()), connect(t, g.url()), connect(t, g.url())}
+	for _, cursor := range cursors {
+		cursor.openCursor()
+	}
+	c.want("set statement_timeout = '30s'; select 1", "1")
+	rig.Check(t, cursors[0].fetchRow())
+	if err := cursors[2].fetchRow(); !isError(err, "57014", "many cursors") {
+		t.Errorf("the last cursor: got %v", err)
+	}
+}
+
+func TestTimeoutDoesNotEndAStartingEngine(t *testing.T) {
+	_, c := startWithEvents(t)
+	c.await("set statement_timeout = 40; set time zone 'Asia/Tokyo'; select 1", "1")
+}
+
+func TestUnreadResultsReleaseTheirEngines(t *testing.T) {
+	g, c := startWithEvents(t)
+	c.openCursor()
 	end := connect(t, g.url()).begin(endless)
 	g.Await(t, 2*time.Minute, func() error { return rig.Expect(len(g.engines()) == 0, "an unread result still has its engine") })
-	if _, err := c.exchange(&pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}); !isError(err, "57014", "a minute") {
+	if err := c.fetchRow(); !isError(err, "57014", "a minute") {
 		t.Errorf("an idle cursor: got %v", err)
 	}
 	if end() == nil {

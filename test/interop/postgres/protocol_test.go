@@ -77,6 +77,14 @@ func TestParametersWithoutTypes(t *testing.T) {
 		{"select count(*) from events where a = any($1)", []string{}, "0"},
 		{"select count(*) from events where id <> all($1)and true", []int{}, "2"},
 		{"select count(*) from events where id != all($1)", []int{2, 3}, "1"},
+		{"select count(*) from events where id > $1", 1.5, "1"},
+		{"select count(*) from events where id = $1", 1.5, "0"},
+		{"select count(*) from events where $1 <= id * 1.00", 1.004, "1"},
+		{"select count(*) from events where id between 0 and $1", 1.5, "1"},
+		{"select sum(id) > $1 from events", 2.5, "true"},
+		{"select id > $1 from events where id = 2 group by id > $1", 1.5, "true"},
+		{"select count(*) from events where id || '.50' = $1 or a = $1", "1.5", "0"},
+		{"select 0.1::float + 0.2 = $1", 0.30000000000000004, "true"},
 		{"select date_trunc($1, timestamptz '2026-05-05 00:00:00Z')::text", "year", "2026-01-01 00:00:00+00"},
 	} {
 		var got any
@@ -87,6 +95,22 @@ func TestParametersWithoutTypes(t *testing.T) {
 	if _, err := c.Exec(t.Context(), "select unhex('0102') = $1", []byte{1, 2}); !isError(err, "22023", "::bytea") {
 		t.Errorf("bytes without a cast: got %v", err)
 	}
+}
+
+func TestTimeTravelNeverReturnsAnEmptyPast(t *testing.T) {
+	_, c := startWithEvents(t)
+	c.wantError("select count(*) from events at (timestamp => timestamp '2020-01-01')", "0A000", "events@")
+	c.wantError(`select count(*) from "events@2020-01-01T00:00:00Z"`, "22023", "")
+}
+
+func TestCastsToNumericKeepAFloatsDigits(t *testing.T) {
+	_, c := startWithEvents(t)
+	c.want("select round(1000000::real::numeric, 2), cast(1234567::real as decimal(12,2)), floor(1783159201500::float::numeric)",
+		"1000000.00|1234567.00|1783159201500")
+	c.want("select 1e-7::numeric(12,2), 1e20::numeric(30,1), 1.23456789e-5::numeric, 1e-300::numeric(3,1), 9e-7::numeric(3,1)",
+		"0.00|100000000000000000000.0|0.000012345679|0.0|0.0")
+	c.want(`select '-5.5E-05'::numeric(6,5), ('{"a":6e-5}'::json->>'a')::numeric(6,2), 9e-300::double precision::numeric(3,1)`,
+		"-0.00006|0.00|0.0")
 }
 
 // modelClient is a connection, and what it should return.

@@ -127,16 +127,18 @@ func (l *Lease) Next() ([][]byte, error) {
 	return row, l.explain(err)
 }
 
-// Park lets another statement run while this one waits for its client, unless too many are already waiting.
-func (l *Lease) Park() {
+// Park lets another statement run while this one waits for its client. It returns false if too many are already waiting.
+func (l *Lease) Park() bool {
 	if l.slot == l.pool.parked {
-		return
+		return true
 	}
 	select {
 	case l.pool.parked <- struct{}{}:
 		<-l.slot
 		l.slot = l.pool.parked
+		return true
 	default:
+		return false
 	}
 }
 

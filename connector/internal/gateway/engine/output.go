@@ -73,6 +73,8 @@ func (e exception) code() sqlstate.Code {
 		return sqlstate.UndefinedColumn
 	case e.Subtype == "NO_MATCHING_FUNCTION", strings.HasSuffix(e.Entry, "Function"):
 		return sqlstate.UndefinedFunction
+	case strings.Contains(e.Message, "does not have a reachable state"): //nyala:allow prose a purge or rebuild has no type of its own
+		return sqlstate.SnapshotTooOld
 	case e.Entry == "Table":
 		return sqlstate.UndefinedTable
 	}

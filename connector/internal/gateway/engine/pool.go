@@ -3,6 +3,7 @@ package engine
 // The pool of engines.
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -17,6 +18,8 @@ import (
 // enginesPerSlot leaves engines for cursors and for other tokens. Without spare ones, two tokens would keep replacing
 // each other's.
 const enginesPerSlot = 3
+
+const startTimeout = 30 * time.Second
 
 // Options configures a Pool.
 type Options struct {
@@ -113,19 +116,28 @@ func (p *Pool) Borrow(ctx context.Context, key Key) (*Lease, error) {
 		evicted.close()
 	}
 	if e == nil {
-		p.starts.Add(1)
 		var err error
-		if e, err = startEngine(ctx, p.options, key, true); err != nil {
-			if sqlstate.Of(err) == sqlstate.InternalError {
-				p.setBroken(err)
-			}
-			p.putBack(nil)
+		e, err = p.start(ctx, key)
+		if err := cmp.Or(context.Cause(ctx), err); err != nil {
+			p.putBack(e)
 			<-p.running
 			return nil, err
 		}
 	}
 	e.statements++
 	return newLease(ctx, p, e), nil
+}
+
+// start continues if the statement is cancelled. Otherwise a timeout that is shorter than a start would never get an engine.
+func (p *Pool) start(ctx context.Context, key Key) (*engine, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout)
+	defer cancel()
+	p.starts.Add(1)
+	e, err := startEngine(ctx, p.options, key, true)
+	if sqlstate.Of(err) == sqlstate.InternalError {
+		p.setBroken(err)
+	}
+	return e, err
 }
 
 func (p *Pool) awaitTurn(ctx context.Context) error {
