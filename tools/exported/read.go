@@ -42,6 +42,11 @@ func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []sche
 	for i := range columns {
 		columns[i].Default = nil
 	}
+	return RowsWithDefaults(ctx, p, s, columns)
+}
+
+// RowsWithDefaults is like Rows, but a column that a file lacks has its default, as in a live table.
+func RowsWithDefaults(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []schema.Column) (rows []string, _ error) {
 	data, deletes, err := Files(ctx, p, s)
 	if err != nil {
 		return nil, err

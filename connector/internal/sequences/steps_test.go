@@ -241,7 +241,7 @@ func (c *cluster) pause() {
 	c.await("the pause is complete", func() bool { _, complete := c.Nodes["n1"].Catalog.Cut("app"); return complete })
 }
 
-// export runs the scheduled export, and compares it with the table.
+// export runs the scheduled export. It compares the export, and the files that DuckDB would read, with the table.
 func (c *cluster) export() {
 	c.apply() // a restore brings no export back
 	// A purge also exports, and may take no virtual time. Two exports cannot have one timestamp.
@@ -265,5 +265,12 @@ func (c *cluster) export() {
 	check(err)
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		check(fmt.Errorf("the export has %q, want %q", got, want))
+	}
+	time.Sleep(time.Second) // a snapshot is of the last full second
+	ids := c.IDs()
+	live, err := c.RowsForDuckDB(c.T.Context(), ids[0], ids[len(ids)-1], table.Name, columns)
+	check(err)
+	if !slices.Equal(live, got) {
+		check(fmt.Errorf("the live table has %q, want %q", live, got))
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/readers"
 	"nyala/connector/read/query"
+	"nyala/store/schema"
 	"nyala/tools/exported"
 )
 
@@ -42,16 +43,10 @@ func (s *simulation) checkOrders() {
 	s.awaitOrders()
 	s.checkMarks()
 	s.writeOrders(0, 0, 1)
-	rows := s.awaitOrders()
-	began := time.Now()
-	for _, id := range s.IDs() {
-		s.await(began.Add(liveWithin), func() error {
-			got, err := s.liveRows(id, 20*time.Second)
-			if err == nil && got != rows {
-				err = fmt.Errorf("the live table on %s is stale: %d rows, want %d", id, got, rows)
-			}
-			return err
-		})
+	s.awaitOrders()
+	began, ids := time.Now(), s.IDs()
+	for i, id := range ids {
+		s.await(began.Add(liveWithin), func() error { return s.compareLive(id, ids[(i+1)%len(ids)]) })
 	}
 	s.await(began.Add(exportWithin), s.compareExport)
 	s.await(time.Now().Add(endLimit), func() error {
@@ -84,6 +79,33 @@ func (s *simulation) liveRows(id string, limit time.Duration) (int, error) {
 	return rows - deleted, nil
 }
 
+// compareLive wants the files that DuckDB would read to have the table's present rows. One node lists them, and
+// another one serves them.
+func (s *simulation) compareLive(lister, server string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	want, columns, err := s.scanOrders(ctx)
+	if err != nil {
+		return err
+	}
+	got, err := s.RowsForDuckDB(ctx, lister, server, ordersTable, columns)
+	if err != nil || !slices.Equal(got, want) {
+		return errors.Join(fmt.Errorf("the live table on %s is stale or wrong: got %q, want %q", lister, got, want), err)
+	}
+	return nil
+}
+
+// scanOrders returns the table's sorted rows, and their columns.
+func (s *simulation) scanOrders(ctx context.Context) ([]string, []schema.Column, error) {
+	rows, err := s.Nodes["n1"].Reader.Rows(ctx, ordersTable, query.Request{})
+	if err != nil {
+		return nil, nil, err
+	}
+	texts, err := exported.Texts(rows.Stream, rows.Columns...)
+	slices.Sort(texts)
+	return texts, rows.Columns, err
+}
+
 // compareExport wants the newest snapshot of the export to have the table's present rows.
 func (s *simulation) compareExport() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -93,17 +115,14 @@ func (s *simulation) compareExport() error {
 	if err != nil || len(snapshots) == 0 {
 		return errors.Join(errors.New("the export is stale: it has no snapshot"), err)
 	}
-	rows, err := s.Nodes["n1"].Reader.Rows(ctx, ordersTable, query.Request{})
+	want, columns, err := s.scanOrders(ctx)
 	if err != nil {
 		return err
 	}
-	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
-	got, err2 := exported.Rows(ctx, p, snapshots[len(snapshots)-1], rows.Columns)
-	slices.Sort(want)
-	if err1 != nil || err2 != nil || !slices.Equal(got, want) {
+	got, err := exported.Rows(ctx, p, snapshots[len(snapshots)-1], columns)
+	if err != nil || !slices.Equal(got, want) {
 		exports := s.Nodes["n1"].Cluster.Status(ctx).Exports
-		return errors.Join(fmt.Errorf("the export is stale or wrong: got %q, want %q; %s", got, want, clustertest.JSON(exports)), err1,
-			err2)
+		return errors.Join(fmt.Errorf("the export is stale or wrong: got %q, want %q; %s", got, want, clustertest.JSON(exports)), err)
 	}
 	return nil
 }
