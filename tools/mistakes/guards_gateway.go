@@ -60,6 +60,9 @@ func duckDBGuards() []guard {
 		one("tokens share an engine", "engine/pool.go", `e.key == key`, `($code || $broken)`, rights, "salaries"),
 		one("a token is checked only at the login", "cursor.go", `rights, err := c.checkToken(cur.ctx)`,
 			"$code\nif $broken && err != nil {\nrights.Readable, err = []string{\"events\"}, nil\n}", rights, "28P01"),
+		one("a cursor outlives its token", "cursor.go", `if _, err := cur.session.checkToken(cur.ctx); err != nil {
+		return err
+	}`, omitted, rights, "a cursor of a revoked token"),
 		one("the gateway uses a node's key", "certificate.go", `mayBeOfNode(pair, c.options.ClusterCAs)`, never,
 			"TestGatewayRejectsUnsafeSetUps", "a node's certificate"),
 		one("an engine's size is not watched", "engine/lease.go", `privateBytes(process.PID()) > limit+limit/4+memorySlackBytes`, never,

@@ -179,9 +179,11 @@ func TestRightsApplyToEachStatement(t *testing.T) {
 		}
 	}
 
-	analyst.openCursor()
+	reader := connect(t, g.urlWith(token))
+	reader.openCursor()
+	analyst.want("select 1", "1") // leaves an engine, whose start would otherwise check the token
 	g.cluster.Nyala(t, "token", "revoke", "analyst", "--config", g.cluster.Config)
-	if err := analyst.fetchRow(); !isError(err, "28P01", "token") {
+	if err := reader.fetchRow(); !isError(err, "28P01", "token") {
 		t.Errorf("a cursor of a revoked token: got %v", err)
 	}
 	analyst.wantError("select 1", "28P01", "token")
