@@ -37,19 +37,28 @@ func startForSQL(t testing.TB) *rig.Cluster {
 }
 
 // shellResults returns the output of each statement in one session of nyala sql. That of a failed one is "".
+//
+// The session has the macros whatever its statements are, like one at the prompt. nyala sql sees only a file that
+// names a function of time, and does not recognize .rea as an abbreviation of .read.
 func shellResults(t testing.TB, c *rig.Cluster, prelude string, statements []string) (results []string, stderr string) {
 	const separator = "<next>\n"
-	script := ".mode list\n.bail off\n" + prelude
+	script := prelude
 	for _, statement := range statements {
 		script += "\n.print " + separator + statement + ";"
 	}
+	const start = ".mode list\n.bail off\nselect current_setting('search_path') as \"hour()\";\n"
+	dir := t.TempDir()
+	rig.Check(t, os.WriteFile(filepath.Join(dir, "statements.sql"), []byte(script+"\n"), 0o600))
+	rig.Check(t, os.WriteFile(filepath.Join(dir, "start.sql"), []byte(start+".rea statements.sql\n"), 0o600))
+	stdin := rig.Must(os.Open(filepath.Join(dir, "start.sql")))
+	defer stdin.Close()
 	var errors strings.Builder
 	cmd := c.Any().CLI().Command(t.Context(), "sql")
-	cmd.Dir, cmd.Stdin, cmd.Stderr = t.TempDir(), strings.NewReader(script+"\n"), &errors
+	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, stdin, &errors
 	out, err := cmd.Output()
 	results = strings.Split(string(out), separator)
-	if len(results) != len(statements)+1 || results[0] != "" {
-		t.Fatalf("got %q and then %d results, want %d: %v\n%s", results[0], len(results)-1, len(statements), err, &errors)
+	if len(results) != len(statements)+1 || !strings.HasSuffix(results[0], "nyala_utc.main\n") {
+		t.Fatalf("got %q and then %d results, want the macros and %d: %v\n%s", results[0], len(results)-1, len(statements), err, &errors)
 	}
 	return results[1:], errors.String()
 }
