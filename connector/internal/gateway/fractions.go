@@ -16,65 +16,93 @@ import (
 )
 
 var (
-	quotedFraction = regexp.MustCompile(`^'[-+]?(\d*\.\d+|[\d.]+[eE][-+]?\d+)'$`)
+	fractionPattern = regexp.MustCompile(`^[-+]?(\d*\.\d+|[\d.]+[eE][-+]?\d+)$`)
 	// roundingType matches DuckDB's error for a comparison of an integer or a decimal with a UUID.
 	roundingType = regexp.MustCompile(`^Cannot (compare|mix) values of type (UUID and (type )?)?(DECIMAL|\w*INT|U?INTEGER)\b`)
 	comparisons  = strings.Fields("< <= > >= = <> !=")
 )
 
+// fraction is a string or an argument that looks like a number with a fraction.
+type fraction struct {
+	number        string
+	at            int // the index of its token
+	before, after int // those of its neighbours, outside any parentheses around it
+}
+
 // exactFractions returns a statement in which such strings are numbers if they are compared with an integer or a decimal.
 // They stay strings beside text, and beside a float, which parses them more precisely than it converts a decimal.
 func (cur *cursor) exactFractions(s dialect.Statement, arguments []string) (dialect.Statement, error) {
 	out := slices.Clone(s)
-	for _, i := range comparedFractions(s, arguments) {
+	for i := range s {
+		f, ok := fractionAt(s, i, arguments)
+		if !ok || !f.isCompared(s) {
+			continue
+		}
 		// DuckDB reveals the other operand's type only in an error.
-		_, err := cur.columnsOf(adapt(withProbe(s, i), arguments))
+		_, err := cur.columnsOf(adapt(f.probe(s), arguments))
 		if err != nil && resultOf(err) != "invalid" {
 			return nil, err
 		}
 		if !roundingType.MatchString(fmt.Sprint(err)) {
 			continue
 		}
-		number := strings.Trim(literalAt(s, i, arguments), "'")
-		literal, err := cur.session.codec.Literal(pgtype.NumericOID, pgtype.TextFormatCode, []byte(number))
+		literal, err := cur.session.codec.Literal(pgtype.NumericOID, pgtype.TextFormatCode, []byte(f.number))
 		if err != nil {
-			return nil, sqlstate.Errorf(sqlstate.NumericValueOutOfRange, "%.50s: %v: cast it to float", number, err)
+			return nil, sqlstate.Errorf(sqlstate.NumericValueOutOfRange, "%.50s: %v: cast it to float", f.number, err)
 		}
 		out[i] = dialect.Token{Kind: dialect.Number, Text: literal, Space: " "}
 	}
 	return out, nil
 }
 
-// comparedFractions returns the indexes of the quoted fractions that stand beside a comparison, or in a BETWEEN.
-func comparedFractions(s dialect.Statement, arguments []string) (indexes []int) {
-	for i := range s {
-		before, after := s.At(i-1), s.At(i+1)
-		startsCondition := slices.ContainsFunc([]string{"(", ",", "select", "where", "having", "on", "when", "or", "not"}, before.Is)
-		isLeft := startsCondition && isComparison(after)
-		isRight := isComparison(before) || before.Is("between") || before.Is("and")
-		if (isLeft || isRight) && !after.Is("::") && quotedFraction.MatchString(literalAt(s, i, arguments)) {
-			indexes = append(indexes, i)
-		}
+func fractionAt(s dialect.Statement, i int, arguments []string) (_ fraction, ok bool) {
+	t := s[i]
+	if n := t.ParameterNumber(); n > 0 && strings.HasPrefix(arguments[n-1], "'") {
+		t = dialect.Token{Kind: dialect.String, Text: arguments[n-1]}
 	}
-	return indexes
+	if t.Kind != dialect.String {
+		return fraction{}, false
+	}
+	f := fraction{number: strings.TrimSpace(t.Value()), at: i, before: i - 1, after: i + 1}
+	for s.At(f.before).Is("(") && s.At(f.after).Is(")") && !isCall(s, f.before) {
+		f.before, f.after = f.before-1, f.after+1
+	}
+	return f, fractionPattern.MatchString(f.number)
+}
+
+// isCall reports whether the parenthesis at i follows the name of a function, or IN.
+func isCall(s dialect.Statement, i int) bool {
+	name := s.At(i - 1)
+	isName := name.Kind == dialect.Word || name.Kind == dialect.QuotedName
+	return isName && !slices.ContainsFunc(beforeParentheses, name.Is)
+}
+
+var beforeParentheses = strings.Fields("select where having qualify on when then else and or not between from")
+
+// isCompared reports whether the fraction stands beside a comparison, or in a BETWEEN.
+func (f fraction) isCompared(s dialect.Statement) bool {
+	before, after := s.At(f.before), s.At(f.after)
+	isRight := isComparison(before) || before.Is("between") || before.Is("and") || before.Is("from")
+	isLeft := isComparison(after) || after.Is("between") || after.Is("not") || after.Is("is")
+	return (isLeft || isRight) && !after.Is("::")
 }
 
 func isComparison(t dialect.Token) bool { return slices.ContainsFunc(comparisons, t.Is) }
 
-func literalAt(s dialect.Statement, i int, arguments []string) string {
-	if n := s[i].ParameterNumber(); n > 0 {
-		return arguments[n-1]
-	}
-	return s[i].Text
-}
-
-// withProbe replaces a fraction with a value that no number can be compared with. DuckDB would cast it for =.
-func withProbe(s dialect.Statement, i int) dialect.Statement {
+// probe returns a statement that has, instead of the fraction, a value that no number can be compared with. DuckDB would
+// cast that value for a test of equality, so the comparison becomes <.
+func (f fraction) probe(s dialect.Statement) dialect.Statement {
 	s = slices.Clone(s)
-	s[i] = dialect.Token{Kind: dialect.Number, Text: "(NULL::UUID)", Space: " "}
-	for _, neighbour := range []int{i - 1, i + 1} {
-		if isComparison(s.At(neighbour)) {
-			s[neighbour].Text = "<"
+	s[f.at] = dialect.Token{Kind: dialect.Number, Text: "(NULL::UUID)", Space: " "}
+	for _, operator := range [][]string{{"is", "distinct", "from"}, {"is", "not", "distinct", "from"}, {"="}, {"<>"}, {"!="}} {
+		for _, start := range []int{f.before + 1 - len(operator), f.after} {
+			if start < 0 || start+len(operator) > len(s) {
+				continue
+			}
+			if tokens := s[start : start+len(operator)]; slices.EqualFunc(tokens, operator, dialect.Token.Is) {
+				clear(tokens)
+				tokens[0] = dialect.Token{Kind: dialect.Symbol, Text: "<", Space: " "}
+			}
 		}
 	}
 	return s

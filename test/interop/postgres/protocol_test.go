@@ -81,6 +81,14 @@ func TestParametersWithoutTypes(t *testing.T) {
 		{"select count(*) from events where id = $1", 1.5, "0"},
 		{"select count(*) from events where $1 <= id * 1.00", 1.004, "1"},
 		{"select count(*) from events where id between 0 and $1", 1.5, "1"},
+		{"select count(*) from events where id > (($1))", 1.5, "1"},
+		{"select count(*) from events where id > $1", " 1.5", "1"},
+		{"select count(*) from events where $1 between id and id + 1", 1.5, "1"},
+		{"select count(*) from events where ($1) not between id and id + 1", 1.5, "1"},
+		{"select count(*) from events where id is distinct from $1", 1.5, "2"},
+		{"select count(*) from events where $1 is not distinct from id", 1.5, "0"},
+		{"select count(*) from events where id > E'1.5' and id > $$1.5$$ and id < $1", 3, "1"},
+		{"select count(*) from events where length($1) = id + 1", "1.5", "1"},
 		{"select sum(id) > $1 from events", 2.5, "true"},
 		{"select id > $1 from events where id = 2 group by id > $1", 1.5, "true"},
 		{"select count(*) from events where id || '.50' = $1 or a = $1", "1.5", "0"},
@@ -111,6 +119,11 @@ func TestCastsToNumericKeepAFloatsDigits(t *testing.T) {
 		"0.00|100000000000000000000.0|0.000012345679|0.0|0.0")
 	c.want(`select '-5.5E-05'::numeric(6,5), ('{"a":6e-5}'::json->>'a')::numeric(6,2), 9e-300::double precision::numeric(3,1)`,
 		"-0.00006|0.00|0.0")
+}
+
+func TestKeysAfterADotKeepTheirCase(t *testing.T) {
+	_, c := startWithEvents(t)
+	c.want(`select m.Plan, j.userId, E.ID from (select map {'Plan': 'x'} as m, '{"userId":1}'::json as j), events e where id = 1`, "x|1|1")
 }
 
 // modelClient is a connection, and what it should return.

@@ -85,7 +85,7 @@ func (a *adapter) replaceApart(i int, text string) {
 func (a *adapter) adaptName(i int) {
 	switch {
 	case a.in.At(i - 1).Is("."):
-		return
+		a.keepCase(i)
 	case a.isType(i):
 		a.adaptType(i)
 	case a.in.At(i + 1).Is("."):
@@ -94,6 +94,17 @@ func (a *adapter) adaptName(i int) {
 		a.adaptCall(i)
 	case pgcatalog.HasRelation(a.in[i].name()), a.isCurrentUser(i):
 		a.usesCatalog = true
+	}
+}
+
+// keepCase quotes a word after a dot. The engine lowers the case of other words, but this one may be the key
+// of a map or of JSON, where the case matters.
+func (a *adapter) keepCase(i int) {
+	if t := a.in[i]; t.Kind == Word && t.Text != t.Value() {
+		a.out[i].Text = QuoteName(t.Text)
+		if a.in.At(i+1).Kind == QuotedName { // two adjacent quotes would be an escape
+			a.out[i+1].Space = " "
+		}
 	}
 }
 
@@ -147,8 +158,13 @@ func (a *adapter) adaptCall(i int) {
 			a.replaceWord(i, substringMatching)
 			a.out[end-2] = Token{Kind: Symbol, Text: ","}
 		}
-	case "any":
-		a.searchKeyList(i, end)
+	case "any", "all":
+		if end == i+3 && a.in[i+2].Text == "'{}'" { // psycopg2 writes an empty list like this
+			a.calls[i+2] = append(a.calls[i+2], "empty_array")
+			a.out[i+2].Text += ")"
+		} else if name == "any" {
+			a.searchKeyList(i, end)
+		}
 	case "percentile_cont":
 		a.interpolateAsDouble(end + 1)
 	case "json_build_object":

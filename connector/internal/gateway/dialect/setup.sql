@@ -49,6 +49,7 @@ CREATE MACRO memory.main.array_in(literal) AS CASE
     END)
   ELSE error('malformed or nested array literal: write ARRAY[...]')
 END;
+CREATE MACRO memory.main.empty_array(literal) AS [];
 CREATE MACRO memory.main.array_lower(elements, dimension) AS if(array_length(elements, dimension) > 0, 1, NULL);
 CREATE MACRO memory.main.array_upper(elements, dimension) AS nullif(array_length(elements, dimension), 0)::INT;
 CREATE MACRO memory.main.string_to_array(content, separator) AS TABLE SELECT string_split(content, separator) AS string_to_array;

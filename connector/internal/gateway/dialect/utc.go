@@ -3,6 +3,7 @@ package dialect
 // The use of utctime's macros, whose package comment explains why only some calls may use them.
 
 import (
+	"slices"
 	"strings"
 
 	"nyala/connector/internal/utctime"
@@ -115,9 +116,12 @@ func (a *adapter) namesColumns(i, end int) bool {
 }
 
 func (a *adapter) useExtractMacro(i int) {
-	if unit := a.in[i+2]; unit.isAny(extractUnits...) && a.in[i+3].Is("from") {
+	unit := a.in[i+2]
+	if slices.Contains(extractUnits, unit.Value()) && a.in.At(i+3).Is("from") {
 		a.out[i].Text = utctime.Schema + ".date_part"
-		a.out[i+2].Text = Quote(unit.Value())
+		if unit.Kind != String {
+			a.out[i+2].Text = Quote(unit.Value())
+		}
 		a.out[i+3] = Token{Kind: Symbol, Text: ","}
 	}
 }

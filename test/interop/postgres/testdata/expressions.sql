@@ -130,3 +130,9 @@ from events order by event_id
 -- Casts to numeric of aggregates and groups
 select tenant::numeric, percentile_disc(0.5) within group (order by score)::numeric(20,2), sum(score::numeric(20,3)), count(*)::numeric
 from events group by tenant::numeric order by 1
+
+-- A unit with and without quotes
+select extract('hour' from event_time) as h, count(*) from events group by extract(hour from event_time) order by 1
+
+-- Empty lists, as psycopg2 writes them
+select E.Event_ID, event_id = any('{}') as a, url = any('{}') as b, event_time <> all('{}') as c from events e order by 1
