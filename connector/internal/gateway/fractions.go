@@ -43,7 +43,7 @@ func (cur *cursor) exactFractions(s dialect.Statement, arguments []string) (dial
 		if err != nil && resultOf(err) != "invalid" {
 			return nil, err
 		}
-		if !roundingType.MatchString(fmt.Sprint(err)) {
+		if !roundingType.MatchString(fmt.Sprint(err)) { //nyala:allow prose the error has no field for the types
 			continue
 		}
 		literal, err := cur.session.codec.Literal(pgtype.NumericOID, pgtype.TextFormatCode, []byte(f.number))
