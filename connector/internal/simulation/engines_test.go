@@ -43,9 +43,16 @@ func (s *simulation) checkOrders() {
 	s.awaitOrders()
 	s.checkMarks()
 	s.writeOrders(0, 0, 1)
-	s.awaitOrders()
+	rows := s.awaitOrders()
 	began, ids := time.Now(), s.IDs()
 	for i, id := range ids {
+		s.await(began.Add(liveWithin), func() error {
+			got, err := s.liveRows(id, 20*time.Second)
+			if err == nil && got != rows {
+				err = fmt.Errorf("the live table on %s is stale: %d rows, want %d", id, got, rows)
+			}
+			return err
+		})
 		s.await(began.Add(liveWithin), func() error { return s.compareLive(id, ids[(i+1)%len(ids)]) })
 	}
 	s.await(began.Add(exportWithin), s.compareExport)
