@@ -13,6 +13,11 @@
 //   - compact_test.go: a tablet's files are compacted while rows in them are being deleted (package
 //     store)
 //   - rebuild_test.go: a table is copied while it is fed, and swapped (connector/internal/job/rebuild)
+//   - cold_offload_test.go: a rowset moves to object storage while the setting changes, and requests
+//     arrive late
+//   - cold_sweep_test.go: the objects of a replaced rowset are deleted while replicas lag, move and
+//     are repaired
+//   - cold_owner_test.go: a cluster that was started from copied disks shares the original's bucket
 //
 // A model shares only its rules with the real code, and each rule can be switched off. The
 // invariants must hold with all rules, and fail without any one of them. The shortest
