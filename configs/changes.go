@@ -23,8 +23,8 @@ type Change struct {
 
 // summaryKeys are the settings that describe something new.
 var summaryKeys = []string{
-	"primary_key", "range.retain", "expire.column", "expire.after", "kafka", "topics", "topics_regex", "table", "format", "start_from",
-	"every",
+	"primary_key", "range.retain", "range.cold.after", "range.cold.to", "expire.column", "expire.after", "kafka", "topics",
+	"topics_regex", "table", "format", "start_from", "every",
 }
 
 // Changes compares two results of StoredDefinition. It works on their text, so that it covers every

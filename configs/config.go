@@ -217,4 +217,5 @@ type Range struct {
 	Past, Future int64
 	Retain       int64 // how long rows are kept, in the column's unit; 0 means forever
 	Late         Late  // "" if the column is not a time
+	Cold         Cold  // zero if the key is omitted
 }

@@ -10,7 +10,8 @@ import (
 	"nyala/configs/internal/yamldoc"
 )
 
-// Destination is a prefix below which a stored definition may export, and how to connect to it.
+// Destination is a prefix below which a stored definition may export or keep cold ranges, and how
+// to connect to it.
 type Destination struct {
 	To string // as Export.To
 	S3 S3
@@ -51,15 +52,24 @@ func (c *Config) DestinationAt(location string) (s3 S3, ok bool) {
 			allowed = append(allowed, Destination{To: own.To, S3: own.S3})
 		}
 	}
-	longest := 0
+	d, ok := innermostDestination(allowed, location)
+	return d.S3, ok
+}
+
+// innermostDestination returns the longest of the destinations that location is at or below.
+func innermostDestination(allowed []Destination, location string) (found Destination, ok bool) {
 	for _, d := range allowed {
 		rest, below := strings.CutPrefix(location+"/", strings.TrimSuffix(d.To, "/")+"/")
-		leaves := slices.Contains(strings.FieldsFunc(rest, func(r rune) bool { return r == '/' || r == '\\' }), "..")
-		if below && !leaves && len(d.To) > longest {
-			s3, longest = d.S3, len(d.To)
+		if below && !leavesDirectory(rest) && len(d.To) > len(found.To) {
+			found = d
 		}
 	}
-	return s3, longest > 0
+	return found, found.To != ""
+}
+
+// leavesDirectory reports whether a path has the element "..".
+func leavesDirectory(path string) bool {
+	return slices.Contains(strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == '\\' }), "..")
 }
 
 // readDestinations reads node.destinations. An element is a prefix, or a mapping with S3 settings.

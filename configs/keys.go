@@ -31,7 +31,8 @@ var keys = map[string][]string{
 	roundSection:      {"every", "time_zone"},
 	fieldSection:      {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":   {"columns", "buckets"},
-	"tables[].range":  {"column", "every", "ahead", "past", "future", "retain", "late"},
+	"tables[].range":  {"column", "every", "ahead", "past", "future", "retain", "late", "cold"},
+	coldSection:       {"after", "to", "grace"},
 	"tables[].expire": {"column", "after", "past", "future", "hold_row", "hold_table"},
 
 	"exports[]": {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key",
@@ -68,6 +69,7 @@ var sectionNames = map[string]string{
 	"backups[]":          "a backup",
 	"tables[].hash":      "a table's hash",
 	"tables[].range":     "a table's range",
+	coldSection:          "a range's cold",
 	"tables[].expire":    "a table's expire",
 	"tables[].source":    "a table's source",
 	"connectors[]":       "a connector",
@@ -101,6 +103,7 @@ var wants = map[string]string{
 	"tables[].primary_key":     "a list of columns such as [tenant, event_id]",
 	"tables[].hash.columns":    "a list of columns such as [event_id]",
 	"connectors[].where":       `one condition such as "country = 'DE' and price > 0"`,
+	coldSection:                "a mapping such as {after: 7d, to: s3://lake/cold}, or none",
 	"tables[].columns[].type":  "a type such as int64 or decimal(18,2)",
 
 	"kafka.sasl.scopes":                "a list such as [kafka]",
@@ -147,6 +150,9 @@ func owner(key string) string {
 		if section == "node.destinations[]" || section == "backups[]" { // their keys are those of an export
 			continue
 		}
+		if section == coldSection && key != "grace" {
+			continue // after and to are more common elsewhere
+		}
 		if section == "dead_letters" || section == "exports[].catalog" || section == "tables[].source" || section == partSection {
 			continue // their keys are more common elsewhere
 		}
@@ -170,7 +176,8 @@ func isSecretFile(key string) bool {
 
 // hasCredentials reports whether an unknown key in a section may be a secret.
 func hasCredentials(path string) bool {
-	return path == "kafka.sasl" || path == "kafka.schema_registry" || strings.HasPrefix(path, "exports[]") || path == "backups[]"
+	return slices.Contains([]string{"kafka.sasl", "kafka.schema_registry", "backups[]", coldSection}, path) ||
+		strings.HasPrefix(path, "exports[]")
 }
 
 // fileSchema describes the keys to the YAML reader.

@@ -139,6 +139,7 @@ func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
 	c.DeadLetters = r.readDeadLetters(top)
 	r.readKafkas(top, c)
 	r.readDefinition(top, c)
+	r.checkColdDestinations(root, c)
 }
 
 // Nearest returns the known name that a misspelled one most likely means, or "" if none is close.

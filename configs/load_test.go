@@ -62,7 +62,8 @@ tables:
     primary_key: [tenant, event_time, event_id]
     version_column: user_id
     hash: {columns: [event_id], buckets: 4}
-    range: {column: event_time, every: 1d12h, ahead: 0, past: 400d, future: none, retain: 60d, late: dead_letter}
+    range: {column: event_time, every: 1d12h, ahead: 0, past: 400d, future: none, retain: 60d, late: dead_letter,
+      cold: {after: 7d, to: s3://lake/b/cold, grace: 2h}}
     replicas: 1
     history: 90m
     page_size: small
@@ -131,7 +132,8 @@ func TestFullFile(t *testing.T) {
 		t.Errorf("got defaults %v, want %v", defaults, want)
 	}
 	if r := c.Tables[0].Range; *r != (Range{Column: "event_time", Every: (36 * time.Hour).Microseconds(), Past: 400 * microsPerDay,
-		Retain: 60 * microsPerDay, Late: LateDeadLetter}) {
+		Retain: 60 * microsPerDay, Late: LateDeadLetter,
+		Cold: Cold{After: 7 * 24 * time.Hour, To: "s3://lake/b/cold", Grace: 2 * time.Hour}}) {
 		t.Errorf("got range %+v", r)
 	}
 	wantConnector := Connector{

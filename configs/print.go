@@ -166,7 +166,7 @@ func (p *printer) table(t Table) {
 			pairs = append(pairs, "past", formatBound(r.Past), "future", formatBound(r.Future),
 				"retain", formatRetain(r.Retain, kind), "late", string(r.Late))
 		}
-		p.line(2, "range: "+flowMapping(pairs...))
+		p.line(2, "range: "+flowMapping(append(pairs, r.Cold.pairs()...)...))
 	}
 	p.expire(t.Expire)
 	if t.Replicas != 0 {

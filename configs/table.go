@@ -224,7 +224,7 @@ func (t *tableSettings) readRange() {
 		Column: name.Value, Every: every.Value, Ahead: ahead.Value,
 		Past:   s.bound("past", defaultPast, pastRanges, kind, every.Value),
 		Future: s.bound("future", 0, max(defaultFuture, pastRanges/int64(max(t.Hash.tablets(), 1))), kind, every.Value),
-		Retain: retain, Late: late,
+		Retain: retain, Late: late, Cold: s.readCold(kind, retain),
 	}
 }
 

@@ -67,6 +67,8 @@ type RestoreRequest struct {
 	WithoutDefinition bool `json:"without_definition,omitempty"`
 	// AcceptTimestamps accepts a backup whose timestamps are far ahead of the cluster's.
 	AcceptTimestamps bool `json:"accept_timestamps,omitempty"`
+	// ColdTo is the prefix to which the backup's cold files go. "" puts them on the local disks.
+	ColdTo string `json:"cold_to,omitempty"`
 }
 
 // RestorePlan is what a restore creates, under the new names.

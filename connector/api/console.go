@@ -36,6 +36,9 @@ type TabletSummary struct {
 	Leader string `json:"leader,omitempty"`
 	Rows   int64  `json:"rows"`
 	Bytes  int64  `json:"bytes"`
+
+	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // as in Tablet
+	PendingBytes int64 `json:"pending_bytes,omitempty"` // as in Tablet
 }
 
 // The states of a TabletSummary, from worst to best.

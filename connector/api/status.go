@@ -182,6 +182,10 @@ type Table struct {
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
 	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.
 	SizeUnknown bool `json:"size_unknown,omitempty"`
+
+	Cold         *Cold `json:"cold,omitempty"`          // absent if the table has no such setting
+	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // the sum over its tablets
+	PendingBytes int64 `json:"pending_bytes,omitempty"` // likewise
 }
 
 // Tablet is one partition of a table.
@@ -195,6 +199,9 @@ type Tablet struct {
 	Rows     int64     `json:"rows"`
 	Bytes    int64     `json:"bytes"`
 	Replicas []Replica `json:"replicas"`
+
+	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // of its files in cold storage, which Bytes excludes
+	PendingBytes int64 `json:"pending_bytes,omitempty"` // the part of Bytes that is due to move to cold storage
 }
 
 // Replica is a tablet on one node.
@@ -220,6 +227,9 @@ type Replica struct {
 	OldestDead int64 `json:"oldest_dead,omitempty"`
 	// MergesBehind explains why compaction of small files is lagging, if it is.
 	MergesBehind string `json:"merges_behind,omitempty"`
+
+	ColdBytes int64 `json:"cold_bytes,omitempty"` // of its files in cold storage, which Bytes excludes
+	WarmBytes int64 `json:"warm_bytes,omitempty"` // of its local rowsets, which could still move to cold storage
 }
 
 // Connector is a connector's status across all nodes.
@@ -458,6 +468,10 @@ type TableDetail struct {
 	DeletesForgotten int64    `json:"deletes_forgotten,omitempty"`
 	InputWarnings    []string `json:"input_warnings,omitempty"`
 	DirectWrites     string   `json:"direct_writes,omitempty"` // whether it has had any: yes, no or unknown
+
+	Cold         *Cold `json:"cold,omitempty"`          // absent if the table has no such setting
+	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // as in Table
+	PendingBytes int64 `json:"pending_bytes,omitempty"` // as in Table
 }
 
 // HashRule is one of a table's hash rules after the first.

@@ -5,7 +5,7 @@ package api
 
 import "encoding/json"
 
-// TabletWork is the result of POST /api/v1/tablets/{tablet}/flush or /compact.
+// TabletWork is the result of POST /api/v1/tablets/{tablet}/flush, /compact or /offload.
 type TabletWork struct {
 	Tablet string `json:"tablet"`
 	Table  string `json:"table"`
@@ -21,7 +21,8 @@ type TabletWork struct {
 type Files struct {
 	DiskRowSets int   `json:"disk_rowsets"`
 	Bytes       int64 `json:"bytes"`
-	DeadRows    int64 `json:"dead_rows"` // replaced or deleted rows in the rowsets
+	DeadRows    int64 `json:"dead_rows"`            // replaced or deleted rows in the rowsets
+	ColdBytes   int64 `json:"cold_bytes,omitempty"` // in cold storage, which Bytes excludes
 }
 
 // DroppedTable is the result of DELETE /api/v1/tables/{table}.
