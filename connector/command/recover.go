@@ -19,7 +19,8 @@ import (
 )
 
 func (p *program) unsafeCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from permanent quorum loss"}, p.recoverCommand())
+	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from permanent quorum loss, or claim cold storage"},
+		p.recoverCommand(), p.claimColdCommand())
 }
 
 func (p *program) recoverCommand() *cobra.Command {

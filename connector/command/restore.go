@@ -43,9 +43,13 @@ The cluster continues a restore if this command or a node stops. Run it again to
 
 --table follows a table through renames and rebuilds, and takes the last backup that has it. With
 --as, its connectors and their consumer groups get the suffix -NAME, and no dead_letter_topic. A table
-follows cluster.replicas, unless it has its own replicas and there are enough nodes.`,
+follows cluster.replicas, unless it has its own replicas and there are enough nodes.
+
+The rows of cold ranges are restored to the local disks, if they fit. With --cold-to, their files go
+to that prefix instead, which must be at or below one of node.destinations.`,
 		Example: `  nyala restore --from s3://vault/tracking
   nyala restore --from /mnt/backups --backup 20261120T060000Z-1f2e3d4c --table events --as events_friday
+  nyala restore --from s3://vault/tracking --cold-to s3://lake/cold
   nyala restore --cancel`,
 		Args: arguments(),
 	}
@@ -55,6 +59,7 @@ follows cluster.replicas, unless it has its own replicas and there are enough no
 	f.StringVar(&o.Table, "table", "", "restore only this `table`, by its current or former name")
 	f.StringVar(&o.As, "as", "", "restore --table under this `name`")
 	f.StringArrayVar(&o.secretFiles, "hash-secret-file", nil, "`file` with a connector's hash_secret; may be repeated")
+	f.StringVar(&o.ColdTo, "cold-to", "", "put the backup's cold files below this `prefix`, instead of on the local disks")
 	f.BoolVar(&o.RetainAll, "retain-all", false, "remove range.retain and expire from the restored tables")
 	f.BoolVar(&o.WithoutDefinition, "without-definition", false, "leave the tables and connectors out of the definition")
 	f.BoolVar(&o.AcceptTimestamps, "accept-timestamps", false, "restore even if that moves the cluster's timestamps far ahead")
@@ -62,11 +67,11 @@ follows cluster.replicas, unless it has its own replicas and there are enough no
 	f.BoolVar(&o.yes, "yes", false, "skip confirmation")
 	f.BoolVar(&o.asJSON, "json", false, "print the plan as JSON")
 	f.BoolVar(&o.cancel, "cancel", false, "stop the running restore, and delete what it has copied")
-	for _, other := range []string{"from", "backup", "table", "as", "dry-run", "json"} {
+	for _, other := range []string{"from", "backup", "table", "as", "cold-to", "dry-run", "json"} {
 		c.MarkFlagsMutuallyExclusive("cancel", other)
 	}
 	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, _ []string) error {
-		for _, name := range []string{"backup", "table", "as"} {
+		for _, name := range []string{"backup", "table", "as", "cold-to"} {
 			if f.Changed(name) && f.Lookup(name).Value.String() == "" {
 				return usageError("--%s is empty: pass a value, or omit it", name)
 			}

@@ -241,12 +241,7 @@ func (p *page) stuck(connectors []api.Connector) {
 }
 
 func (p *page) tables(tables []api.Table) {
-	g := newGrid("TABLE", ">ROWS", ">SIZE", ">TABLETS")
-	for _, t := range tables {
-		rows, bytes := tableSize(t)
-		g.add(t.Name, rows, bytes, count(int64(t.Tablets)))
-	}
-	p.section("Tables", g)
+	p.section("Tables", tablesGrid(tables, func(n int) string { return count(int64(n)) }))
 }
 
 func rowsOf(t api.Table) string {
@@ -254,13 +249,6 @@ func rowsOf(t api.Table) string {
 		return "at least " + plural(t.Rows, "row")
 	}
 	return plural(t.Rows, "row")
-}
-
-func tableSize(t api.Table) (rows, bytes string) {
-	if t.SizeUnknown {
-		return "unknown", "unknown"
-	}
-	return count(t.Rows), size(t.Bytes)
 }
 
 // tablets lists the tablets that lack a leader or a replica.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,20 +27,32 @@ func (p *program) tableCommand() *cobra.Command {
 
 func (p *program) tableListCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "list",
-		Short:   "List the tables with their row counts and sizes",
-		Long:    "Lists all tables. SIZE counts one replica of each tablet.",
+		Use:   "list",
+		Short: "List the tables with their row counts and sizes",
+		Long: `Lists all tables. SIZE counts one replica of each tablet.
+
+If a table has cold ranges, LOCAL replaces SIZE, and COLD is the size in cold storage. PENDING is the
+part of LOCAL that is due to move there.`,
 		Example: "  nyala table list",
 		Args:    arguments(),
 	}
 	return showing(p, c, "/api/v1/tables", "print the tables as JSON", func(tables []api.Table) error {
-		g := newGrid("TABLE", ">ROWS", ">SIZE", ">TABLETS")
-		for _, t := range tables {
-			rows, bytes := tableSize(t)
-			g.add(t.Name, rows, bytes, t.Tablets)
-		}
-		return g.write(p.stdout)
+		return tablesGrid(tables, strconv.Itoa).write(p.stdout)
 	})
+}
+
+// tablesGrid lists tables with their sizes. format prints the number of tablets.
+func tablesGrid(tables []api.Table, format func(int) string) grid {
+	columns := sizeColumnsOf(tables)
+	g := newGrid(slices.Concat([]string{"TABLE", ">ROWS"}, columns.names(), []string{">TABLETS"})...)
+	for _, t := range tables {
+		rows, sizes := count(t.Rows), columns.cells(t.Bytes, t.ColdBytes, t.PendingBytes)
+		if t.SizeUnknown {
+			rows, sizes = "unknown", columns.unknown("unknown")
+		}
+		g.add(slices.Concat([]any{t.Name, rows}, sizes, []any{format(t.Tablets)})...)
+	}
+	return g
 }
 
 func (p *program) tableDescribeCommand() *cobra.Command {
@@ -99,7 +112,7 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	var t api.Table
 	if i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == d.Name }); i >= 0 {
 		t = s.Tables[i]
-		line("Table", "%s: %s, %s, %s of %s", d.Name, rowsOf(t), size(t.Bytes), plural(t.Tablets, "tablet"),
+		line("Table", "%s: %s, %s, %s of %s", d.Name, rowsOf(t), sizeText(t), plural(t.Tablets, "tablet"),
 			plural(d.Replicas, "replica"))
 	}
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))
@@ -125,6 +138,9 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 			kept += ", currently from " + shortRange(d.KeptFrom)
 		}
 		line("Kept", "%s", kept)
+	}
+	if d.Cold != nil {
+		line("Cold", "%s", coldText(*d.Cold, t))
 	}
 	if e := d.Expire; e != nil {
 		line("Expiry", "%s; last pass: %s", e.Text, cmp.Or(e.DeletedAsOf, "none yet"))

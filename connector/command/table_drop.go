@@ -77,7 +77,7 @@ func (p *program) confirmDrop(s *api.Status, name string) error {
 		return usageError("table %s does not exist: nyala table list shows all tables", name)
 	}
 	fmt.Fprintf(p.stderr, "This permanently deletes table %s with %s and %s. Type its name to continue: ",
-		name, rowsOf(s.Tables[i]), size(s.Tables[i].Bytes))
+		name, rowsOf(s.Tables[i]), sizeText(s.Tables[i]))
 	answer, err := p.readAnswer()
 	if answer != name {
 		return fmt.Errorf("table %s was not dropped: got %q, want its name", name, answer)

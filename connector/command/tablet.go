@@ -12,8 +12,8 @@ import (
 )
 
 func (p *program) tabletCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush and compact the tablets that store the tables"},
-		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand())
+	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush, compact and offload the tablets that store the tables"},
+		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand(), p.tabletOffloadCommand())
 }
 
 func (p *program) tabletListCommand() *cobra.Command {
@@ -26,7 +26,10 @@ the background. HEIGHT is the number of files that a lookup of one key may have 
 counts the replaced or deleted rows in the files. Compaction reclaims their space.
 
 A tablet that receives no writes sleeps. It needs no leader and no memory, can still be read, and
-wakes when rows arrive. Its files are not counted. A figure that is not known is shown as "-".`,
+wakes when rows arrive. Its files are not counted. A figure that is not known is shown as "-".
+
+For a table with cold ranges, LOCAL is the size on one replica's disk, and COLD the size in cold
+storage. PENDING is the part of LOCAL that is due to move there.`,
 		Example: "  nyala tablet list events",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -37,9 +40,10 @@ wakes when rows arrive. Its files are not counted. A figure that is not known is
 		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
 			return err
 		}
-		tablets := s.Tablets
+		tables, tablets := s.Tables, s.Tablets
 		if len(args) == 1 {
-			if !slices.ContainsFunc(s.Tables, func(t api.Table) bool { return t.Name == args[0] }) {
+			tables = slices.DeleteFunc(tables, func(t api.Table) bool { return t.Name != args[0] })
+			if len(tables) == 0 {
 				return usageError("table %s does not exist: nyala status lists all tables", args[0])
 			}
 			tablets = slices.DeleteFunc(tablets, func(t api.Tablet) bool { return t.Table != args[0] })
@@ -47,31 +51,34 @@ wakes when rows arrive. Its files are not counted. A figure that is not known is
 		if asJSON {
 			return p.printJSON(tablets)
 		}
-		g := newGrid("TABLET", "TABLE", "RANGE", ">BUCKET", "LEADER", ">ROWS", ">DEAD", ">SIZE", ">FILES", ">HEIGHT")
+		sizes := sizeColumnsOf(tables)
+		names := append([]string{"TABLET", "TABLE", "RANGE", ">BUCKET", "LEADER", ">ROWS", ">DEAD"}, sizes.names()...)
+		g := newGrid(append(names, ">FILES", ">HEIGHT")...)
 		for _, t := range tablets {
 			leader := dash(t.Leader)
 			if t.Asleep {
 				leader = "(asleep)"
 			}
-			g.add(append([]any{t.ID, t.Table, dash(shortRange(t.Range)), t.Bucket, leader}, tabletFigures(t)...)...)
+			g.add(append([]any{t.ID, t.Table, dash(shortRange(t.Range)), t.Bucket, leader}, tabletFigures(t, sizes)...)...)
 		}
 		return g.write(p.stdout)
 	})
 	return c
 }
 
-// tabletFigures returns the cells ROWS, DEAD, SIZE, FILES and HEIGHT.
-func tabletFigures(t api.Tablet) []any {
+// tabletFigures returns the cells ROWS, DEAD, the sizes, FILES and HEIGHT.
+func tabletFigures(t api.Tablet, columns sizeColumns) []any {
 	r, ok := reportingReplica(t)
+	sizes := columns.cells(t.Bytes, t.ColdBytes, t.PendingBytes)
 	switch {
 	case t.Asleep && ok:
-		return []any{count(t.Rows), count(r.DeadRows), size(t.Bytes), "-", "-"}
+		return slices.Concat([]any{count(t.Rows), count(r.DeadRows)}, sizes, []any{"-", "-"})
 	case t.Asleep:
-		return []any{count(t.Rows), "-", size(t.Bytes), "-", "-"}
+		return slices.Concat([]any{count(t.Rows), "-"}, sizes, []any{"-", "-"})
 	case ok:
-		return []any{count(t.Rows), count(r.DeadRows), size(t.Bytes), r.DiskRowSets, r.Height}
+		return slices.Concat([]any{count(t.Rows), count(r.DeadRows)}, sizes, []any{r.DiskRowSets, r.Height})
 	}
-	return []any{"-", "-", "-", "-", "-"}
+	return slices.Concat([]any{"-", "-"}, columns.unknown("-"), []any{"-", "-"})
 }
 
 // reportingReplica returns the leader, a sleeping replica, or else the one that has applied the most.

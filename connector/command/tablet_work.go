@@ -5,16 +5,30 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/api"
 )
+
+// tabletRequests describes the requests that a command sends for its tablets.
+type tabletRequests struct {
+	route  string // the last element of the path
+	atOnce int
+	stopAt []string // the codes of errors that the remaining tablets would have too
+}
+
+func (q tabletRequests) stops(err error) bool {
+	remote, ok := errors.AsType[*api.RemoteError](err)
+	return ok && slices.Contains(q.stopAt, remote.Code)
+}
 
 // workConcurrency is the number of concurrent tablet requests. A node compacts one tablet at a
 // time, but the tablets have leaders on different nodes.
@@ -51,21 +65,27 @@ func (p *program) tabletWorkCommand(c *cobra.Command, route, nothing string) *co
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the results as JSON")
 	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
-		var s api.Status
-		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
-			return err
-		}
-		tablets, err := tabletsNamed(&s, args[0])
+		_, tablets, err := fetchTablets(ctx, client, args[0])
 		if err != nil {
 			return err
 		}
-		done, failed := p.workOn(ctx, client, tablets, route)
+		done, failed := p.workOn(ctx, client, tablets, tabletRequests{route: route, atOnce: workConcurrency})
 		if asJSON {
 			return cmp.Or(p.printJSON(done), failed)
 		}
 		return cmp.Or(p.printWork(done, route, nothing), failed)
 	})
 	return c
+}
+
+// fetchTablets returns all tables, and the tablets that a command's argument names.
+func fetchTablets(ctx context.Context, client *api.Client, name string) ([]api.Table, []api.Tablet, error) {
+	var s api.Status
+	if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
+		return nil, nil, err
+	}
+	tablets, err := tabletsNamed(&s, name)
+	return s.Tables, tablets, err
 }
 
 // tabletsNamed returns the tablets of the table with that name, or the tablet with that id.
@@ -78,18 +98,27 @@ func tabletsNamed(s *api.Status, name string) ([]api.Tablet, error) {
 	return tablets, nil
 }
 
-// workOn sends the request for each tablet. It continues after a failure, and returns the first
-// error.
-func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.Tablet, route string) ([]api.TabletWork, error) {
+// workOn sends the request for each tablet, in their order. It continues after a failure whose
+// code is not in stopAt, and returns the first error.
+func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.Tablet, q tabletRequests) ([]api.TabletWork, error) {
 	done, failed := make([]api.TabletWork, len(tablets)), make([]error, len(tablets))
 	var mu sync.Mutex
 	ready := 0
 	var g errgroup.Group
-	g.SetLimit(workConcurrency)
+	var stopped atomic.Bool
+	g.SetLimit(q.atOnce)
+	p.showProgress("0 of %s ", plural(len(tablets), "tablet"))
 	for i, t := range tablets {
 		g.Go(func() error {
-			if _, err := call(ctx, client, http.MethodPost, "/api/v1/tablets/"+t.ID+"/"+route, nil, &done[i]); err != nil {
+			if stopped.Load() {
+				return nil
+			}
+			_, err := call(ctx, client, http.MethodPost, "/api/v1/tablets/"+t.ID+"/"+q.route, nil, &done[i])
+			if err != nil {
 				failed[i] = fmt.Errorf("tablet %s: %w", t.ID, err)
+			}
+			if q.stops(err) {
+				stopped.Store(true)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -102,10 +131,12 @@ func (p *program) workOn(ctx context.Context, client *api.Client, tablets []api.
 	p.showProgress("")
 	done = slices.DeleteFunc(done, func(w api.TabletWork) bool { return w.Tablet == "" })
 	failed = slices.DeleteFunc(failed, func(err error) bool { return err == nil })
-	switch len(failed) {
-	case 0:
+	switch {
+	case len(failed) == 0:
 		return done, nil
-	case 1:
+	case stopped.Load():
+		return done, failed[slices.IndexFunc(failed, q.stops)]
+	case len(failed) == 1:
 		return done, failed[0]
 	}
 	return done, fmt.Errorf("%w (%s more also failed)", failed[0], plural(len(failed)-1, "tablet"))

@@ -1,0 +1,82 @@
+package command
+
+// The nyala unsafe claim-cold command.
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"nyala/connector/api"
+)
+
+const claimColdWarning = `This declares cluster %s at %s the owner of its objects in cold storage.
+It will upload and delete objects again, including objects that another cluster with the same id may
+still need. That cluster can then lose its cold rows permanently, so stop it first.
+`
+
+func (p *program) claimColdCommand() *cobra.Command {
+	var yes, dryRun, asJSON bool
+	c := &cobra.Command{
+		Use:   "claim-cold",
+		Short: "Declare this cluster the owner of its objects in cold storage",
+		Long: `If you start a cluster from copies of another cluster's disks, both have the same id, and use the
+same objects in cold storage. When they notice that, they stop uploading and deleting objects, and
+nyala status reports it.
+
+This command declares the cluster that it connects to the owner. That cluster then uploads and
+deletes again, and it deletes objects that the other cluster may still need. Stop the other cluster
+first, and do not start it again.`,
+		Example: "  nyala unsafe claim-cold --dry-run\n  nyala unsafe claim-cold",
+		Args:    arguments(),
+	}
+	t := p.target(c)
+	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say what would happen")
+	c.Flags().BoolVar(&asJSON, "json", false, "print the claimed destinations as JSON")
+	c.MarkFlagsMutuallyExclusive("dry-run", "json")
+	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
+		if !yes && !dryRun && !isTerminal(p.stdin) {
+			return usageError("to claim the cold storage without confirmation, pass --yes")
+		}
+		var s api.Status
+		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
+			return err
+		}
+		fmt.Fprintf(p.stderr, claimColdWarning, s.Cluster, client.Server) // both clusters have the same name
+		if dryRun {
+			return nil
+		}
+		if !yes {
+			if err := p.confirmClaim(); err != nil {
+				return err
+			}
+		}
+		var claim api.ColdClaim
+		if _, err := call(ctx, client, http.MethodPost, "/api/v1/cold/claim", nil, &claim); err != nil {
+			return err
+		}
+		if asJSON {
+			return p.printJSON(claim)
+		}
+		if len(claim.Claimed) == 0 {
+			fmt.Fprintln(p.stderr, "There was no destination to claim, so nothing was changed.")
+		}
+		for _, to := range claim.Claimed {
+			fmt.Fprintf(p.stderr, "This cluster now owns its objects in %s.\n", to)
+		}
+		return nil
+	})
+	return c
+}
+
+func (p *program) confirmClaim() error {
+	fmt.Fprint(p.stderr, "Type yes to continue: ")
+	answer, err := p.readAnswer()
+	if answer != "yes" {
+		return fmt.Errorf("nothing was changed: got %q, want yes", answer)
+	}
+	return err
+}
