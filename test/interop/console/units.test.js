@@ -9,6 +9,7 @@ import { diskLasts, extend, recentRates, requestTimeline, timeline } from "../..
 import { elements, members, parse } from "../../../connector/internal/http/console/static/json.js";
 import { parseTime, periodOf, rowPresets } from "../../../connector/internal/http/console/static/period.js";
 import { agreement } from "../../../connector/internal/http/console/static/screens/tablet.js";
+import { sizeColumns, sizeStats } from "../../../connector/internal/http/console/static/sizes.js";
 
 let seed = 1;
 function below(n) {
@@ -190,4 +191,14 @@ test("requests are summed over the nodes, and unknown is not zero", () => {
   assert.deepEqual(t.failed, [1, 0, null, null, null]);
   assert.deepEqual(t.axis.approximate, [false, false, true, true, true]);
   assert.deepEqual([Math.round(t.median[0] * 1e6), Math.round(t.p99[0] * 1e6), t.p99[1], t.missing], [194, 950, null, ["b"]]);
+});
+
+test("cold and pending sizes appear only where there are some", () => {
+  const [plain, cold, due] = [{ bytes: 1 }, { bytes: 2, cold_bytes: 3 }, { bytes: 5, pending_bytes: 4 }];
+  assert.deepEqual(sizeColumns([plain, { bytes: 1, cold: { none: true } }]).heads, ["#Size"]);
+  assert.deepEqual(sizeColumns([{ bytes: 1, cold: { to: "s3://lake" } }]).heads, ["#Local", "#Cold"]);
+  assert.deepEqual(sizeColumns([plain, cold]).cells(cold), ["2 B", "3 B"]);
+  assert.deepEqual(sizeColumns([plain, due]).cells(due), ["5 B", "0 B", "4 B"]);
+  assert.deepEqual(sizeStats(plain, "here"), [["Size", "1 B", "here"]]);
+  assert.deepEqual(sizeStats(due, "here")[1], ["Cold", "0 B", "4 B more is due to move"]);
 });

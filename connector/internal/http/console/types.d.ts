@@ -116,10 +116,23 @@ interface ClusterNode {
   disk_total_bytes: number;
 }
 
-interface Table {
+/** The sizes of a table or tablet. bytes is on one replica's disk, and includes pending_bytes. */
+interface Sizes {
+  bytes: number;
+  cold_bytes?: number;
+  pending_bytes?: number;
+}
+
+interface Cold {
+  after?: string;
+  to?: string;
+  none?: boolean;
+}
+
+interface Table extends Sizes {
   name: string;
   rows: Int;
-  bytes: number;
+  cold?: Cold;
   tablets: number;
   size_unknown?: boolean;
   unreplicated?: boolean;
@@ -142,6 +155,7 @@ interface TableDetail {
   range_column?: string;
   version_column?: string;
   retain?: string;
+  cold?: Cold;
   expire?: { text: string };
   history: string;
 }
@@ -156,16 +170,15 @@ interface Export {
   last?: { rows: Int };
 }
 
-interface TabletSummary {
+interface TabletSummary extends Sizes {
   id: string;
   range: string;
   bucket: number;
   state: string;
   leader?: string;
   rows: Int;
-  bytes: number;
 }
-interface Tablet {
+interface Tablet extends Sizes {
   id: string;
   table: string;
   range: string;
@@ -173,7 +186,6 @@ interface Tablet {
   leader: string;
   asleep?: boolean;
   rows: Int;
-  bytes: number;
   replicas: Replica[];
 }
 
@@ -187,6 +199,7 @@ interface Replica {
   committed_index: Int;
   hash: string;
   bytes: number;
+  cold_bytes?: number;
   disk_rowsets: number;
   height: number;
   dead_rows: Int;
@@ -197,6 +210,7 @@ interface Replica {
 interface Files {
   disk_rowsets: number;
   bytes: number;
+  cold_bytes?: number;
 }
 interface TabletWork {
   done: boolean;

@@ -6,6 +6,7 @@ import { h } from "../dom.js";
 import { bytes, capital, clock, compact, count, duration, plural, rate } from "../format.js";
 import { diskLasts, requestTimeline, timeline } from "../history.js";
 import { periodParams, zoom } from "../period.js";
+import { totalBytes } from "../sizes.js";
 import { badge, href, link, section, severityTone, soft, stats } from "../ui.js";
 import { byUrgency, chartPeriod, connectorState, noConnectors } from "./connector.js";
 
@@ -91,7 +92,7 @@ function figures(c) {
   const tabletState = single ? `All available; ${plural(single, "table")} would not survive a lost node` : "All available and replicated";
   const measured = o.nodes.filter((n) => n.disk_total_bytes > 0);
   const rows = own.reduce((total, t) => total + BigInt(t.rows), 0n);
-  const size = `${bytes(sum(own.map((t) => t.bytes)))} in ${plural(own.length, "table")}`;
+  const size = `${bytes(sum(own.map(totalBytes)))} in ${plural(own.length, "table")}`;
   const backup = lastBackup(o.backups ?? []);
   return stats(
     ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : nodeState],

@@ -4,6 +4,7 @@ import { actionButton } from "../action.js";
 import { get, literal, path, post } from "../api.js";
 import { h } from "../dom.js";
 import { bytes, count, duration, nyala, plural } from "../format.js";
+import { sizeColumns, sizeStats, totalBytes } from "../sizes.js";
 import { badge, card, empty, facts, href, link, needsRight, paged, section, snippet, soft, state, stats, table, tabs } from "../ui.js";
 
 /** From worst to best. */
@@ -16,13 +17,14 @@ const states = ["leaderless", "under_replicated", "moving", "running", "asleep"]
 export function tables(c) {
   const all = c.overview.tables ?? [];
   const isSystem = (/** @type {Table} */ t) => t.name.startsWith("nyala.");
+  const sizes = sizeColumns(all);
   /** @param {Table} t */
   const row = (t) => {
     const browse = c.overview.readable.includes(t.name) && link(href("rows", t.name), "Browse rows");
-    const size = t.size_unknown ? [soft("unknown"), soft("unknown")] : [count(t.rows), bytes(t.bytes)];
+    const size = t.size_unknown ? ["#Rows", ...sizes.heads].map(() => soft("unknown")) : [count(t.rows), ...sizes.cells(t)];
     return [link(href("tables", t.name), t.name), ...size, count(t.tablets), browse];
   };
-  const list = (/** @type {Table[]} */ some) => table(["Table", "#Rows", "#Size", "#Tablets", "#"], some.map(row));
+  const list = (/** @type {Table[]} */ some) => table(["Table", "#Rows", ...sizes.heads, "#Tablets", "#"], some.map(row));
   const [own, system] = [all.filter((t) => !isSystem(t)), all.filter(isSystem)];
   const none = c.overview.monitor
     ? empty("No tables yet", h("code", null, "nyala config infer --topic TOPIC"), " proposes one for a topic.")
@@ -60,7 +62,7 @@ export async function tableScreen(c) {
     body: [
       stats(
         ["Rows", count(size?.rows ?? 0), inState("leaderless") > 0 && "At least: tablets have no leader"],
-        ["Size", bytes(size?.bytes ?? 0), "Of one replica"],
+        ...sizeStats(size ?? { bytes: 0 }, "Of one replica"),
         ["Tablets", count(tablets.length), `${count(inState("asleep"))} asleep`],
         ["Connectors", count(writers.length), writers.map((k) => link(href("connectors", k.name), k.name))],
       ),
@@ -88,7 +90,7 @@ async function readersTable(c) {
   const t = c.overview.tables?.find((t) => t.name === name);
   if (!t) return view;
   const least = t.size_unknown && "At least: some tablets do not respond";
-  const figures = stats(["Rows", count(t.rows), least], ["Size", bytes(t.bytes), least || "Of one replica"], ["Tablets", count(t.tablets)]);
+  const figures = stats(["Rows", count(t.rows), least], ...sizeStats(t, least || "Of one replica"), ["Tablets", count(t.tablets)]);
   return {
     ...view,
     actions: h("a.button.primary", { href: href("rows", name) }, "Browse rows"),
@@ -101,14 +103,16 @@ async function readersTable(c) {
  * @param {TabletSummary[]} tablets
  */
 function grid(tablets) {
-  const largest = tablets.reduce((most, t) => Math.max(most, t.bytes), 0);
+  const largest = tablets.reduce((most, t) => Math.max(most, totalBytes(t)), 0);
   /** @type {Map<string, TabletSummary[]>} */
   const ranges = new Map();
   for (const t of tablets) if (!ranges.get(t.range)?.push(t)) ranges.set(t.range, [t]);
   /** @param {TabletSummary} t */
   const tile = (t) => {
-    const title = `Tablet ${t.id}, bucket ${t.bucket} ${t.range}\n${t.state.replace("_", "-")}, ${plural(t.rows, "row")}, ${bytes(t.bytes)}`;
-    return h(`a.tile.${t.state}.size${Math.ceil((4 * t.bytes) / (largest || 1))}`, { href: href("tablets", t.id), title, tabindex: -1 });
+    const size = t.cold_bytes ? `${bytes(t.bytes)} local, ${bytes(t.cold_bytes)} cold` : bytes(t.bytes);
+    const title = `Tablet ${t.id}, bucket ${t.bucket} ${t.range}\n${t.state.replace("_", "-")}, ${plural(t.rows, "row")}, ${size}`;
+    const shade = Math.ceil((4 * totalBytes(t)) / (largest || 1));
+    return h(`a.tile.${t.state}.size${shade}`, { href: href("tablets", t.id), title, tabindex: -1 });
   };
   const labelled = ranges.size <= 32;
   /** @param {[string, TabletSummary[]]} entry */
@@ -137,6 +141,7 @@ const start = (range) =>
 function tabletList(c, tablets) {
   const rank = (/** @type {TabletSummary} */ t) => 2 * Math.min(states.indexOf(t.state), 3) + (t.bytes ? 0 : 1);
   const sorted = [...tablets].sort((a, b) => rank(a) - rank(b));
+  const sizes = sizeColumns(tablets);
   /** @param {TabletSummary} t */
   const row = (t) => {
     const place = [start(t.range) || soft("all"), t.bucket];
@@ -146,10 +151,11 @@ function tabletList(c, tablets) {
       t.leader ?? soft("none"),
       ...place,
       count(t.rows),
-      bytes(t.bytes),
+      ...sizes.cells(t),
     ];
   };
-  return paged(c, sorted, 8, (some) => table(["Tablet", "State", "Leader", "Range from", "#Bucket", "#Rows", "#Size"], some.map(row)));
+  const heads = ["Tablet", "State", "Leader", "Range from", "#Bucket", "#Rows", ...sizes.heads];
+  return paged(c, sorted, 8, (some) => table(heads, some.map(row)));
 }
 
 /**
@@ -182,6 +188,7 @@ function definition(d) {
     ["Range column", d.range_column],
     ["Version column", d.version_column],
     ["Retention", d.retain ?? (d.expire ? "until rows expire" : "forever")],
+    ["Cold ranges", d.cold && (d.cold.none ? "none" : `move ${d.cold.after} after their end, to ${d.cold.to}`)],
     ["Rows expire", d.expire?.text ?? "never"],
     ["History", d.history.replace(/(?<=[hm])0m|(?<=m)0s/g, "")],
     ["Replicas", d.replicas],

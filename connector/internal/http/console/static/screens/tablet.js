@@ -4,6 +4,7 @@ import { actionButton } from "../action.js";
 import { get, path, post } from "../api.js";
 import { h } from "../dom.js";
 import { bytes, count, nyala, plural } from "../format.js";
+import { sizeColumns, sizeStats, totalBytes } from "../sizes.js";
 import { badge, href, meter, notice, section, soft, state, stats, table } from "../ui.js";
 
 /**
@@ -14,6 +15,7 @@ export async function tablet(c) {
   /** @type {Tablet} */
   const t = await get(path`/api/v1/tablets/${c.name}`, c.signal);
   const open = t.replicas.filter((r) => r.hash);
+  const sizes = sizeColumns(open);
   const [tone, headline, explanation] = agreement(t);
   /** @param {Replica} r */
   const replica = (r) => {
@@ -22,8 +24,8 @@ export async function tablet(c) {
   };
   /** @param {Replica} r */
   const files = (r) => {
-    const dead = meter(r.dead_bytes, r.bytes, `${bytes(r.dead_bytes)} in ${plural(r.dead_rows, "row")}`);
-    return [r.node, count(r.disk_rowsets), bytes(r.bytes), r.height, dead, r.merges_behind ?? soft("Not behind")];
+    const dead = meter(r.dead_bytes, totalBytes(r), `${bytes(r.dead_bytes)} in ${plural(r.dead_rows, "row")}`);
+    return [r.node, count(r.disk_rowsets), ...sizes.cells(r), r.height, dead, r.merges_behind ?? soft("Not behind")];
   };
   return {
     title: `Tablet ${t.id}`,
@@ -41,11 +43,12 @@ export async function tablet(c) {
       stats(
         ["Leader", t.leader || "None", t.asleep && "It needs none while it sleeps"],
         ["Rows", count(t.rows)],
-        ["Size", bytes(t.bytes), "On disk and in memory"],
+        ...sizeStats(t, "On disk and in memory"),
         ["Bucket", t.bucket, t.range.replaceAll("T00:00:00Z", "")],
       ),
       section("Replicas", null, table(["Node", "State", "#Applied index", "#Durable index", "Hash", "*Reason"], t.replicas.map(replica))),
-      open.length > 0 && section("Files", null, table(["Node", "#Rowsets", "#Size", "#Overlap", "Dead", "*Compaction"], open.map(files))),
+      open.length > 0 &&
+        section("Files", null, table(["Node", "#Rowsets", ...sizes.heads, "#Overlap", "Dead", "*Compaction"], open.map(files))),
     ],
   };
 }
@@ -74,7 +77,7 @@ export function agreement(t) {
 /** @param {Tablet} t @param {string} label @param {string} effect */
 function work(t, label, effect) {
   const verb = label.toLowerCase();
-  const size = (/** @type {Files} */ f) => `${plural(f.disk_rowsets, "rowset")} of ${bytes(f.bytes)}`;
+  const size = (/** @type {Files} */ f) => `${plural(f.disk_rowsets, "rowset")} of ${bytes(totalBytes(f))}`;
   async function apply() {
     /** @type {TabletWork} */
     const w = await post(path`/api/v1/tablets/${t.id}/${verb}`);
