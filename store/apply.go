@@ -185,6 +185,8 @@ func (t *Tablet) apply(e Entry) Result {
 		r = t.closeLocked(body, r)
 	case batch.KindOpen:
 		r = t.openLocked(body, r)
+	case batch.KindOffload:
+		r = t.offloadLocked(body, r)
 	default:
 		r.Outcome = Malformed
 	}
@@ -195,7 +197,10 @@ func (t *Tablet) apply(e Entry) Result {
 // fail stops the tablet. This replica's memory or input no longer matches the log, so it must not
 // serve reads. The other replicas are unaffected.
 func (t *Tablet) fail(r Result, err error) Result {
-	t.log.Error("tablet failed", "index", r.Index, "error", err)
+	if !errors.Is(err, errStoppedWaiting) {
+		assert.That(!errors.Is(err, ErrColdUnavailable), "store: tablet %d: a step of Apply lacks untilRead: %v", t.spec.ID, err)
+		t.log.Error("tablet failed", "index", r.Index, "error", err)
+	}
 	t.mu.Lock()
 	t.mu.failed = fmt.Errorf("store: tablet %d: entry %d: %w", t.spec.ID, r.Index, err)
 	t.notifyLocked()

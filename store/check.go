@@ -74,6 +74,9 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 const checkCacheBytes = 64 << 20
 
 func checkRowSet(fsys vfs.FS, dir string, r manifestRowSet) error {
+	if r.isCold() {
+		return nil // the hashes cover all that is here
+	}
 	base := path.Join(dir, baseName(r.id))
 	if err := rowset.Verify(fsys, base); err != nil {
 		return fmt.Errorf("store: %w", err)

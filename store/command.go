@@ -49,6 +49,7 @@ type Timestamp = int64
 //	         4 keys, each: 4 length, encoded primary key
 //	         if it exempts rowsets: 8 basis   4 rowsets, each: 8 fingerprint (purge_scope.go)
 //	         from data format 9, optionally after those: 4 column and 8 bound of Expired   8 Forgotten
+//	Offload  as in offloadCommand (offload.go), from data format 9
 //
 // The body of a Write is described in package batch.
 
@@ -211,13 +212,23 @@ func appendAdded(b []byte, a added) []byte {
 	b = binary.LittleEndian.AppendUint64(b, a.id)
 	b = binary.LittleEndian.AppendUint64(b, a.rows)
 	for _, f := range a.files() {
-		b = binary.LittleEndian.AppendUint64(b, uint64(f.size))
-		b = append(b, f.hash[:]...)
+		b = appendFile(b, f)
 	}
 	return b
 }
 
-const addedBytes = 16 + 2*(8+len(rowset.Hash{}))
+func appendText(b []byte, text string) []byte {
+	return append(binary.LittleEndian.AppendUint32(b, uint32(len(text))), text...)
+}
+
+func appendFile(b []byte, f file) []byte {
+	return append(binary.LittleEndian.AppendUint64(b, uint64(f.size)), f.hash[:]...)
+}
+
+const (
+	encodedFileBytes = 8 + len(rowset.Hash{})
+	addedBytes       = 16 + 2*encodedFileBytes
+)
 
 // reader consumes fields from the front of a byte slice. After the first short read, err is set and
 // all reads return zero.
@@ -268,13 +279,19 @@ func (r *reader) uvarint() uint64 {
 	return v
 }
 
+func (r *reader) file() (f file) {
+	f.size = int64(r.u64())
+	copy(f.hash[:], r.take(len(f.hash)))
+	if r.err == nil && f.size < 0 {
+		r.err = fmt.Errorf("a file of %d bytes", f.size)
+	}
+	return f
+}
+
 func (r *reader) added() (a added) {
 	a.id, a.rows = r.u64(), r.u64()
-	for _, f := range []*file{&a.parquet, &a.keys} {
-		f.size = int64(r.u64())
-		copy(f.hash[:], r.take(len(f.hash)))
-	}
-	if r.err == nil && (a.rows == 0 || a.rows > rowsMax || a.parquet.size < 0 || a.keys.size < 0) {
+	a.parquet, a.keys = r.file(), r.file()
+	if r.err == nil && (a.rows == 0 || a.rows > rowsMax) {
 		r.err = fmt.Errorf("rowset %d: %d rows, files of %d and %d bytes", a.id, a.rows, a.parquet.size, a.keys.size)
 	}
 	return a
@@ -397,6 +414,8 @@ func Validate(entry []byte) error {
 		_, err = parseOpen(body)
 	case batch.KindErase:
 		_, err = parseErase(body)
+	case batch.KindOffload:
+		_, err = parseOffload(body)
 	default:
 		err = fmt.Errorf("store: kind %s is not valid in a log entry: %w", h.Kind, batch.ErrCorrupt)
 	}
@@ -473,6 +492,9 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 	case batch.KindOpen:
 		c, err := parseOpen(body)
 		return fmt.Sprintf(" for wake %d at least at %d", c.wakes, c.time), err
+	case batch.KindOffload:
+		c, err := parseOffload(body)
+		return c.String(), err
 	case batch.KindErase:
 		c, err := parseErase(body)
 		if c.Expired != (Cutoff{}) {

@@ -25,6 +25,9 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 	if w.compact != nil {
 		return t.executeCompact(ctx, w, generation)
 	}
+	if w.offload != nil {
+		return t.executeOffload(ctx, w, generation)
+	}
 	i := slices.IndexFunc(s.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
 	assert.That(i >= 0, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
 	f := s.frozen[i]

@@ -117,7 +117,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	t.discardCompactedLocked()
 	t.compacted, c.written = c, time.Now()
 	t.unlockDisk()
-	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rowsOf(disks), "bytes", filesOf(disks).Bytes, "added", c.added,
+	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rowsOf(disks), "bytes", filesOf(disks).total(), "added", c.added,
 		"took", time.Since(begin))
 	return &c.compactCommand, nil
 }

@@ -46,11 +46,11 @@ func (t *Tablet) shapeOf(s *state) *shape {
 
 func (p policy) shapeOf(disks []*diskRowSet) *shape {
 	live, _ := splitByLiveRows(disks)
-	sh := &shape{policy: p, height: newKeySpace(live).height(), size: filesOf(disks).Bytes}
+	sh := &shape{policy: p, height: newKeySpace(live).height(), size: filesOf(disks).total()}
 	for _, d := range disks {
 		sh.reclaimable += d.reclaimable(p.horizon)
 		sh.aged = sh.aged || d.hasAgedRows(p.horizon)
-		if p.weight(d) < smallWeight {
+		if p.weight(d) < smallWeight && !d.isCold() {
 			sh.small++
 		}
 	}

@@ -21,7 +21,8 @@ import (
 //   - A file has a row that was dead schema.DeadRowsKept before the horizon. The rewrite drops all that
 //     were dead at the horizon, so this happens to a file at most once in that time. Measuring from the
 //     clock would rewrite it continually while a held horizon catches up.
-//   - There are many small files, as when keys arrive in order. Neighbours are combined.
+//   - There are many small files, as when keys arrive in order. Neighbours are combined. Cold files
+//     do not count, or each late row would bring one back.
 //
 // All sizes derive from fileBytes. Short scans add a reason that is not in the manifest (compact_scans.go).
 type policy struct {
@@ -78,7 +79,7 @@ func (p policy) pick(disks []*diskRowSet, of *shape) []*diskRowSet {
 	}
 	live, others := splitByLiveRows(disks)
 	space := newKeySpace(live)
-	small := p.pickSmall(append(others, space.inOrder()...))
+	small := p.pickSmall(warmRowSets(append(others, space.inOrder()...)))
 	if small != nil && of.smallDebt() >= max(of.debt(), 0) {
 		return small
 	}
@@ -241,6 +242,7 @@ func (p policy) pickSmall(sorted []*diskRowSet) []*diskRowSet {
 
 // pickFinal selects light rowsets, until only one remains.
 func (p policy) pickFinal(disks []*diskRowSet) []*diskRowSet {
+	disks = warmRowSets(disks)
 	if len(p.withWeight(disks, 0, finalWeight)) < 2 {
 		return nil
 	}

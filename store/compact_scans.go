@@ -44,7 +44,7 @@ func (s *shape) pickScanned(disks []*diskRowSet) (ids []uint64) {
 // scannedGroups returns the sparsest files of each stack, as many as fit into a compaction. Files that a
 // later key column separates keep their narrow ranges of it.
 func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
-	live, _ := splitByLiveRows(disks)
+	live, _ := splitByLiveRows(warmRowSets(disks))
 	space := newKeySpace(live)
 	if space.axis != 0 || !p.splits {
 		return nil

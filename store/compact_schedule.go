@@ -116,7 +116,7 @@ func (s *state) awaitsCompact() bool {
 }
 
 // dueCompaction returns the DiskRowSets to compact now. It returns none while files are damaged, or
-// disk space is short.
+// disk space is short. Nor does it return cold ones during an outage, which would occupy the node's slot.
 func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 	if s.failed != nil || len(s.damagedFiles) > 0 || !t.manager.options.Merges() {
 		return nil
@@ -125,21 +125,26 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 	if len(disks) == 0 {
 		disks = s.rowSets(t.shapeOf(s).pickScanned(s.disks))
 	}
-	if len(disks) == 0 || t.hasSpaceFor(disks, s.saved.horizon) {
-		return disks
+	if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.horizon) {
+		disks = t.policy(s.saved.horizon).pickDead(s.disks) // which frees space
+		if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.horizon) {
+			return nil
+		}
 	}
-	disks = t.policy(s.saved.horizon).pickDead(s.disks) // which frees space
-	if len(disks) == 0 || !t.hasSpaceFor(disks, s.saved.horizon) {
+	if t.checkCold(disks) != nil {
 		return nil
 	}
 	return disks
 }
 
 // pick is policy.pick, and in a final tablet also selects the rowsets with dropped columns. The
-// rowsets of a purge come first, unless writes are stalled.
+// rowsets of a purge or a recall come first, unless writes are stalled.
 func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
 	if disks := s.pickPurged(); disks != nil && !t.isStalled(s) {
 		return disks
+	}
+	if s.anyCold != nil && t.manager.options.Recalls(t.spec.ID) && !t.isStalled(s) {
+		return []*diskRowSet{s.anyCold}
 	}
 	sh := t.shapeOf(s)
 	sh.picked.Do(func() { sh.next = idsOf(sh.policy.pick(s.disks, sh)) })
@@ -155,7 +160,7 @@ func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
 // hasSpaceFor reports whether the disk has twice the size of a compaction's outputs free. The old and
 // new files coexist, and flushes need space too.
 func (t *Tablet) hasSpaceFor(disks []*diskRowSet, horizon Timestamp) bool {
-	size := filesOf(disks).Bytes
+	size := filesOf(disks).total()
 	for _, d := range disks {
 		size -= d.reclaimable(horizon)
 	}

@@ -192,7 +192,7 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 		return fmt.Errorf("store: replace a damaged file: %w", err)
 	}
 	for _, d := range t.diskRowSets() {
-		if name == parquetName(d.id) || name == keysName(d.id) {
+		if names, _ := d.localFiles(); slices.Contains(names, name) {
 			return d.Renew()
 		}
 	}

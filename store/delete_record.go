@@ -103,6 +103,9 @@ type Deletes struct {
 
 // Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
 func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
+	if err := t.checkNotWaiting(); err != nil {
+		return Deletes{}, err
+	}
 	t.lockTurn()
 	defer t.unlockTurn()
 	s := &t.mu.state
@@ -137,7 +140,11 @@ func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
 		if since == 0 || since > t.mu.deletes.last || t.scratch.isDuplicate(p, i) {
 			continue
 		}
-		until, _, err := search.deletedUntil(keys.At(i))
+		var until Timestamp
+		err := t.untilRead(func() (err error) {
+			until, _, err = search.deletedUntil(keys.At(i))
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -177,13 +184,18 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 		if trace.alive {
 			continue
 		}
-		if trace.rowDeleted == 0 && given.Version(i) < highestOnDisk {
-			if err := search.onDisk(keys.At(i), &trace); err != nil {
-				return nil, err
+		mayBeOnDisk := trace.rowDeleted == 0 && given.Version(i) < highestOnDisk
+		err := t.untilRead(func() (err error) {
+			trace := trace
+			if mayBeOnDisk {
+				if err := search.onDisk(keys.At(i), &trace); err != nil {
+					return err
+				}
 			}
-		}
-		var err error
-		if versions[i], err = trace.version(s.schema); err != nil {
+			versions[i], err = trace.version(s.schema)
+			return err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}

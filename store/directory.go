@@ -66,6 +66,13 @@ func (d *directory) release(names ...string) {
 	}
 }
 
+// usedNames returns the sorted names of the files that have users.
+func (d *directory) usedNames() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.mu.users))
+}
+
 // list records the files of a manifest after an attempt to write it. If that failed, either it or an
 // earlier one may be durable. The caller holds disk.
 func (d *directory) list(files map[string]file, failure error) {

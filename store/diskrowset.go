@@ -11,6 +11,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cache"
+	"nyala/store/internal/cold"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -35,6 +36,7 @@ type diskRowSet struct {
 type rowSetFiles struct {
 	*rowset.Handle
 	source     *fileSource
+	remote     *cold.Files // nil unless it is cold
 	ranges     keyRanges
 	seeks      atomic.Int64                 // pages that short scans of key ranges have read since it was opened; an estimate
 	versionMax batch.Version                // no row has a higher version
@@ -56,6 +58,7 @@ type fileSource struct {
 	cache     *rowset.Cache
 	owner     *directory
 	otherCopy func(name string) rowset.OtherCopy // returns nil without other replicas
+	cold      coldSource
 }
 
 // open opens a rowset, which the caller must release. It reads nothing, unless the rowset has no
@@ -73,10 +76,15 @@ func (f *fileSource) open(m manifestRowSet, s *schema.Schema) (*diskRowSet, erro
 		m.summary = &summary
 	}
 	files := &rowSetFiles{source: f, ranges: rangesOfDisk(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
-	files.Handle = rowset.NewHandle(f.fs, base, rowset.HandleOptions{
+	fsys, options := f.fs, rowset.HandleOptions{
 		Rows: int(m.rows), ParquetSize: m.parquet.size, KeysSize: m.keys.size, Checksum: m.summary.Checksum, Cache: f.cache,
 		OtherParquet: f.otherCopy(parquetName(m.id)), OtherKeys: f.otherCopy(keysName(m.id)),
-	})
+	}
+	if m.isCold() {
+		files.remote = f.openCold(&m, &options)
+		fsys = files.remote
+	}
+	files.Handle = rowset.NewHandle(fsys, base, options)
 	return files.newVersion(m), nil
 }
 
@@ -132,6 +140,9 @@ func (d *diskRowSet) release() {
 
 func (f *rowSetFiles) close() {
 	f.Close()
+	if f.remote != nil {
+		f.remote.Close()
+	}
 	f.floors.Drop()
 	if slots := f.slots.Load(); slots != nil {
 		for i := range *slots {
@@ -273,9 +284,16 @@ func (d *diskRowSet) bytesOfDead(dead int64) int64 {
 // The memory of an open rowset with its two files, of each of its runs, and of each chunkSlots.
 const rowSetMemory, runMemory, chunkMemory = 1024, 112, 16
 
+// coldMemory is what a cold rowset adds: the locations of its objects, and the slots of their blocks once they
+// are read.
+const coldMemory = 4 << 10
+
 // residentBytes returns the memory of d outside the cache, without its recent deletions.
 func (d *diskRowSet) residentBytes() int64 {
 	n := rowSetMemory + len(d.summary.Least) + len(d.summary.Greatest)
+	if d.isCold() {
+		n += coldMemory
+	}
 	if len(d.runs) > 0 {
 		n += runMemory*len(d.runs) + chunkMemory*int(d.chunks())
 	}

@@ -131,7 +131,11 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp) (deleted uint32, _ error) {
 func (t *Tablet) selectErased(c Erase) (rows []liveRow, _ error) {
 	selected := make(map[string]bool, len(c.Keys))
 	for _, key := range c.Keys {
-		row, err := t.findErased(key, c.AsOf)
+		var row liveRow
+		err := t.untilRead(func() (err error) {
+			row, err = t.findErased(key, c.AsOf)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}

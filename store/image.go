@@ -36,6 +36,8 @@ type Image struct {
 	Bytes   int64     `json:"bytes"`            // of Files
 	Last    Timestamp `json:"last"`             // no row is newer
 	Closed  uint64    `json:"closed,omitempty"` // as in Tablet.Closed
+
+	ColdBytes int64 `json:"cold_bytes,omitempty"` // the part of Bytes that the tablet has in cold storage
 }
 
 // Objects lists everything that Import reads.
@@ -49,7 +51,8 @@ type Pin struct {
 
 	source *fileSource
 	parts  map[string][]byte // by hash
-	names  []string          // of Files
+	names  []string          // of the first Files, which are local
+	cold   []ColdFile        // the other Files
 }
 
 // Pin pins the tablet's durable state. The caller must call Release once.
@@ -68,6 +71,13 @@ func (t *Tablet) Pin() (*Pin, error) {
 		p.Files = append(p.Files, s.files[name].object())
 		p.Bytes += s.files[name].size
 	}
+	for _, d := range s.disks { // a backup must not depend on cold storage
+		if d.isCold() {
+			files := d.coldFiles(d.cold.directory)
+			p.cold, p.Files = append(p.cold, files[:]...), append(p.Files, files[0].Object, files[1].Object)
+			p.Bytes, p.ColdBytes = p.Bytes+d.fileBytes(), p.ColdBytes+d.fileBytes()
+		}
+	}
 	saved := s.saved
 	rest := manifest{ledger: &offsets.Ledger{}, deletionFiles: saved.deletionFiles}
 	for _, d := range s.disks {
@@ -85,9 +95,14 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 	if part, ok := p.parts[hash]; ok {
 		return io.NopCloser(bytes.NewReader(part)), nil
 	}
-	for i, f := range p.Files {
+	for i, name := range p.names {
+		if f := p.Files[i]; f.Hash == hash {
+			return openFrom(p.source.fs, path.Join(p.source.dir, name), 0, f.Size)
+		}
+	}
+	for _, f := range p.cold {
 		if f.Hash == hash {
-			return openFrom(p.source.fs, path.Join(p.source.dir, p.names[i]), 0, f.Size)
+			return io.NopCloser(p.source.cold.object(f).Stream()), nil
 		}
 	}
 	return nil, fmt.Errorf("store: object %q is not pinned", hash)

@@ -27,6 +27,11 @@ type ImportOptions struct {
 	Rename func(offsets.Source) offsets.Source // for the ledger
 	Fences []offsets.SettingsFloor             // replace those of the ledger
 	Copied func(bytes int64)                   // called for each complete file
+
+	// ColdDirectory is where the image's cold rowsets get their objects. If it is "", they become local.
+	ColdDirectory string
+	// PutCold creates such an object. It must be set on one replica, and may be nil on the others.
+	PutCold func(context.Context, ColdFile) error
 }
 
 // Import writes a tablet that is not open. It writes the manifest last, and never replaces one, so a
@@ -43,6 +48,9 @@ func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 	m.stopSweeps(o.ID)
 	from, err := o.manifest(ctx)
 	if err != nil {
+		return err
+	}
+	if err := o.placeCold(ctx, from); err != nil {
 		return err
 	}
 	if err := o.copyFiles(ctx, fsys, dir, from); err != nil {
@@ -98,6 +106,32 @@ func (o *ImportOptions) read(ctx context.Context, part Object) (*manifest, error
 		return nil, fmt.Errorf("store: object %s has another hash: %w", part.Hash, rowset.ErrCorrupt)
 	}
 	return parseManifest(data)
+}
+
+// placeCold moves the cold rowsets of m to the new directory, or makes them local. They never keep their
+// objects, which the original tablet may delete.
+func (o *ImportOptions) placeCold(ctx context.Context, m *manifest) error {
+	for i := range m.rowsets {
+		r := &m.rowsets[i]
+		if !r.isCold() {
+			continue
+		}
+		if o.ColdDirectory == "" {
+			o.Copied(r.cold.stub.size)
+			r.cold = nil
+			continue
+		}
+		r.cold = &coldCopy{o.ColdDirectory, r.cold.stub}
+		for _, f := range r.coldFiles(o.ColdDirectory) {
+			if o.PutCold != nil {
+				if err := o.PutCold(ctx, f); err != nil {
+					return err
+				}
+			}
+			o.Copied(f.Size)
+		}
+	}
+	return nil
 }
 
 // copyFiles durably copies the files that dir lacks. A file gets its name once it is verified and

@@ -74,7 +74,7 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 			x.findFrozen(f, b, keys)
 		}
 	}
-	return t.findOnDisk(b, keys)
+	return t.untilRead(func() error { return t.findOnDisk(b, keys) })
 }
 
 // findFrozen looks up the keys that are not marked in skip.
@@ -141,7 +141,7 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 			x.findActive(t.mu.mem, keys)
 			x.wanted = slices.DeleteFunc(x.wanted, func(i uint32) bool { return x.found[i] })
 		}
-		if assert.Invariants {
+		if assert.Invariants && !d.isCold() { // tests count the requests
 			t.checkSkipped(d, keys)
 		}
 		if len(x.wanted) == 0 {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/cold"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -78,6 +79,11 @@ type ManagerOptions struct {
 	// still waiting. Only the leader's bound has an effect. It may be nil.
 	HorizonMax func(ID) Timestamp
 
+	// Cold reads the files of cold rowsets. If it is nil, they cannot be read.
+	Cold ColdStorage
+	// Recalls reports whether a tablet's cold rowsets should be compacted into local ones now. It may be nil.
+	Recalls func(ID) bool
+
 	// Attempted receives the outcome of each attempt at background work (maintain.go). It must not
 	// block, and may be nil.
 	Attempted func(work string, id ID, err error)
@@ -125,6 +131,12 @@ func (o *ManagerOptions) fill() error {
 	if o.Held == nil {
 		o.Held = func() Timestamp { return 0 }
 	}
+	if o.Cold == nil {
+		o.Cold = noColdStorage{}
+	}
+	if o.Recalls == nil {
+		o.Recalls = func(ID) bool { return false }
+	}
 	if o.Asleep == nil {
 		o.Asleep = func() map[ID]func() (*Tablet, error) { return nil }
 	}
@@ -163,6 +175,10 @@ type Manager struct {
 	scrubbed atomic.Pointer[time.Time] // set by the scrubber
 	scrubNow chan struct{}             // capacity 1; signalled by ScrubNow
 
+	coldReader  *cold.Reader
+	waiting     context.Context // done when no Apply may wait for cold storage
+	stopWaiting context.CancelFunc
+
 	pool         memoryPool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
@@ -193,6 +209,9 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	}
 	m.pool.limit = o.MemoryBytes / poolShare
 	m.mu.tablets, m.mu.spares = map[ID]*Tablet{}, map[ID]string{}
+	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.cache.Shared(), Memory: o.MemoryBytes,
+		Lend: m.budget.Lend})
+	m.waiting, m.stopWaiting = context.WithCancel(context.Background())
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	go m.run(ctx, newScrubber(m))
@@ -292,6 +311,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 		return nil, damaged(errors.Join(err, f.close()))
 	}
 	if err := t.sweepOpened(); err != nil {
+		t.stopWaiting()
 		t.discardPreparedLocked(nil)
 		releaseAll(t.mu.disks)
 		return nil, errors.Join(err, f.close())
@@ -344,6 +364,7 @@ func (m *Manager) CloseTablet(id ID) error {
 // close stops the tablet's goroutine, and releases its files and memory. Open scans remain valid.
 func (t *Tablet) close() error {
 	t.cancel()
+	t.stopWaiting()
 	<-t.done
 	t.compaction <- struct{}{} // a running one is cancelled
 	defer func() { <-t.compaction }()
@@ -358,7 +379,7 @@ func (t *Tablet) close() error {
 	s := t.mu.state
 	t.mu.state.disks, t.mu.state.frozen, t.mu.state.batches = nil, nil, nil
 	t.mu.state.mem = newMemRowSet(s.schema, 0, nil)
-	t.mu.state.newestFirst, t.mu.state.files, t.mu.state.resident = nil, nil, 0
+	t.mu.state.newestFirst, t.mu.state.anyCold, t.mu.state.files, t.mu.state.resident = nil, nil, nil, 0
 	t.mu.state.progress = progress{since: math.MaxInt64} // nothing is known about any time
 	t.mu.state.failed = fmt.Errorf("store: tablet %d is closed", t.spec.ID)
 	t.notifyLocked()
@@ -416,6 +437,8 @@ func (m *Manager) Close() error {
 	m.mu.closed = true
 	m.mu.Unlock()
 	m.cancel()
+	m.StopWaiting()
+	defer m.coldReader.Close()
 	<-m.done
 	var errs []error
 	for _, t := range m.Tablets() {

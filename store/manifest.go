@@ -36,7 +36,7 @@ type Durable struct {
 //	   durable index, else 2 if there is a schema, else 1
 //	1  1 if a purge exempts rowsets, else 0
 //	1  1 if it has a deleteRecord, which needs data format 9, else 0
-//	1  zero
+//	1  1 if a rowset is cold, which needs data format 9, else 0
 //	8  tablet
 //	4  schema version
 //	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
@@ -53,6 +53,7 @@ type Durable struct {
 //	8  index of the membership entry    4  length, members
 //	4  length, ledger (package offsets) as of the durable index
 //	4  rowsets, each as in manifestRowSet
+//	   if one is cold, for each rowset: its coldCopy, or 4 zero
 type manifest struct {
 	tablet    uint64
 	schema    uint32
@@ -124,6 +125,9 @@ func (m *manifest) appendTo(b []byte) []byte {
 		r := &m.rowsets[i]
 		b, _ = m.appendDetails(appendAdded(b, r.added), r, nil)
 	}
+	if m.hasCold() {
+		b = m.appendCold(b)
+	}
 	return b
 }
 
@@ -146,11 +150,14 @@ func (m *manifest) appendHead(b []byte) []byte {
 		version = manifestVersionSchema
 	}
 	exempts := byte(min(len(m.purge.exempt), 1))
-	var deletes byte
+	var deletes, cold byte
+	if m.hasCold() {
+		cold = 1
+	}
 	if m.deletes != (deleteRecord{}) {
 		deletes = 1
 	}
-	b = append(b, version, exempts, deletes, 0)
+	b = append(b, version, exempts, deletes, cold)
 	b = le.AppendUint64(b, m.tablet)
 	b = le.AppendUint32(b, m.schema)
 	if version != manifestVersion {
@@ -204,6 +211,9 @@ func parseManifest(b []byte) (*manifest, error) {
 		s := newManifestRowSet(r.added())
 		r.details(m, &s)
 		m.rowsets = append(m.rowsets, s)
+	}
+	if r.err == nil && b[3] != 0 {
+		r.cold(m)
 	}
 	return m, r.end("manifest")
 }
@@ -271,12 +281,13 @@ func (r *reader) schema(m *manifest, optional bool) {
 	}
 }
 
-// files returns the files that the manifest lists, with their sizes and hashes.
+// files returns the local files that the manifest lists, with their sizes and hashes.
 func (m *manifest) files() map[string]file {
 	out := map[string]file{}
 	for _, r := range m.rowsets {
-		for i, name := range r.names() {
-			out[name] = r.added.files()[i]
+		names, files := r.localFiles()
+		for i, name := range names {
+			out[name] = files[i]
 		}
 		for _, run := range r.runs {
 			out[run.in.name()] = run.in.file
@@ -338,6 +349,9 @@ func (m *manifest) String() string {
 	for _, r := range m.rowsets {
 		fmt.Fprintf(&s, "rowset %s rows %d dead %d parquet %d %s keys %d %s\n",
 			rowSetName(r.id), r.rows, countOf(r.runs)+r.recent.count.Load(), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
+		if r.isCold() {
+			fmt.Fprintf(&s, "  cold in %s, stub %d %s\n", r.cold.directory, r.cold.stub.size, r.cold.stub.hash)
+		}
 		for _, run := range r.runs {
 			fmt.Fprintf(&s, "  %d deletions from %d to %d in %s, %d bytes at %d\n",
 				run.count, run.earliest, run.latest, run.in.name(), run.size, run.off)

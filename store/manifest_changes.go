@@ -21,7 +21,8 @@ import (
 //	     8  id
 //	        the details since the previous record (manifest_rowset.go)
 //
-// Deltas occur only in a tablet's own file. Other replicas receive full manifests.
+// Deltas occur only in a tablet's own file. Other replicas receive full manifests. A rowset stays
+// as cold as it was, so an Offload writes a full manifest.
 const manifestVersionChanges = 100
 
 func isChanges(body []byte) bool { return len(body) > 0 && body[0] == manifestVersionChanges }

@@ -4,6 +4,7 @@ package store
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -34,6 +35,7 @@ type manifestRowSet struct {
 	summary *rowset.Summary // nil if it must be read from the files
 	runs    []deletionRun   // each is entirely later than the previous one
 	recent  *deletions      // those that are not in runs; before version 7, all
+	cold    *coldCopy       // nil if its files are on the local disk
 }
 
 // Encoded sizes: of a summary without keys and ranges, a range, a run, and a deletion of a row that
@@ -42,13 +44,47 @@ const summaryBytes, rangeBytes, deletionRunBytes, deletionBytes = 44, 20, 92, 7
 
 func newManifestRowSet(a added) manifestRowSet { return manifestRowSet{added: a, recent: &deletions{}} }
 
-// allNames returns the names of the rowset's files and deletion files.
+// allNames returns the names of the rowset's local files and deletion files.
 func (s *manifestRowSet) allNames() []string {
-	names := []string{parquetName(s.id), keysName(s.id)}
+	names, _ := s.localFiles()
 	for i := range s.runs {
 		names = append(names, s.runs[i].in.name())
 	}
 	return names
+}
+
+func (m *manifest) hasCold() bool {
+	return slices.ContainsFunc(m.rowsets, func(s manifestRowSet) bool { return s.isCold() })
+}
+
+// appendCold encodes which of m's rowsets are cold.
+func (m *manifest) appendCold(b []byte) []byte {
+	for _, r := range m.rowsets {
+		if r.isCold() {
+			b = appendFile(appendText(b, r.cold.directory), r.cold.stub)
+		} else {
+			b = appendText(b, "")
+		}
+	}
+	return b
+}
+
+// cold decodes the output of appendCold into m.
+func (r *reader) cold(m *manifest) {
+	var last string // most rowsets share it
+	for i := range m.rowsets {
+		directory := r.bytes()
+		if r.err != nil || len(directory) == 0 {
+			continue
+		}
+		if string(directory) != last {
+			last = string(directory)
+		}
+		m.rowsets[i].cold = &coldCopy{last, r.file()}
+	}
+	if r.err == nil && (!m.deletionFiles || !m.hasCold()) {
+		r.err = errors.New("the flag for cold rowsets is set, but there are none, or the version is too old")
+	}
 }
 
 // rowSetsBytes estimates the encoded size of m's rowsets.

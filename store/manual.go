@@ -15,9 +15,13 @@ import (
 // Files summarizes a tablet's files on disk.
 type Files struct {
 	RowSets  int
-	Bytes    int64
+	Bytes    int64 // on the local disk
 	DeadRows int64 // replaced or deleted, but still in the files
+
+	ColdBytes int64 // in cold storage
 }
+
+func (f Files) total() int64 { return f.Bytes + f.ColdBytes }
 
 // FileChange describes the effect of a manual flush or compaction on a tablet's files.
 type FileChange struct {
@@ -169,7 +173,7 @@ func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
 		}
 		if time.Since(begin) > manualCapacityTimeout {
 			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space: retry when it is free",
-				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
+				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).total()>>20)
 		}
 	}
 	return nil
@@ -191,7 +195,12 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 func filesOf(disks []*diskRowSet) (f Files) {
 	f.RowSets = len(disks)
 	for _, d := range disks {
-		f.Bytes += d.fileBytes() + d.runBytes()
+		if d.isCold() {
+			f.Bytes, f.ColdBytes = f.Bytes+d.cold.stub.size, f.ColdBytes+d.fileBytes()
+		} else {
+			f.Bytes += d.fileBytes()
+		}
+		f.Bytes += d.runBytes()
 		f.DeadRows += d.deadRows()
 	}
 	return f

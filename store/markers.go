@@ -101,7 +101,7 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 // eachMarkerOnDisk visits the newest marker that each wanted key has in each file, if it counts. It
 // skips the files without a version above lowest.
 func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, d *diskRowSet) bool,
-	visit func(key int, d *diskRowSet, m diskMarker)) (err error) {
+	visit func(key int, d *diskRowSet, m diskMarker)) error {
 	x, horizon := &t.scratch, t.mu.horizon
 	for _, d := range t.mu.disks {
 		if d.versionMax <= lowest || !d.mayHaveMarkers(horizon) {
@@ -116,21 +116,33 @@ func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants 
 		if len(x.wanted) == 0 {
 			continue
 		}
-		if x.hits, err = d.Find(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
+		var newest []diskMarker
+		err := t.untilRead(func() (err error) {
+			newest, err = x.findNewestMarkers(d, keys)
+			return err
+		})
+		if err != nil {
 			return err
 		}
-		markers := markerCursor{disk: d}
-		for _, h := range x.hits {
-			newest := markers.newest(int(h.Row), int(h.Row+h.Count))
-			if newest.at != 0 && newest.at > horizon {
-				visit(int(h.Key), d, newest)
+		for i, m := range newest {
+			if m.at != 0 && m.at > horizon {
+				visit(int(x.hits[i].Key), d, m)
 			}
-		}
-		if markers.err != nil {
-			return markers.err
 		}
 	}
 	return nil
+}
+
+// findNewestMarkers looks the wanted keys up in d, and returns the newest marker of each hit, or a zero one.
+func (x *scratch) findNewestMarkers(d *diskRowSet, keys *batch.Keys) (newest []diskMarker, err error) {
+	if x.hits, err = d.Find(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
+		return nil, err
+	}
+	markers := markerCursor{disk: d}
+	for _, h := range x.hits {
+		newest = append(newest, markers.newest(int(h.Row), int(h.Row+h.Count)))
+	}
+	return newest, markers.err
 }
 
 // mayHaveMarkers reports whether d may have a marker that was written after since.

@@ -80,6 +80,9 @@ func (t *Tablet) whyPurging(s *state) error {
 	if disks := s.pickPurged(); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
 		return ErrNoRoom
 	}
+	if err := t.checkCold(s.pickPurged()); err != nil {
+		return err
+	}
 	if failed := t.compactFault.Load(); failed != nil && t.leads() {
 		return failed.error
 	}

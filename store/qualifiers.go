@@ -87,10 +87,13 @@ func (t *Tablet) applyFamilyDeletes(c *cellMerge, keys *batch.Keys, at Timestamp
 		}
 	}
 	for _, d := range s.disks {
-		rows, err := d.locateRowKeys(rowKeys)
-		if err == nil && len(rows) > 0 {
-			err = t.deleteFamiliesOnDisk(d, rows, own, at)
-		}
+		err := t.untilRead(func() error { // another attempt skips the rows that are deleted already
+			rows, err := d.locateRowKeys(rowKeys)
+			if err != nil || len(rows) == 0 {
+				return err
+			}
+			return t.deleteFamiliesOnDisk(d, rows, own, at)
+		})
 		if err != nil {
 			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", d.id, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"nyala/store/batch"
+	"nyala/store/internal/cold"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -93,6 +94,7 @@ type Scanner struct {
 	found     int        // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
+	cold      *cold.Reader // nil unless one of disks is cold
 
 	search *floorSearch // for ScanOptions.Recurring, or nil
 
@@ -119,6 +121,9 @@ func (m *memView) endAt(at Timestamp) uint32 {
 
 // Scan starts a scan, which the caller must close.
 func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
+	if err := t.checkNotWaiting(); err != nil {
+		return nil, err
+	}
 	s := &Scanner{after: cmp.Or(o.After, math.MinInt64), dead: o.Dead}
 	s.keys = rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}
 	at := o.At
@@ -150,6 +155,9 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	s.dropRowSets(s.seesNothingOf)
 	if lowest := LowestWriteTime(table, o.Where); lowest > 0 {
 		s.dropRowSets(func(d *diskRowSet) bool { return d.summary.LastInsert < lowest })
+	}
+	if firstCold(s.disks) != nil {
+		s.cold = t.manager.coldReader
 	}
 	var held bool
 	s.spills, held = holdSpillFiles(s.mems...)
@@ -265,8 +273,13 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 func (s *Scanner) At() Timestamp { return s.at }
 
 // Steps increases as the scan makes progress, even if it finds no rows. It is safe for concurrent
-// use.
-func (s *Scanner) Steps() int64 { return s.steps.Load() }
+// use. A wait for cold storage counts as progress: it has a deadline, and another replica would wait too.
+func (s *Scanner) Steps() int64 {
+	if s.cold != nil && s.cold.Busy() {
+		return s.steps.Add(1)
+	}
+	return s.steps.Load()
+}
 
 // Columns returns the columns of the batches that Next returns. The caller must not modify them.
 func (s *Scanner) Columns() []schema.Column { return s.requested }

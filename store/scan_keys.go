@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sync/errgroup"
 
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -245,6 +246,12 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 	if ok {
 		return rows, nil
 	}
+	if d.isCold() && !s.trying {
+		if err := s.locateCold(d); err != nil {
+			return nil, err
+		}
+		return s.located[d], nil
+	}
 	if s.trying {
 		rows, err = d.TryLocate(&s.keys)
 	} else {
@@ -259,4 +266,35 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 		s.located[d] = rows
 	}
 	return rows, nil
+}
+
+// locateCold adds d and the scan's next cold rowsets to s.located. It searches them at the same time, so that
+// a get waits as long for all as for one.
+func (s *Scanner) locateCold(d *diskRowSet) error {
+	disks := []*diskRowSet{d}
+	for _, other := range s.disks {
+		if _, done := s.located[other]; other.isCold() && other != d && !done && len(disks) < coldReads {
+			disks = append(disks, other)
+		}
+	}
+	found := make([]rowset.Spans, len(disks))
+	var searches errgroup.Group
+	for i, d := range disks {
+		searches.Go(func() (err error) {
+			if found[i], err = d.Locate(&s.keys); err != nil {
+				return fmt.Errorf("store: rowset %d: %w", d.id, err)
+			}
+			return nil
+		})
+	}
+	if err := searches.Wait(); err != nil {
+		return err
+	}
+	if s.located == nil {
+		s.located = map[*diskRowSet]rowset.Spans{}
+	}
+	for i, d := range disks {
+		s.located[d] = found[i]
+	}
+	return nil
 }

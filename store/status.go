@@ -34,6 +34,10 @@ type Status struct {
 	FilesSize int64       // size of the DiskRowSets' files
 	Resident  int64       // memory of the DiskRowSets, outside the cache
 
+	// ColdBytes is the size of the files in cold storage, which Bytes and FilesSize do not include. WarmBytes
+	// is that of the other DiskRowSets, without their deletions.
+	ColdBytes, WarmBytes int64
+
 	OldestDead Timestamp // the earliest delete time in the DiskRowSets, or 0
 }
 
@@ -73,6 +77,11 @@ func (t *Tablet) statusOf(s *state) Status {
 		out.Rows += int64(d.rows) - dead
 		out.Deleted += dead
 		out.DeadBytes += d.bytesOfDead(dead)
+		if d.isCold() {
+			out.ColdBytes += d.fileBytes()
+		} else {
+			out.WarmBytes += d.fileBytes()
+		}
 	}
 	if d := withOldestDead(s.disks); d != nil {
 		out.OldestDead = d.firstDeletion()

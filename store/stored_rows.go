@@ -63,15 +63,15 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 	// The first pass starts the reads of all files, so that the disk serves them together.
 	for _, wait := range []bool{false, true} {
 		for _, d := range disks {
-			err := d.readRows(wanted[d], columns, wait, func(b *rowset.ScanBatch) {
+			keep := func(b *rowset.ScanBatch) {
 				rows, _ := t.retain(&b.Batch, capacityOf(&b.Batch))
 				for i, row := range b.Numbers {
 					read[storedRow{disk: d, row: row}] = cell{rows, i}
 				}
 				done, _ := slices.BinarySearch(wanted[d], b.Numbers[b.Rows-1]+1)
 				wanted[d] = wanted[d][done:]
-			})
-			if err != nil {
+			}
+			if err := t.untilRead(func() error { return d.readRows(wanted[d], columns, wait, keep) }); err != nil {
 				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
 			}
 		}
@@ -93,7 +93,11 @@ func (t *Tablet) readWide(d *diskRowSet, rows []uint32, columns []schema.Column,
 	for most := len(rows); len(rows) > 0; {
 		joined := &batch.Batch{Rows: min(len(rows), most), Columns: make([]batch.Column, 0, len(columns))}
 		for group := range slices.Chunk(columns, groupColumns()) {
-			part, err := d.readFirstRows(rows[:joined.Rows], group)
+			var part *batch.Batch
+			err := t.untilRead(func() (err error) {
+				part, err = d.readFirstRows(rows[:joined.Rows], group)
+				return err
+			})
 			if err != nil {
 				return err
 			}

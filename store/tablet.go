@@ -98,6 +98,10 @@ type Tablet struct {
 	cancel         context.CancelFunc
 	done           chan struct{}
 
+	waiting      context.Context // done when Apply must no longer wait for cold storage
+	stopWaiting  context.CancelFunc
+	waitsForCold atomic.Bool // set by Apply
+
 	age struct { // age of the oldest unflushed Write; owned by the tablet's goroutine
 		since  time.Time
 		freeze uint64 // the Freeze that started the MemRowSet
@@ -127,6 +131,7 @@ type state struct {
 	frozen      []*frozenRowSet
 	disks       []*diskRowSet   // copy-on-write, because scans keep the slice
 	newestFirst []*diskRowSet   // disks, in the order of lookups
+	anyCold     *diskRowSet     // one of disks that is cold, or nil
 	files       map[string]file // those that the durable manifest lists; copy-on-write
 	resident    int64           // memory used by disks, outside the cache
 	ledger      *offsets.Ledger
@@ -145,8 +150,8 @@ type state struct {
 	openness
 	pending      []uint64 // Freezes without a Commit, oldest first
 	lastFreeze   uint64
-	waiting      []waitingCommit // Commits and Compacts that are applied but not yet executed, in log order
-	committed    uint64          // index of the last executed Commit or Compact
+	waiting      []waitingCommit // Commits, Compacts and Offloads that are applied but not yet executed, in log order
+	committed    uint64          // index of the last of those that was executed
 	durable      Durable
 	saved        *manifest // the durable manifest, except for its rowsets, which are disks
 	writes       int       // Writes since the last Freeze that no manifest includes
@@ -160,7 +165,19 @@ type state struct {
 type waitingCommit struct {
 	index uint64
 	commitCommand
-	compact *compactCommand // nil for a Commit
+	compact *compactCommand // set for a Compact
+	offload *offloadCommand // set for an Offload
+}
+
+// inputs returns the ids of the rowsets that the command replaces, or makes cold.
+func (w *waitingCommit) inputs() (ids []uint64) {
+	if w.compact != nil {
+		return w.compact.removed
+	}
+	for i := 0; w.offload != nil && i < len(w.offload.rowsets); i++ {
+		ids = append(ids, w.offload.rowsets[i].id)
+	}
+	return ids
 }
 
 // outputs returns the rowsets that the command adds.
@@ -201,6 +218,7 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *m
 		prepared:   map[string]bool{},
 	}
 	t.source = fileSource{fs: t.fs, dir: t.dir, cache: &m.budget.cache, owner: files, otherCopy: t.otherCopy}
+	t.source.cold = coldSource{tablet: spec.ID, reader: m.coldReader, storage: m.options.Cold, damaged: t.noteDamage}
 	t.closing, t.cancel = context.WithCancel(context.Background())
 	t.mu.changed = make(chan struct{})
 	s, err := t.stateOf(from)
@@ -208,6 +226,7 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *m
 		return nil, err
 	}
 	t.mu.state, t.quiet = *s, time.Now()
+	t.waiting, t.stopWaiting = context.WithCancel(m.waiting)
 	return t, nil
 }
 
@@ -254,7 +273,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 
 // setRowSets sets the rowsets and files of s.saved.
 func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
-	s.disks, s.files, s.resident = disks, files, 0
+	s.disks, s.files, s.resident, s.anyCold = disks, files, 0, firstCold(disks)
 	s.newestFirst = slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int {
 		return cmp.Compare(b.summary.LastInsert, a.summary.LastInsert)
 	})

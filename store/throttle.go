@@ -66,6 +66,9 @@ func (t *Tablet) isStalled(s *state) bool {
 // Throttle returns how long the leader should wait before it proposes an entry, or an error if it
 // should reject the entry for now.
 func (t *Tablet) Throttle(entry []byte) (time.Duration, error) {
+	if err := t.checkColdWrite(entry); err != nil {
+		return 0, err
+	}
 	if !batch.IsWrite(entry) {
 		return 0, nil
 	}

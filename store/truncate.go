@@ -63,7 +63,7 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 		columns = append(columns, s.schema.Columns[position])
 	}
 	for _, d := range s.disks {
-		if err := t.truncateDisk(d, scope, columns, at); err != nil {
+		if err := t.untilRead(func() error { return t.truncateDisk(d, scope, columns, at) }); err != nil {
 			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.id, err)
 		}
 	}

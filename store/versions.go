@@ -51,7 +51,7 @@ func (t *Tablet) beginVersionCheck(p *batch.Parsed, keys *batch.Keys, marksAll b
 	}
 	v.given = m.versions[base:]
 	v.live, v.deleted = append(v.live[:0], make([]batch.Version, b.Rows)...), append(v.deleted[:0], make([]batch.Version, b.Rows)...)
-	if err := v.readLive(t.scratch.older); err != nil {
+	if err := t.untilRead(func() error { return v.readLive(t.scratch.older) }); err != nil {
 		return nil, err
 	}
 	deleted, err := t.deletedVersions(p, keys)

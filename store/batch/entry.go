@@ -27,6 +27,7 @@ const (
 	KindClose   Kind = 9
 	KindOpen    Kind = 10
 	KindErase   Kind = 11
+	KindOffload Kind = 12
 )
 
 // HeaderSize is the length of an entry's header in bytes.
@@ -131,4 +132,5 @@ func (k Kind) String() string {
 var kindNames = map[Kind]string{
 	KindWrite: "write", KindRows: "rows", KindFreeze: "freeze", KindCommit: "install", KindAdvance: "advance",
 	KindFence: "fence", KindSchema: "schema", KindCompact: "compact", KindClose: "close", KindOpen: "open", KindErase: "erase",
+	KindOffload: "offload",
 }

@@ -226,10 +226,27 @@ func allBelow(ids []int32, limit uint32) bool {
 func (c *cursor) bytes(i, until int) ([]byte, error) {
 	l := &c.chunk.pages[i]
 	from, to := l.Offset, l.Offset+int64(l.CompressedPageSize)
-	if from >= c.bufOff && to <= c.bufOff+int64(len(c.buf)) {
+	if c.hasBytesOf(i) {
 		return c.buf[from-c.bufOff : to-c.bufOff : to-c.bufOff], nil
 	}
-	end := to
+	c.buf, c.bufOff = grow(c.buf, int(c.readEnd(i, until)-from)), from
+	if err := c.read(c.buf, from); err != nil {
+		c.buf = c.buf[:0]
+		return nil, err
+	}
+	return c.buf[: to-from : to-from], nil
+}
+
+// hasBytesOf reports whether page i has been read ahead.
+func (c *cursor) hasBytesOf(i int) bool {
+	l := &c.chunk.pages[i]
+	return l.Offset >= c.bufOff && l.Offset+int64(l.CompressedPageSize) <= c.bufOff+int64(len(c.buf))
+}
+
+// readEnd returns the offset up to which a read of page i reads ahead.
+func (c *cursor) readEnd(i, until int) int64 {
+	from := c.chunk.pages[i].Offset
+	end := from + int64(c.chunk.pages[i].CompressedPageSize)
 	for k := i + 1; k < len(c.chunk.pages); k++ {
 		n := &c.chunk.pages[k]
 		if n.Offset != end || int(n.FirstRowIndex) >= until || end+int64(n.CompressedPageSize)-from > c.ahead {
@@ -237,12 +254,7 @@ func (c *cursor) bytes(i, until int) ([]byte, error) {
 		}
 		end += int64(n.CompressedPageSize)
 	}
-	c.buf, c.bufOff = grow(c.buf, int(end-from)), from
-	if err := c.read(c.buf, from); err != nil {
-		c.buf = c.buf[:0]
-		return nil, err
-	}
-	return c.buf[: to-from : to-from], nil
+	return end
 }
 
 func (c *cursor) read(b []byte, off int64) error {

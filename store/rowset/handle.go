@@ -28,14 +28,19 @@ type HandleOptions struct {
 	Checksum                uint32    // from the Summary
 	Cache                   *Cache    // may be nil
 	OtherParquet, OtherKeys OtherCopy // the fallbacks for unreadable bytes; may be nil
+
+	// Unreadable is set if most bytes of the files come from another machine. It returns the error for those
+	// that have failed their checks in all copies.
+	Unreadable func(name string, cause error) error
 }
 
 // NewHandle returns a Handle for base.parquet and base.keys. It performs no I/O.
 func NewHandle(fsys vfs.FS, base string, o HandleOptions) *Handle {
 	parquet := newShared(fsys, base+ParquetSuffix, o.ParquetSize, o.OtherParquet)
+	keys := newShared(fsys, base+KeysSuffix, o.KeysSize, o.OtherKeys)
+	parquet.unreadable, keys.unreadable = o.Unreadable, o.Unreadable
 	return &Handle{fsys: fsys, parquet: parquet, pages: cachedPages{Cache: o.Cache},
-		keys: keysFile{sharedFile: newShared(fsys, base+KeysSuffix, o.KeysSize, o.OtherKeys), cache: o.Cache, rows: o.Rows,
-			checksum: o.Checksum, parquet: parquet}}
+		keys: keysFile{sharedFile: keys, cache: o.Cache, rows: o.Rows, checksum: o.Checksum, parquet: parquet}}
 }
 
 // openFooters opens files that no manifest describes. The caller closes the RowSet.

@@ -61,7 +61,7 @@ func (p *probeRate) share(probes, clock, window int64) float64 {
 // filterFor counts n probes, and returns the filter for them, or nil. Whenever the probes would
 // have paid for reading the complete filter, it reviews what is cached.
 func (k *keysFile) filterFor(footer *keyFooter, n int, a access) (*keyFilter, error) {
-	if k.cache == nil {
+	if k.cache == nil || k.isRemote() { // there, a piece of the filter costs as much as the key's block
 		return nil, nil
 	}
 	size := footer.sections[sectionBloom].size

@@ -24,8 +24,11 @@ const otherCopyAttempts = 3
 // page: the copies are identical, so another copy's page passes the same checksum. Restarting the
 // scan on another replica would return duplicate rows, unless the entire response were buffered.
 type sharedFile struct {
-	name    string
-	size    int64
+	name string
+	size int64
+	// unreadable is HandleOptions.Unreadable. It is nil for a local file.
+	unreadable func(name string, cause error) error
+
 	spare   atomic.Pointer[OtherCopy]
 	current atomic.Pointer[ReaderAt] // nil before the first read and after renew; written under mu
 	closed  atomic.Bool              // written under mu
@@ -153,7 +156,7 @@ func (s *sharedFile) fromAnyCopy(load func(readFunc) error) error {
 // does, or there is no other copy.
 func (s *sharedFile) fromOtherCopy(cause error, load func(readFunc) error) error {
 	other := *s.spare.Load()
-	if other == nil || cause == nil || s.closed.Load() || errors.Is(cause, vfs.ErrNewerFormat) {
+	if other == nil || cause == nil || s.closed.Load() || errors.Is(cause, vfs.ErrNewerFormat) || errors.Is(cause, ErrUnavailable) {
 		return cause
 	}
 	all := cause
@@ -162,7 +165,13 @@ func (s *sharedFile) fromOtherCopy(cause error, load func(readFunc) error) error
 		if err == nil {
 			return nil
 		}
+		if errors.Is(err, ErrUnavailable) {
+			return err
+		}
 		all = errors.Join(all, fmt.Errorf("from another copy: %w", err))
+	}
+	if s.isRemote() {
+		return s.unreadable(s.name, all)
 	}
 	return all
 }

@@ -218,7 +218,14 @@ func (s *Scan) next() (*ScanBatch, error) {
 			}
 		}
 		s.at = s.pagesEnd(min(next, first+scanBatchRows))
+		requests := s.file.isRemote() && !s.buffers.onlyCached
+		if requests {
+			s.requestForFilter(first, until)
+		}
 		left, err := s.filter(first, s.at-first, until)
+		if requests && left > 0 && !s.options.Count {
+			s.requestForSelection(first, until)
+		}
 		switch {
 		case err != nil:
 			return nil, err

@@ -5,6 +5,7 @@ package rowset
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"iter"
@@ -246,6 +247,9 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 	}
 	// The pages that are inside b are read together. A damaged one is then read again, from any copy.
 	failed := p.read(b, off)
+	if errors.Is(failed, ErrUnavailable) {
+		return failed
+	}
 	copy(b, parquetMagic[min(off, int64(len(parquetMagic))):])
 	for page, err := range p.pagesFrom(off) {
 		switch {

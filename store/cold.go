@@ -1,0 +1,169 @@
+package store
+
+// Cold rowsets, whose two files are objects in cold storage. The replicas keep a stub of each.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"nyala/store/internal/cold"
+	"nyala/store/rowset"
+)
+
+// ErrColdUnavailable is wrapped by the error of anything that needs a cold file and cannot read it. The
+// tablet is not damaged, and a later attempt may succeed.
+var ErrColdUnavailable = rowset.ErrUnavailable
+
+// ColdStorage reads the objects of cold rowsets. The store never writes or deletes one.
+type ColdStorage interface {
+	// Read fills the buffers with consecutive bytes of an object. It returns within 20 seconds. The error
+	// for a missing object wraps fs.ErrNotExist.
+	Read(ctx context.Context, location string, off int64, into ...[]byte) error
+	// Check returns nil if a tablet's objects have been readable lately. location is one of them. It does
+	// not wait: if it does not know, it starts a request, and returns an error.
+	Check(id ID, location string) error
+	// Lost reports an object that is missing or corrupt.
+	Lost(id ID, location, problem string)
+}
+
+// The problems of a lost object.
+const (
+	ObjectMissing = "is missing"
+	ObjectCorrupt = "is corrupt"
+)
+
+// noColdStorage is the ColdStorage of a Manager that has none.
+type noColdStorage struct{}
+
+var errNoColdStorage = errors.New("this command reads only local files")
+
+func (noColdStorage) Read(context.Context, string, int64, ...[]byte) error { return errNoColdStorage }
+func (noColdStorage) Check(ID, string) error                               { return errNoColdStorage }
+func (noColdStorage) Lost(ID, string, string)                              {}
+
+// coldCopy is what a manifest records about a cold rowset. It is immutable.
+//
+//	4  length, directory    8  size and 32 hash of the stub
+type coldCopy struct {
+	directory string // the location of its objects, without their names
+	stub      file
+}
+
+// ColdFile is one of the two files of a rowset, as an object in cold storage.
+type ColdFile struct {
+	Object
+	// Location is the directory, and the name ROWSET-HASH.parquet or ROWSET-HASH.keys. A name thus has one
+	// content, whoever uploads it.
+	Location string `json:"location"`
+}
+
+func stubName(id uint64) string { return baseName(id) + cold.StubSuffix }
+
+// coldFiles returns the objects that a rowset has or would have in a directory.
+func (a added) coldFiles(directory string) (files [2]ColdFile) {
+	for i, name := range a.names() {
+		f := a.files()[i]
+		files[i] = ColdFile{f.object(), fmt.Sprintf("%s/%s-%s%s", directory, baseName(a.id), f.hash, path.Ext(name))}
+	}
+	return files
+}
+
+// parseObjectName returns the id of the rowset to which an object belongs, or false for any other name.
+func parseObjectName(name string) (id uint64, ok bool) {
+	suffix := path.Ext(name)
+	dash := strings.LastIndexByte(name, '-')
+	if dash < 0 || suffix != rowset.ParquetSuffix && suffix != rowset.KeysSuffix {
+		return 0, false
+	}
+	hash := strings.TrimSuffix(name[dash+1:], suffix)
+	id, ok = parseBaseName(name[:dash])
+	return id, ok && len(hash) == 2*len(rowset.Hash{}) && strings.Trim(hash, "0123456789abcdef") == ""
+}
+
+// parseBaseName is the inverse of baseName.
+func parseBaseName(base string) (id uint64, ok bool) {
+	first, second, _ := strings.Cut(base, "-")
+	index, _ := strconv.ParseUint(first, 10, indexBits) // the comparison rejects what cannot be parsed
+	output, _ := strconv.ParseUint(second, 10, 64-indexBits)
+	id = outputID(index, int(output))
+	return id, baseName(id) == base
+}
+
+// IsColdFile reports whether name has the form of an object's name.
+func IsColdFile(name string) bool {
+	_, ok := parseObjectName(name)
+	return ok
+}
+
+func (s *manifestRowSet) isCold() bool { return s.cold != nil }
+
+// localFiles returns the names and contents of what a replica stores of the rowset, without its deletions.
+func (s *manifestRowSet) localFiles() ([]string, []file) {
+	if s.isCold() {
+		return []string{stubName(s.id)}, []file{s.cold.stub}
+	}
+	names, files := s.names(), s.files()
+	return names[:], files[:]
+}
+
+// warmRowSets returns the rowsets whose files are on the local disk.
+func warmRowSets(disks []*diskRowSet) []*diskRowSet {
+	return slices.DeleteFunc(slices.Clone(disks), (*diskRowSet).isCold)
+}
+
+// firstCold returns a cold rowset, or nil if there is none.
+func firstCold(disks []*diskRowSet) *diskRowSet {
+	if i := slices.IndexFunc(disks, (*diskRowSet).isCold); i >= 0 {
+		return disks[i]
+	}
+	return nil
+}
+
+// coldSource is what a fileSource needs for cold rowsets.
+type coldSource struct {
+	tablet  ID
+	reader  *cold.Reader
+	storage ColdStorage
+	damaged func(name string, cause error) // reports a local file
+}
+
+func (c *coldSource) object(f ColdFile) *cold.Object {
+	return c.reader.Object(f.Location, f.Size, func() { c.storage.Lost(c.tablet, f.Location, ObjectMissing) })
+}
+
+// openCold returns the file system of a cold rowset, and completes the options of its Handle.
+func (f *fileSource) openCold(m *manifestRowSet, o *rowset.HandleOptions) *cold.Files {
+	stub, objects := stubName(m.id), m.coldFiles(m.cold.directory)
+	files := &cold.Files{
+		FS: f.fs, Stub: path.Join(f.dir, stub), Objects: [2]*cold.Object{f.cold.object(objects[0]), f.cold.object(objects[1])},
+		Damaged: func(err error) { f.cold.damaged(stub, err) },
+	}
+	o.OtherParquet, o.OtherKeys = files.OtherCopy(0), files.OtherCopy(1)
+	o.Unreadable = func(name string, cause error) error {
+		location := objects[0].Location
+		if strings.HasSuffix(name, rowset.KeysSuffix) {
+			location = objects[1].Location
+		}
+		f.cold.storage.Lost(f.cold.tablet, location, ObjectCorrupt)
+		first, _, _ := strings.Cut(cause.Error(), "\n")
+		return cold.Unavailable(fmt.Errorf("%s %s: %s", location, ObjectCorrupt, first))
+	}
+	return files
+}
+
+// checkCold returns an error unless the cold ones among these rowsets can probably be read now.
+func (t *Tablet) checkCold(disks []*diskRowSet) error {
+	d := firstCold(disks)
+	if d == nil {
+		return nil
+	}
+	if err := t.manager.options.Cold.Check(t.spec.ID, d.coldFiles(d.cold.directory)[0].Location); err != nil {
+		return cold.Unavailable(err)
+	}
+	return nil
+}
