@@ -46,11 +46,12 @@ func (cmd DropTable) apply(c *change) Result {
 	c.noteFreedName()
 	s := c.edit()
 	for _, p := range t.Partitions {
-		s.dropTablets(p.Tablets)
+		c.dropTablets(t, p.Tablets)
 	}
 	for _, r := range t.Dropped {
-		s.dropTablets(r.Tablets)
+		c.dropTablets(t, r.Tablets)
 	}
+	c.buryDirectory(t)
 	i, _ := search(s.Tables, t.ID, tableID)
 	s.Tables = slices.Delete(s.Tables, i, i+1)
 	s.DroppedConnectors = slices.Clone(s.DroppedConnectors)

@@ -17,17 +17,19 @@ const (
 	JobReplay  JobKind = "replay"
 	JobBackup  JobKind = "backup"
 	JobExport  JobKind = "export"
-	JobClear   JobKind = "clear"  // deletes the rows of dropped connectors from the system tables
-	JobExpire  JobKind = "expire" // deletes old dead letters, or a table's expired rows
-	JobPause   JobKind = "pause"  // completes a pause that waits for a topic which is no longer read
-	JobGaps    JobKind = "gaps"   // copies the gaps of connectors to nyala.gaps
-	JobWrite   JobKind = "write"  // a direct write that is unfinished; only its client can run it
+	JobClear   JobKind = "clear"   // deletes the rows of dropped connectors from the system tables
+	JobExpire  JobKind = "expire"  // deletes old dead letters, or a table's expired rows
+	JobPause   JobKind = "pause"   // completes a pause that waits for a topic which is no longer read
+	JobGaps    JobKind = "gaps"    // copies the gaps of connectors to nyala.gaps
+	JobWrite   JobKind = "write"   // a direct write that is unfinished; only its client can run it
+	JobOffload JobKind = "offload" // moves a table's ranges to cold storage, or back
+	JobSweep   JobKind = "sweep"   // compares a destination of cold ranges with the tablets, and deletes garbage
 )
 
 // JobKinds lists all kinds of jobs.
 func JobKinds() []JobKind {
 	return []JobKind{JobRebuild, JobRestore, JobDelete, JobPurge, JobCleanup, JobReplay, JobBackup, JobExport, JobClear, JobExpire,
-		JobPause, JobGaps, JobWrite}
+		JobPause, JobGaps, JobWrite, JobOffload, JobSweep}
 }
 
 // JobRun identifies one attempt at a job. It is the fence of that attempt's commands.
@@ -89,6 +91,8 @@ func (cmd BeginJob) apply(c *change) Result {
 	switch old, _ := s.Job(j.ID); {
 	case j.ID == "" || j.Cancelled || !slices.Contains(JobKinds(), j.Kind):
 		return reject(Malformed, "job %q of kind %q", j.ID, j.Kind)
+	case (j.Kind == JobOffload || j.Kind == JobSweep) && !s.Supports(FeatureColdRanges):
+		return needsFeature("cold", FeatureColdRanges)
 	case old.JobRun == j.JobRun:
 		return c.unchanged()
 	case !s.runsJobs(j.Node):

@@ -112,7 +112,7 @@ func (cmd RecordPurge) apply(c *change) Result {
 	}
 	next := *t
 	for _, d := range t.Dropped {
-		s.dropTablets(d.Tablets)
+		c.dropTablets(t, d.Tablets)
 		next.Dropped, next.Forgotten = nil, d.Dropped
 	}
 	return c.withTable(&next)

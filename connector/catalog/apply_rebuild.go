@@ -151,6 +151,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 		return needsFeature("the rebuild of a table with rescued values", FeatureRescuedMoves)
 	case cmd.Spec.Expire.IsSet() && !s.Supports(FeatureExpiry):
 		return needsFeature("expire", FeatureExpiry)
+	case cmd.Spec.Cold != Cold{} && !s.Supports(FeatureColdRanges):
+		return needsFeature("cold", FeatureColdRanges)
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -166,7 +168,7 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 	hidden := cmd.Spec
 	hidden.Name, hidden.Retain = fmt.Sprint(hiddenPrefix, cmd.New), 0 // it must accept every row
-	hidden.Expire = Expiry{}
+	hidden.Expire, hidden.Cold = Expiry{}, Cold{}                     // its ranges move after the swap
 	if r := (CreateTable{hidden}).apply(c); r.Err() != nil {
 		return r
 	}
@@ -251,7 +253,7 @@ func (c *change) abandonRebuild(why string) Result {
 	s := c.edit()
 	i, _ := search(s.Tables, s.Rebuild.New, tableID)
 	for _, p := range s.Tables[i].Partitions {
-		s.dropTablets(p.Tablets)
+		c.dropTablets(s.Tables[i], p.Tablets)
 	}
 	s.Tables = slices.Delete(s.Tables, i, i+1)
 	if why != "" {

@@ -93,6 +93,7 @@ func (cmd Recover) apply(c *change) Result {
 		if r.Tablet == SystemTablet {
 			c.setEachProvenance(afterLostEntries)
 			c.assumeExpired()
+			c.assumeOffloaded()
 		}
 		c.recoverSums(&next)
 		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && t.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {

@@ -119,11 +119,14 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return needsFeature("the lineage of a table", featureLineage)
 	case !s.Supports(FeatureGenerations) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return len(t.Generations) > 0 }):
 		return needsFeature("a backup with the generations of logs", FeatureGenerations)
+	case !s.Supports(FeatureColdRanges) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Cold != Cold{} }):
+		return needsFeature("cold", FeatureColdRanges)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}
 	r := &Restore{BeginRestore: cmd}
 	r.renumber(s, c.now)
+	r.placeCold(c.index)
 	if err := r.place(s); err != nil {
 		return reject(TooFewNodes, "%v", err)
 	}
@@ -150,6 +153,9 @@ func (cmd *BeginRestore) wellFormed() bool {
 func (c *change) reserve(r *Restore) {
 	s := c.edit()
 	s.Restore, s.NextTable, s.NextTablet = r, s.NextTable+TableID(len(r.Tables)), s.NextTablet+TabletID(len(r.Tablets))
+	for i := range r.Tables {
+		s.addColdStore(&r.Tables[i])
+	}
 	s.Definition.Online = true // its revision would undo what edited files changed meanwhile
 }
 
@@ -186,6 +192,24 @@ func (r *Restore) renumber(s *Snapshot, now Micros) {
 	}
 	for i := range r.Tablets {
 		r.Tablets[i].ID, r.Tablets[i].Table = s.NextTablet+TabletID(i), tables[r.Tablets[i].Table]
+	}
+}
+
+// placeCold gives a new directory to each table that has a cold setting. Its cold rowsets are copied
+// there, and those of the other tables to the local disks. No table shares objects with its original.
+func (r *Restore) placeCold(index uint64) {
+	for i := range r.Tables {
+		table := &r.Tables[i]
+		table.ColdDirectory = ColdDirectory{}
+		table.followCold(index)
+		for _, t := range r.TabletsOf(table.ID) {
+			cold := t.Image.ColdBytes
+			if cold > 0 && table.Cold.Moves() {
+				t.Offloaded = &OffloadPermit{Index: index}
+			} else if cold > 0 && t.Asleep != nil {
+				t.Asleep.Bytes, t.Asleep.Cold, t.Asleep.Warm = t.Asleep.Bytes+cold, 0, 0
+			}
+		}
 	}
 }
 

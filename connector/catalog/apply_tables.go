@@ -40,6 +40,9 @@ func (cmd CreateTable) apply(c *change) Result {
 	if !c.view().Supports(FeatureExpiry) && cmd.Spec.Expire.IsSet() {
 		return needsFeature("expire", FeatureExpiry)
 	}
+	if !c.view().Supports(FeatureColdRanges) && cmd.Spec.Cold != (Cold{}) {
+		return needsFeature("cold", FeatureColdRanges)
+	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))
 		for _, n := range appended(cmd.Spec, old.TableSpec) {
@@ -63,6 +66,8 @@ func (cmd CreateTable) apply(c *change) Result {
 			return r
 		}
 	}
+	t.followCold(c.index)
+	c.edit().addColdStore(t)
 	c.edit().NextTable++
 	r := c.withTable(t)
 	r.Table = t.ID
@@ -149,8 +154,10 @@ func (c *change) rejectRange(t *Table, low int64) Result {
 	return r
 }
 
-// dropTablets must be called on a copy returned by edit.
-func (s *Snapshot) dropTablets(ids []TabletID) {
+// dropTablets removes tablets of a table. The caller removes them from its partitions.
+func (c *change) dropTablets(t *Table, ids []TabletID) {
+	c.buryTablets(t, ids)
+	s := c.edit()
 	for _, id := range ids {
 		i, ok := search(s.Tablets, id, tabletID)
 		assert.That(ok, "catalog: tablet %d of a partition is not listed", id)

@@ -83,6 +83,7 @@ func (s *Snapshot) Check() []error {
 	s.checkRebuild(fault)
 	s.checkJobs(fault)
 	s.checkRemoved(fault)
+	s.checkCold(fault)
 	return faults
 }
 

@@ -133,6 +133,17 @@ const KindHoldExpiry Kind = 180
 // KindHoldTable is the kind of HoldTable.
 const KindHoldTable Kind = 181
 
+// The kinds of the commands of cold ranges.
+const (
+	KindSetCold Kind = iota + 190
+	KindPermitOffload
+	KindNoteRecalled
+	KindFinishRecall
+	KindClaimCold
+	KindDisputeCold
+	KindNoteCold
+)
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -227,6 +238,13 @@ var kinds = map[Kind]struct {
 	KindAdoptKafka:        {"adopt_kafka", parseJSON[AdoptKafka]},
 	KindNoteDivergence:    {"note_divergence", parseJSON[NoteDivergence]},
 	KindSetTabletLimit:    {"set_tablet_limit", parseJSON[SetTabletLimit]},
+	KindSetCold:           {"set_cold", parseJSON[SetCold]},
+	KindPermitOffload:     {"permit_offload", parseJSON[PermitOffload]},
+	KindNoteRecalled:      {"note_recalled", parseJSON[NoteRecalled]},
+	KindFinishRecall:      {"finish_recall", parseJSON[FinishRecall]},
+	KindClaimCold:         {"claim_cold", parseJSON[ClaimCold]},
+	KindDisputeCold:       {"dispute_cold", parseJSON[DisputeCold]},
+	KindNoteCold:          {"note_cold", parseJSON[NoteCold]},
 }
 
 // String is the command's name.

@@ -70,7 +70,7 @@ func (cmd DropRanges) apply(c *change) Result {
 	}
 	s := c.edit()
 	for _, d := range t.Dropped[:old] {
-		s.dropTablets(d.Tablets)
+		c.dropTablets(t, d.Tablets)
 		if s.Supports(featureForgottenRanges) {
 			next.Forgotten = d.Dropped
 		}

@@ -116,6 +116,7 @@ func (p *printer) snapshot(s *Snapshot) {
 	if s.RetentionClock != 0 {
 		p.line("retention clock %s", s.RetentionClock.text())
 	}
+	p.coldStores(s.ColdStores)
 	for _, d := range s.Duties {
 		p.line("%s of %s every %s since %s, last success %s", d.Kind, d.Subject, d.Every, d.Since.text(), d.Succeeded.text())
 	}
@@ -212,6 +213,11 @@ func (p *printer) table(t *Table) {
 	}
 	for _, c := range t.Expired {
 		p.line("  expired by column %d before %s", c.Column, c.Time.text())
+	}
+	if t.Cold.Moves() {
+		p.line("  cold after %s in %s/%s, grace %s", t.Cold.After, t.Cold.To, t.ColdDirectory.Name, t.Cold.Grace)
+	} else if t.Recalls() {
+		p.line("  returning from %s/%s", t.ColdDirectory.To, t.ColdDirectory.Name)
 	}
 	if t.PageSize != "" {
 		p.line("  page size %s", t.PageSize)

@@ -180,6 +180,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureOmittedColumns:  9,
 	FeatureColumnRules:     9,
 	FeatureCombinedDeletes: 9,
+	FeatureColdRanges:      9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

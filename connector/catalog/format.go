@@ -98,6 +98,7 @@ var featureOfKind = map[Kind]Feature{
 	KindReportKafka:    FeaturePositions,
 	KindAdoptKafka:     FeaturePositions,
 	KindNoteDivergence: FeaturePositions,
+	KindSetCold:        FeatureColdRanges,
 }
 
 // needsFeature rejects what the catalog's format does not have.

@@ -92,6 +92,11 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		if spec.PageSize != t.PageSize {
 			commands = append(commands, SetPageSize{t.ID, spec.PageSize})
 		}
+		if err := t.CheckCold(spec.Cold); err != nil {
+			errs = append(errs, fmt.Errorf("catalog: %w", err))
+		} else if spec.Cold != t.Cold {
+			commands = append(commands, SetCold{t.ID, spec.Cold})
+		}
 		if spec.Replicas != t.Replicas {
 			commands = append(commands, SetReplicas{t.Name, spec.Replicas})
 		}
@@ -116,6 +121,9 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	}
 	for _, t := range s.Tables { // also those outside the definition, such as the old table of a rebuild
 		commands = append(commands, s.planCleaning(t, at)...)
+		if s.isRecalled(t) {
+			commands = append(commands, FinishRecall{t.ID})
+		}
 	}
 	for _, spec := range w.Connectors {
 		c, exists := s.Connector(spec.Name)

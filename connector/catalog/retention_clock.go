@@ -111,10 +111,11 @@ func (cmd SetRetentionClock) apply(c *change) Result {
 // starts, stores or stops that clock, which runs only while a table has a retention or an expiry.
 func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wanted{}, at) }
 
-// PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters or backups expire.
+// PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters, backups or cold
+// objects expire.
 func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
 	to, every := Micros(0), retentionSaved
-	if w.LettersExpire || w.BackupsExpire {
+	if w.LettersExpire || w.BackupsExpire || len(s.ColdStoresInUse()) > 0 {
 		to = at.Retention
 	}
 	for _, t := range s.Tables {

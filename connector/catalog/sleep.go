@@ -21,7 +21,7 @@ type Content struct {
 	Last   Micros `json:"last"`   // no row has a later timestamp
 	Rows   int64  `json:"rows"`
 	Dead   int64  `json:"dead,omitempty"` // rows in its files that were replaced or deleted
-	Bytes  int64  `json:"bytes"`          // size of one replica's files
+	Bytes  int64  `json:"bytes"`          // size of one replica's local files
 	// Purged is the schema version up to which dropped columns have been removed from its files.
 	Purged uint32 `json:"purged,omitempty"`
 	// Uncompacted is set if it did not wait for its compactions. Its replicas may then have different
@@ -30,6 +30,12 @@ type Content struct {
 	// OldestDead is the earliest delete time of the Dead rows, or 0 if it is unknown. It needs
 	// FeatureDeadRows.
 	OldestDead Micros `json:"oldestDead,omitempty"`
+	// Cold is the size of its files in cold storage, which Bytes does not include. If there are any, Warm is
+	// the size of its other rowsets. Both need FeatureColdRanges.
+	Cold int64 `json:"cold,omitempty"`
+	Warm int64 `json:"warm,omitempty"`
+	// Slept is when it went to sleep. Apply sets it, if the table has a directory in cold storage.
+	Slept Micros `json:"slept,omitempty"`
 }
 
 // Sleep records that a tablet sleeps. It raises the catalog's clock to Content.Last, so that
@@ -81,6 +87,9 @@ func (cmd Sleep) apply(c *change) Result {
 	next := *t
 	next.Asleep, next.Missed = &cmd.Content, cmd.missedBy(t)
 	c.now = max(c.now, cmd.Content.Last)
+	if table, _ := c.view().TableByID(t.Table); table.ColdDirectory.To != "" {
+		next.Asleep.Slept = c.now
+	}
 	c.noteSleepLedger(t, cmd.Ahead)
 	return c.withTablet(&next)
 }

@@ -109,6 +109,7 @@ type TableSpec struct {
 	RangesMax int            `json:"rangesMax,omitempty"` // maximum number of partitions; 0 means the value from WithDefaults
 	PageSize  PageSize       `json:"pageSize,omitempty"`
 	Expire    Expiry         `json:"expire,omitzero"`
+	Cold      Cold           `json:"cold,omitzero"`
 	// RenamedFrom is the previous name that a definition states. It is never stored.
 	RenamedFrom string `json:"-"`
 }
@@ -169,6 +170,8 @@ type Table struct {
 	Lineage string `json:"lineage,omitempty"`
 	// SleepLedger is set by Sleep from format 7 on, and reset when the checkpoints have passed it.
 	SleepLedger *SleepLedger `json:"early,omitempty"`
+	// ColdDirectory is set while the table may have objects in cold storage (cold.go).
+	ColdDirectory ColdDirectory `json:"coldDirectory,omitzero"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }
@@ -242,6 +245,8 @@ type Tablet struct {
 	Woken Micros `json:"woken,omitempty"`
 	// Recovered is set while the tablet is recovering from its last replica (apply_recover.go).
 	Recovered *Recovered `json:"recovered,omitempty"`
+	// Offloaded is set while the tablet may have rowsets in cold storage (cold.go).
+	Offloaded *OffloadPermit `json:"offloaded,omitempty"`
 }
 
 // Replica finds the replica of that member.
@@ -385,6 +390,8 @@ type Snapshot struct {
 	DeadlinesSince Micros `json:"deadlinesSince,omitempty"`
 	// Exports has every location to which a table was exported (apply_exports.go).
 	Exports []Export `json:"exports,omitempty"`
+	// ColdStores are the destinations of cold ranges, sorted (cold_store.go).
+	ColdStores []*ColdStore `json:"coldStores,omitempty"`
 	// Duties are sorted by kind and subject. SetDuties and NoteDuties write them (duties.go).
 	Duties []Duty `json:"duties,omitempty"`
 	// TokenSecrets are sorted by id. ReplaceToken writes them.

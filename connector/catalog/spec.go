@@ -3,6 +3,7 @@ package catalog
 // Limits and defaults of table definitions.
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -70,7 +71,7 @@ func (s TableSpec) Validate() error {
 			return fmt.Errorf("catalog: table %s: %w", s.Name, err)
 		}
 	}
-	return s.validateExpiry()
+	return cmp.Or(s.validateExpiry(), s.validateCold())
 }
 
 // validateDefault rejects a default that would not survive a round trip through the state's JSON,

@@ -65,6 +65,9 @@ func (s *Sleepers) sleep(ctx context.Context, view *catalog.Snapshot, rested []l
 		if view.Supports(catalog.FeatureDeadRows) {
 			c.OldestDead = catalog.Micros(status.OldestDead)
 		}
+		if status.ColdBytes > 0 {
+			c.Cold, c.Warm = status.ColdBytes, status.WarmBytes
+		}
 		if !c.Uncompacted {
 			c.Purged = l.tablet.Purged()
 		}
