@@ -123,6 +123,9 @@ func prefix(text string, pass func(byte) bool) string {
 
 func formatSize(bytes int64) string { return formatUnit(bytes, sizeUnits) }
 
+// WrittenDuration formats a duration as it is written in a file, such as 7d.
+func WrittenDuration(d time.Duration) string { return formatDuration(d) }
+
 func formatDuration(d time.Duration) string {
 	if d == 0 {
 		return "0s"

@@ -153,7 +153,8 @@ func (p *program) printWork(done []api.TabletWork, route, nothing string) error 
 		}
 		g.add(w.Tablet, w.Table, dash(shortRange(w.Range)), w.Bucket, w.Node,
 			change(count(int64(w.Before.DiskRowSets)), count(int64(w.After.DiskRowSets))),
-			change(size(w.Before.Bytes), size(w.After.Bytes)), change(count(w.Before.DeadRows), count(w.After.DeadRows)))
+			change(size(w.Before.Bytes+w.Before.ColdBytes), size(w.After.Bytes+w.After.ColdBytes)),
+			change(count(w.Before.DeadRows), count(w.After.DeadRows)))
 	}
 	if idle < len(done) {
 		if err := g.write(p.stdout); err != nil {

@@ -66,7 +66,7 @@ func (p *present) divide(at int64) (groups []group, others []catalog.TabletID) {
 				continue
 			}
 			last.tablets = append(last.tablets, sleeper{id, t.Wakes, t.Asleep.Closed, t.Asleep.Last, r.Low})
-			last.files += 1 + t.Asleep.Bytes/assumedFileBytes
+			last.files += 1 + (t.Asleep.Bytes+t.Asleep.Cold)/assumedFileBytes
 		}
 	}
 	all = slices.DeleteFunc(all, func(p page) bool { return p.files == 0 })

@@ -225,7 +225,7 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	return out
 }
 
-// TableDetail describes a table for GET /api/v1/tables/{t}.
+// TableDetail describes a table for GET /api/v1/tables/{t}, without its ColdSizes.
 func TableDetail(t *catalog.Table) api.TableDetail {
 	out := api.TableDetail{Name: t.Name, Schema: export.Schema(t.Schema), Replicas: t.Replicas, Buckets: t.Buckets(),
 		History: t.History.String(), VersionColumn: t.Schema.VersionColumnName(), CellVersions: t.Schema.CellVersionsColumnName()}
@@ -252,7 +252,7 @@ func TableDetail(t *catalog.Table) api.TableDetail {
 	if t.Retain > 0 {
 		out.Retain = t.RetainText(t.Retain)
 	}
-	out.Expire = describeExpiry(t)
+	out.Expire, out.Cold = describeExpiry(t), describeCold(t.Cold)
 	return out
 }
 

@@ -22,6 +22,10 @@ var (
 	gaugeTableRows  = DescribeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet. Absent while unknown.", "table")
 	gaugeTableBytes = DescribeGauge("cluster_table_bytes",
 		"Bytes on disk and in memory, counting one replica of each tablet. Absent while unknown.", "table")
+	gaugeColdBytes = DescribeGauge("cluster_table_cold_bytes",
+		"Bytes in cold storage, which nyala_cluster_table_bytes excludes. Absent while unknown.", "table")
+	gaugeColdPending = DescribeGauge("cluster_table_cold_pending_bytes",
+		"Local bytes of one replica that are due to move to cold storage. Absent while unknown.", "table")
 	gaugeNoSource = DescribeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
 	gaugeExpiry   = DescribeGauge("cluster_table_expiry_overdue_seconds",
 		"How much longer than usual a table's expired rows may have been visible.", "table")
@@ -101,6 +105,8 @@ func (n *Cluster) gaugesOf(s api.Status) (out []clusterGauge) {
 		if !t.SizeUnknown {
 			gauge(gaugeTableRows, float64(t.Rows), t.Name)
 			gauge(gaugeTableBytes, float64(t.Bytes), t.Name)
+			gauge(gaugeColdBytes, float64(t.ColdBytes), t.Name)
+			gauge(gaugeColdPending, float64(t.PendingBytes), t.Name)
 		}
 		gauge(gaugeExpiry, float64(t.ExpiryOverdueSeconds), t.Name)
 		gauge(gaugeOverdue, float64(t.RetentionOverdueSeconds), t.Name)

@@ -323,7 +323,7 @@ func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica
 		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
 		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),
 		Rows: t.Rows, Bytes: t.Bytes, DiskRowSets: t.RowSets, Height: t.Height, DeadRows: t.Deleted, DeadBytes: t.DeadBytes,
-		OldestDead: t.OldestDead, MergesBehind: t.Behind,
+		OldestDead: t.OldestDead, MergesBehind: t.Behind, ColdBytes: t.ColdBytes, WarmBytes: t.WarmBytes,
 	}
 	switch {
 	case t.Failed != nil:

@@ -133,7 +133,8 @@ func isOpening(node api.Node) bool {
 func (s *Builder) mergeTables() {
 	starting := s.View.InStartupGrace(s.Times)
 	for _, table := range s.View.Tables {
-		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
+		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table),
+			Cold: describeCold(table.Cold)}
 		for _, what := range []string{s.Reports.ColumnsWait(s.Wanted.Tables, table), s.Reports.ReplicasWait(s.View, table)} {
 			if what != "" {
 				s.WarnOf(OfTable(table.Name), "table %s: %s", table.Name, what)
@@ -147,7 +148,7 @@ func (s *Builder) mergeTables() {
 				if !ok {
 					continue
 				}
-				out := mergeTablet(table, p, bucket, t, s.Reports.Said)
+				out := mergeTablet(table, p, bucket, t, s.Reports.Said, s.Times.Now)
 				s.reportReplacements(OfTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
 				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
 				if !faulty && starting(t) { // a new tablet is empty, but a woken one is not
@@ -158,6 +159,8 @@ func (s *Builder) mergeTables() {
 				behind.add(&out)
 				sum.Rows += out.Rows
 				sum.Bytes += out.Bytes
+				sum.ColdBytes += out.ColdBytes
+				sum.PendingBytes += out.PendingBytes
 				sum.Tablets++
 				largest = max(largest, out.Bytes)
 				s.Tablets = append(s.Tablets, out)
@@ -242,7 +245,8 @@ func (s *Builder) reportReplacements(of api.Subject, what string, t *catalog.Tab
 
 // mergeTablet merges the nodes' reports on a tablet's replicas. Rows and bytes come from the
 // leader, or else from the replica that has applied the most.
-func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet, locals map[string]api.Local) api.Tablet {
+func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet, locals map[string]api.Local,
+	now catalog.Micros) api.Tablet {
 	out := api.Tablet{ID: TabletID(t.ID), Table: table.Name, Bucket: bucket, Range: RangeText(table.Schema, p), Asleep: t.Asleep != nil}
 	var best api.Replica
 	for _, r := range t.Replicas {
@@ -271,9 +275,13 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 		}
 		out.Replicas = append(out.Replicas, have)
 	}
-	out.Rows, out.Bytes = best.Rows, best.Bytes
 	if t.Asleep != nil {
-		out.Leader, out.Rows, out.Bytes = "", t.Asleep.Rows, t.Asleep.Bytes
+		out.Leader = ""
+		best = api.Replica{Rows: t.Asleep.Rows, Bytes: t.Asleep.Bytes, ColdBytes: t.Asleep.Cold, WarmBytes: t.Asleep.Movable()}
+	}
+	out.Rows, out.Bytes, out.ColdBytes = best.Rows, best.Bytes, best.ColdBytes
+	if table.IsCold(p.High, now) {
+		out.PendingBytes = best.WarmBytes
 	}
 	return out
 }

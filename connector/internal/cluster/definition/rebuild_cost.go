@@ -22,6 +22,7 @@ const (
 )
 
 // sizeOf returns the live rows and bytes of one replica of a table. They are lower bounds unless known.
+// The bytes include those in cold storage, because a rebuild's entire copy is local at first.
 func sizeOf(t *catalog.Table, view *catalog.Snapshot, nodes control.Nodes) (rows, bytes int64, known bool) {
 	known = true
 	for _, p := range t.Partitions {
@@ -33,11 +34,11 @@ func sizeOf(t *catalog.Table, view *catalog.Snapshot, nodes control.Nodes) (rows
 				}
 			}
 			if tablet, ok := view.Tablet(id); ok && tablet.Asleep != nil {
-				newest = api.Replica{Rows: tablet.Asleep.Rows, Bytes: tablet.Asleep.Bytes}
+				newest = api.Replica{Rows: tablet.Asleep.Rows, Bytes: tablet.Asleep.Bytes, ColdBytes: tablet.Asleep.Cold}
 			} else if newest.State == "" {
 				known = false
 			}
-			rows, bytes = rows+newest.Rows, bytes+max(0, newest.Bytes-newest.DeadBytes)
+			rows, bytes = rows+newest.Rows, bytes+max(0, newest.Bytes+newest.ColdBytes-newest.DeadBytes)
 		}
 	}
 	return rows, bytes, known

@@ -62,8 +62,8 @@ func (s *Service) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *ca
 	}
 	if t.Asleep != nil { // it was compacted before it slept, and receives no writes
 		done = workOf(view, t)
-		done.Before.Bytes, done.After.Bytes = t.Asleep.Bytes, t.Asleep.Bytes
-		done.Before.DeadRows, done.After.DeadRows = t.Asleep.Dead, t.Asleep.Dead
+		done.Before = api.Files{Bytes: t.Asleep.Bytes, DeadRows: t.Asleep.Dead, ColdBytes: t.Asleep.Cold}
+		done.After = done.Before
 		return done, nil
 	}
 	if s.Replicas.IsLeader(store.ID(t.ID)) {
@@ -144,7 +144,7 @@ func workOf(view *catalog.Snapshot, t *catalog.Tablet) api.TabletWork {
 }
 
 func filesOf(f store.Files) api.Files {
-	return api.Files{DiskRowSets: f.RowSets, Bytes: f.Bytes, DeadRows: f.DeadRows}
+	return api.Files{DiskRowSets: f.RowSets, Bytes: f.Bytes, DeadRows: f.DeadRows, ColdBytes: f.ColdBytes}
 }
 
 const (

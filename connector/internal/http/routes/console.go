@@ -68,7 +68,8 @@ func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
 	for _, t := range s.SharedCluster.Status(r.Context()).Tablets {
 		if table, ok := view.Table(t.Table); ok && (name == "" || name == t.Table) {
 			out = append(out, api.TabletSummary{ID: t.ID, Table: t.Table, Range: t.Range, Bucket: t.Bucket,
-				State: tabletState(t, table.Replicas), Leader: t.Leader, Rows: t.Rows, Bytes: t.Bytes})
+				State: tabletState(t, table.Replicas), Leader: t.Leader, Rows: t.Rows, Bytes: t.Bytes,
+				ColdBytes: t.ColdBytes, PendingBytes: t.PendingBytes})
 		}
 	}
 	return web.WriteCompactJSON(w, out)

@@ -249,6 +249,8 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Writer.Now().UnixMicro()))
 	d.DeletesForgotten, d.InputWarnings = int64(u.ForgottenUntil()), u.InputWarnings(0)
 	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
+	reports := func() map[string]api.Local { return s.SharedCluster.Nodes(r.Context()).Said }
+	d.ColdBytes, d.PendingBytes = status.ColdSizes(view, t, catalog.Micros(s.Writer.Now().UnixMicro()), reports)
 	return web.WriteJSON(w, d)
 }
 
