@@ -78,7 +78,7 @@ func (s *Builder) keptBytes(t *catalog.Table, at catalog.Micros) (kept, total in
 		for _, r := range s.Tablets[i].Replicas {
 			total += r.Bytes
 			if oldest := catalog.Micros(r.OldestDead); oldest != 0 && max(at, oldest) < horizon {
-				kept += int64(float64(r.DeadBytes) * float64(horizon-max(at, oldest)) / float64(now-oldest))
+				kept += int64(localDeadBytes(r) * float64(horizon-max(at, oldest)) / float64(now-oldest))
 			}
 		}
 	}
@@ -90,4 +90,13 @@ func (s *Builder) keptBytes(t *catalog.Table, at catalog.Micros) (kept, total in
 		}
 	}
 	return kept, total
+}
+
+// localDeadBytes estimates the part of a replica's dead bytes that is on its disk. It assumes that
+// the dead rows are spread evenly over the local and the cold files.
+func localDeadBytes(r api.Replica) float64 {
+	if r.ColdBytes == 0 {
+		return float64(r.DeadBytes)
+	}
+	return float64(r.DeadBytes) * float64(r.WarmBytes) / float64(r.WarmBytes+r.ColdBytes)
 }

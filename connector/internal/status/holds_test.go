@@ -40,3 +40,9 @@ func TestNoteNamesAReaderThatKeepsMuchSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestDeadRowsInColdStorageKeepNoDiskSpace(t *testing.T) {
+	if got := localDeadBytes(api.Replica{Bytes: 110, WarmBytes: 100, ColdBytes: 900, DeadBytes: 500}); got != 50 {
+		t.Errorf("got %v local dead bytes, want 50", got)
+	}
+}
