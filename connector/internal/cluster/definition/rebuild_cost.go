@@ -49,7 +49,11 @@ func rebuildCost(c *catalog.BeginRebuild, view *catalog.Snapshot, nodes control.
 	t, _ := view.TableByID(c.Old)
 	rows, bytes, known := sizeOf(t, view, nodes)
 	need := diskspace.Replicated{Once: bytes, All: bytes * int64(c.Spec.Replicas)}
-	space, err := need.Check("the rebuild of table "+t.Name, nodes.List())
+	what := "the rebuild of table " + t.Name
+	if t.ColdDirectory.To != "" {
+		what += ", including its cold ranges,"
+	}
+	space, err := need.Check(what, nodes.List())
 	if !known {
 		return []string{"the space and time that it needs are unknown, because no replica reports the size of some tablets"}, err
 	}
