@@ -16,7 +16,8 @@ func coldTable(kind, keys string) string {
 	if kind == "int64" {
 		every = "10"
 	}
-	return "tables: [{name: t, columns: [{name: c, type: " + kind + "}], primary_key: [c], range: {column: c, every: " + every + keys + "}}]\n"
+	return "tables: [{name: t, columns: [{name: c, type: " + kind + "}], primary_key: [c], " +
+		"range: {column: c, every: " + every + keys + "}}]\n"
 }
 
 func TestColdIsReadPrintedAndStored(t *testing.T) {
