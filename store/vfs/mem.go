@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // Mem is an in-memory file system that can simulate a power loss. It does everything that disks and
@@ -217,7 +218,7 @@ func (m *Mem) open(op, name string, create, empty bool) (File, error) {
 var (
 	errIsDirectory = errors.New("is a directory")
 	errNotEmpty    = errors.New("directory not empty")
-	errNotDir      = errors.New("not a directory")
+	errNotDir      = syscall.ENOTDIR
 )
 
 // Open implements FS.

@@ -4,6 +4,7 @@ package place
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,6 +23,20 @@ const (
 type folder struct {
 	fs   vfs.FS
 	root string // absolute
+	// sharesNames gives each writer its own temporary file. Otherwise one could commit what another has begun.
+	sharesNames bool
+}
+
+// writerMark precedes the random part of a temporary name.
+const writerMark = "~"
+
+// finalName returns the name that a file has after its upload.
+func finalName(name string) (_ string, isTemporary bool) {
+	name, isTemporary = strings.CutSuffix(name, tempSuffix)
+	if i := strings.LastIndex(name, writerMark); isTemporary && i >= 0 && !strings.Contains(name[i:], "/") {
+		name = name[:i]
+	}
+	return name, isTemporary
 }
 
 func (f *folder) URI(name string) string { return path.Join(f.root, name) }
@@ -33,30 +48,34 @@ func (f *folder) Create(_ context.Context, name string) (Upload, error) {
 	if err := vfs.MakeDir(f.fs, path.Dir(name)); err != nil {
 		return nil, err
 	}
-	file, err := f.fs.Create(name + tempSuffix)
+	temp := name + tempSuffix
+	if f.sharesNames {
+		temp = name + writerMark + rand.Text() + tempSuffix
+	}
+	file, err := f.fs.Create(temp)
 	if err != nil {
 		return nil, err
 	}
-	return &tempFile{file, f.fs, name}, nil
+	return &tempFile{file, f.fs, temp, name}, nil
 }
 
 type tempFile struct {
 	vfs.File
-	fs    vfs.FS
-	final string
+	fs          vfs.FS
+	temp, final string
 }
 
 func (t *tempFile) Commit() error {
 	if err := errors.Join(t.Sync(), t.Close()); err != nil {
 		return err
 	}
-	if err := t.fs.Rename(t.final+tempSuffix, t.final); err != nil {
+	if err := t.fs.Rename(t.temp, t.final); err != nil {
 		return err
 	}
 	return t.fs.SyncDir(path.Dir(t.final))
 }
 
-func (t *tempFile) Abort() error { return errors.Join(t.Close(), t.fs.Remove(t.final+tempSuffix)) }
+func (t *tempFile) Abort() error { return errors.Join(t.Close(), t.fs.Remove(t.temp)) }
 
 func (f *folder) Put(_ context.Context, name string, data []byte) error {
 	return f.locked(f.URI(name), func(name string) error { return f.replace(name, data) })
@@ -121,7 +140,7 @@ func (f *folder) Sweep(ctx context.Context, dir string, garbage func(string) boo
 	names, err := f.List(ctx, dir)
 	removed := false
 	for _, name := range names {
-		if err == nil && garbage(strings.TrimSuffix(name, tempSuffix)) {
+		if final, _ := finalName(name); err == nil && garbage(final) {
 			removed, err = true, f.remove(f.URI(path.Join(dir, name)))
 		}
 	}

@@ -22,7 +22,7 @@ import (
 type Place interface {
 	// URI returns the name by which engines refer to a file, or to the destination if name is "".
 	URI(name string) string
-	// Create starts writing a file. No other writer may use the same name.
+	// Create starts writing a file. No other writer may use the same name, except with Options.SharesNames.
 	Create(ctx context.Context, name string) (Upload, error)
 	// Put creates or replaces a small file.
 	Put(ctx context.Context, name string, data []byte) error
@@ -51,6 +51,8 @@ type Options struct {
 	FS  vfs.FS                      // for local directories
 	S3  configs.S3                  // unset fields are taken from Env
 	Env func(string) (string, bool) // like os.LookupEnv
+	// SharesNames allows several writers to create the same name, with the same content.
+	SharesNames bool
 }
 
 // IsS3 reports whether a destination is a bucket.
@@ -63,7 +65,7 @@ func Open(to string, o Options) (Place, error) {
 		return openS3(to, o)
 	}
 	root, err := filepath.Abs(to)
-	return &folder{fs: o.FS, root: filepath.ToSlash(root)}, err
+	return &folder{fs: o.FS, root: filepath.ToSlash(root), sharesNames: o.SharesNames}, err
 }
 
 // Read returns the content of a small file.
