@@ -22,7 +22,7 @@ var ErrColdUnavailable = rowset.ErrUnavailable
 // ColdStorage reads the objects of cold rowsets. The store never writes or deletes one.
 type ColdStorage interface {
 	// Read fills the buffers with consecutive bytes of an object. It returns within 20 seconds. The error
-	// for a missing object wraps fs.ErrNotExist.
+	// for a missing object wraps fs.ErrNotExist, and that for one that ends too early ErrObjectShort.
 	Read(ctx context.Context, location string, off int64, into ...[]byte) error
 	// Check returns nil if a tablet's objects have been readable lately. location is one of them. It does
 	// not wait: if it does not know, it starts a request, and returns an error.
@@ -30,6 +30,9 @@ type ColdStorage interface {
 	// Lost reports an object that is missing or corrupt.
 	Lost(id ID, location, problem string)
 }
+
+// ErrObjectShort means that an object lacks its end.
+var ErrObjectShort = errors.New("the object is too short")
 
 // The problems of a lost object.
 const (
@@ -133,7 +136,13 @@ type coldSource struct {
 }
 
 func (c *coldSource) object(f ColdFile) *cold.Object {
-	return c.reader.Object(f.Location, f.Size, func() { c.storage.Lost(c.tablet, f.Location, ObjectMissing) })
+	return c.reader.Object(f.Location, f.Size, func(err error) {
+		if isMissing(err) {
+			c.storage.Lost(c.tablet, f.Location, ObjectMissing)
+		} else if errors.Is(err, ErrObjectShort) {
+			c.storage.Lost(c.tablet, f.Location, ObjectCorrupt)
+		}
+	})
 }
 
 // openCold returns the file system of a cold rowset, and completes the options of its Handle.

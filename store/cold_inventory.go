@@ -60,8 +60,14 @@ func (t *Tablet) Inventory() (Inventory, error) {
 // HasReplaced reports whether an object belongs to a rowset that the replica has had, and no longer needs.
 // It is false for a rowset that the replica has yet to get.
 func (i *Inventory) HasReplaced(name string) bool {
+	id, _ := parseObjectName(name)
+	return i.HasHad(name) && !slices.Contains(i.InUse, id)
+}
+
+// HasHad is HasReplaced, except that a reader may still use the rowset.
+func (i *Inventory) HasHad(name string) bool {
 	id, ok := parseObjectName(name)
-	return ok && id&indexMask <= i.Durable && !slices.Contains(i.InUse, id) && !i.Lists(name)
+	return ok && id&indexMask <= i.Durable && !i.Lists(name)
 }
 
 // Lists reports whether an object belongs to one of the replica's rowsets.

@@ -3,9 +3,7 @@ package cold
 // Reads the blocks of one object, through the cache.
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"sync"
 	"time"
 
@@ -17,7 +15,7 @@ type Object struct {
 	reader   *Reader
 	location string
 	size     int64
-	missing  func() // is called if the object does not exist
+	failed   func(error) // gets the errors of requests
 	mu       struct {
 		sync.Mutex
 		blocks   []block // nil until the first read, because most objects are never read
@@ -46,8 +44,8 @@ type run struct{ next, bytes int64 }
 const runsMax = 64
 
 // Object returns an object of a known size. It sends no request.
-func (r *Reader) Object(location string, size int64, missing func()) *Object {
-	return &Object{reader: r, location: location, size: size, missing: missing}
+func (r *Reader) Object(location string, size int64, failed func(error)) *Object {
+	return &Object{reader: r, location: location, size: size, failed: failed}
 }
 
 // has reports whether n bytes at off are within the object.
@@ -203,10 +201,8 @@ func (o *Object) finishLocked(q *request, n int, err error) {
 
 func (o *Object) request(off int64, into ...[]byte) error {
 	err := o.reader.options.Request(o.reader.ctx, o.location, off, into...)
-	if errors.Is(err, fs.ErrNotExist) {
-		o.missing()
-	}
 	if err != nil {
+		o.failed(err)
 		return Unavailable(err)
 	}
 	return nil
