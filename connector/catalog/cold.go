@@ -207,6 +207,37 @@ func (c *Content) Movable() int64 {
 	return c.Bytes
 }
 
+// lateShare is the ratio of cold to local bytes from which a tablet's local files wait for the grace.
+const lateShare = 8
+
+// IsReadyToMove reports whether a tablet sleeps with files that should move now, if its range is due. A few
+// late rows wait for more of them, because each move leaves a file that is not combined with others.
+func (t *Table) IsReadyToMove(tablet *Tablet, now Micros) bool {
+	c := tablet.Asleep
+	return c != nil && c.Movable() > 0 && (c.Movable()*lateShare >= c.Cold || now-c.Slept >= Micros(t.Cold.Grace.Microseconds()))
+}
+
+const (
+	coldRewritesMax = 8
+	// coldRewriteTakes is how long a woken tablet is assumed to rewrite cold files. Late rows may keep it
+	// awake indefinitely.
+	coldRewriteTakes = Micros(2 * time.Minute / time.Microsecond)
+)
+
+// mayRewriteCold returns how many more of a table's cold tablets may be woken for a compaction. Its outputs are
+// local until they have moved again, and those of all tablets may not fit on the disks.
+func (s *Snapshot) mayRewriteCold(t *Table, at Times) int {
+	free := coldRewritesMax
+	for _, tablet := range s.Offloaded(t) {
+		moves := t.IsCold(tablet.High, at.Now) && !s.IsDropped(tablet) && t.IsReadyToMove(tablet, at.Timestamp) &&
+			!tablet.Asleep.Uncompacted
+		if moves || tablet.Asleep == nil && at.Timestamp-tablet.Woken < coldRewriteTakes {
+			free--
+		}
+	}
+	return free
+}
+
 // ColdLocation returns where a tablet has its objects. Its table must have a directory.
 func (s *Snapshot) ColdLocation(t *Table, id TabletID) string {
 	return fmt.Sprintf("%s/%s/%d", s.ColdRoot(t.ColdDirectory.To), t.ColdDirectory.Name, id)

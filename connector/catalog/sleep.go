@@ -135,7 +135,8 @@ func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
 	}
 	now, due := at.Timestamp, s.Due(t, at)
 	horizon := s.horizon(t, now)
-	var nodes map[string]*AwakeCount // counted for the first candidate
+	var nodes map[string]*AwakeCount // counted for the first candidate, as is coldRewrites
+	var coldRewrites int
 	for _, p := range t.Partitions {
 		for _, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
@@ -151,9 +152,13 @@ func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
 					return nil
 				}
 				nodes, _ = s.Awake(at.Now)
+				coldRewrites = s.mayRewriteCold(t, at)
 			}
-			if !reserveSpare(nodes, tablet) {
+			if tablet.Offloaded != nil && coldRewrites <= 0 || !reserveSpare(nodes, tablet) {
 				continue
+			}
+			if tablet.Offloaded != nil {
+				coldRewrites--
 			}
 			commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes})
 			if len(commands) == cleanedAtOnce {

@@ -205,6 +205,8 @@ func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, 
 		return min(soon, sleepClosing)
 	case l.High <= view.Due(l.table, at):
 		return soon
+	case l.table.IsCold(l.High, at.Now): // its files move only once it sleeps
+		return min(after, sleepCrowded)
 	case present:
 		return math.MaxInt64
 	case crowded:

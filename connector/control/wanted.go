@@ -44,7 +44,7 @@ func wantedTables(c *configs.Config) ([]catalog.TableSpec, error) {
 		spec := catalog.TableSpec{Name: t.Name, Schema: s, Replicas: cmp.Or(t.Replicas, c.Cluster.Replicas), History: t.History}
 		spec.FormerColumns = formerColumns(t)
 		if t.Range != nil {
-			spec.Ahead, spec.Retain = t.Range.Ahead, t.Range.Retain
+			spec.Ahead, spec.Retain, spec.Cold = t.Range.Ahead, t.Range.Retain, catalog.Cold(t.Range.Cold)
 		}
 		if i := s.Position(t.Expire.Column); i >= 0 {
 			spec.Expire = catalog.Expiry{Column: s.Columns[i].ID, After: t.Expire.After}
