@@ -55,7 +55,8 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 			}
 			return here // a node that is down has lost the objects that it generated
 		}
-		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || uncertain != nil {
+		// A node's own access to cold storage may be at fault, so the others are asked too.
+		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || uncertain != nil && !errors.Is(here, store.ErrColdUnavailable) {
 			return err
 		}
 		return here

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -197,7 +198,9 @@ func withRetries(ctx context.Context, try func(context.Context) error) (last err
 // available. Otherwise it responds with 503, in the form that the engine expects.
 func (s *Server) Admitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		release, err := s.reader.Admit(r.Context(), pieceBytes)
+		_, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		n, _ := parseName(key) // only a file of rows has a tablet
+		release, err := s.reader.AdmitFile(r.Context(), n.tablet, pieceBytes)
 		if err != nil {
 			WriteError(w, r, web.Errorf(http.StatusServiceUnavailable, "SlowDown", "%v", err))
 			return

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"nyala/connector/catalog"
 	"nyala/connector/web"
 	"nyala/store"
 )
@@ -46,6 +47,9 @@ type lane struct {
 	bytes   int64
 	free    *semaphore.Weighted
 	waiting atomic.Int64
+	// cold is the half of the lane that reads of cold ranges may use. They wait for it before they wait for
+	// the lane, so other reads never queue behind slow cold storage.
+	cold *lane
 }
 
 func newAdmission(b *store.Budget, queueMax int) *admission {
@@ -58,6 +62,7 @@ func newAdmission(b *store.Budget, queueMax int) *admission {
 
 func (l *lane) init(name string, bytes int64) {
 	l.name, l.bytes, l.free = name, bytes, semaphore.NewWeighted(bytes)
+	l.cold = &lane{name: name + " of cold ranges", bytes: bytes / 2, free: semaphore.NewWeighted(bytes / 2)}
 }
 
 // isHalfFree reports whether a reservation would leave half of the lane to others.
@@ -85,6 +90,27 @@ func (a *admission) admit(ctx context.Context, l *lane, bytes int64, timeout tim
 	}, nil
 }
 
+// admitCold is admit for a read of cold ranges. One that needs more than their half runs alone in it.
+func (a *admission) admitCold(ctx context.Context, l *lane, bytes int64, timeout time.Duration) (release func(), err error) {
+	share := min(bytes, l.cold.bytes)
+	if !l.cold.free.TryAcquire(share) {
+		if err := a.wait(ctx, l.cold, share, timeout); err != nil {
+			return nil, err
+		}
+	}
+	releaseLane, err := a.admit(ctx, l, share, timeout)
+	if err != nil {
+		l.cold.free.Release(share)
+		return nil, err
+	}
+	a.budget.Lend(bytes - share)
+	return func() {
+		a.budget.Lend(share - bytes)
+		releaseLane()
+		l.cold.free.Release(share)
+	}, nil
+}
+
 func (a *admission) wait(ctx context.Context, l *lane, bytes int64, timeout time.Duration) error {
 	defer a.queued.Add(-1)
 	if a.queued.Add(1) <= a.queueMax {
@@ -104,7 +130,7 @@ func (a *admission) wait(ctx context.Context, l *lane, bytes int64, timeout time
 // reason returns why reads are queued, or "" if none is.
 func (a *admission) reason() string {
 	var parts []string
-	for _, l := range []*lane{&a.scans, &a.lookups, &a.objects} {
+	for _, l := range []*lane{&a.scans, &a.lookups, &a.objects, a.scans.cold, a.lookups.cold, a.objects.cold} {
 		if n := l.waiting.Load(); n > 0 {
 			parts = append(parts, fmt.Sprintf("%s wait for memory: %d are queued, and the running ones may use %d MiB",
 				l.name, n, l.bytes/mib))
@@ -118,4 +144,17 @@ func (a *admission) reason() string {
 // once.
 func (r *Reader) Admit(ctx context.Context, bytes int64) (release func(), err error) {
 	return r.admission.admit(ctx, &r.admission.objects, bytes, AdmitTimeout)
+}
+
+// AdmitFile is Admit for a request that reads a file of a tablet, or of none for 0.
+func (r *Reader) AdmitFile(ctx context.Context, id catalog.TabletID, bytes int64) (release func(), err error) {
+	if r.mayBeCold(id) {
+		return r.admission.admitCold(ctx, &r.admission.objects, bytes, AdmitTimeout)
+	}
+	return r.Admit(ctx, bytes)
+}
+
+func (r *Reader) mayBeCold(id catalog.TabletID) bool {
+	t, ok := r.Node.Catalog().Tablet(id)
+	return ok && t.Offloaded != nil
 }

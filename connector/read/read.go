@@ -196,6 +196,9 @@ func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, 
 		r.Budget.Lend(bytes)
 		return func() { r.Budget.Lend(-bytes) }, nil
 	}
+	if slices.ContainsFunc(tablets, r.mayBeCold) {
+		return r.admission.admitCold(ctx, lane, bytes, cmp.Or(to.admitTimeout, AdmitTimeout))
+	}
 	return r.admission.admit(ctx, lane, bytes, cmp.Or(to.admitTimeout, AdmitTimeout))
 }
 

@@ -217,6 +217,9 @@ func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error)
 		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "history_too_old" { // the same on all replicas
 			return web.Errorf(http.StatusBadRequest, remote.Code, "%s", remote.Message)
 		}
+		if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "cold_unavailable" { // each would take its time
+			return web.Errorf(http.StatusServiceUnavailable, remote.Code, "node %s: %s", replica.Node, remote.Message)
+		}
 		errs = append(errs, fmt.Errorf("node %s: %w", replica.Node, err))
 	}
 	return web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable", "%v", errors.Join(errs...))

@@ -61,6 +61,8 @@ func Describe(err error) (int, api.ErrorBody) {
 		status, code = known.Status, known.Code
 	case errors.Is(err, store.ErrTooOld):
 		status, code = http.StatusBadRequest, "history_too_old"
+	case errors.Is(err, store.ErrColdUnavailable):
+		status, code = http.StatusServiceUnavailable, "cold_unavailable"
 	case errors.Is(err, context.Canceled):
 		status, code = http.StatusServiceUnavailable, "stopping"
 	}

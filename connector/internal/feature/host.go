@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/clocks"
+	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
@@ -58,6 +59,7 @@ type Host struct {
 	// The rows.
 	Replicas *replicas.Set // those on this node
 	Tablets  *store.Manager
+	Cold     *coldstore.Client // the destinations of cold ranges
 	Space    *diskspace.Monitor
 	Reader   *read.Reader   // reads from any tablet of the cluster
 	Router   *router.Router // writes to any tablet of the cluster

@@ -21,8 +21,10 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
+	"nyala/connector/export/place"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/clustertime"
+	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
@@ -83,6 +85,7 @@ type Options struct {
 	Yield        func()             // simulates the wait for a CPU
 	Replays      replay.Breaks      // shrinks and interrupts the steps of replays
 
+	WrapCold     func(place.Place) place.Place       // adds faults to the destinations of cold ranges
 	ExtraFeature func(*feature.Host) feature.Feature // creates one more feature
 }
 
@@ -272,6 +275,16 @@ func (n *Node) open(peaks *history.Peaks) (err error) {
 		FS: o.FS, Data: n.Self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.Raft.Stats,
 		Logger: n.Logger,
 	})
+	return n.openReplicas(homes, whole)
+}
+
+// openReplicas opens the store.
+func (n *Node) openReplicas(homes *disks.Set, whole map[store.ID]bool) (err error) {
+	o, parts := n.options, divideMemory(n.options.Config.Node.MemoryBytes)
+	n.Cold = coldstore.New(coldstore.Options{
+		Node: o.Node, File: func() *configs.Config { return n.Definition.Now().File.Config }, Catalog: n.Catalog.Snapshot, FS: o.FS,
+		Go: n.background, Attempted: n.Failures.Attempted, Requested: n.Metrics.CountColdRequest, Wrap: o.WrapCold,
+	})
 	n.Replicas, err = replicas.Open(replicas.Options{
 		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.Logger, Go: n.background,
 		LogDamaged: n.data.loseLog, DiskFull: n.Space.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
@@ -280,7 +293,7 @@ func (n *Node) open(peaks *history.Peaks) (err error) {
 			MemoryBytes: cmp.Or(o.Flush.Memory, parts.rows), RefillRate: o.Config.Cluster.RepairRate,
 			KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FileBytes: o.Flush.File,
 			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.Failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.Logger,
-			Reached: failpoint.ByName[store.Point](o.Reached), ScrubFile: path.Join(n.Self.Data, "scrub.json"),
+			Reached: failpoint.ByName[store.Point](o.Reached), ScrubFile: path.Join(n.Self.Data, "scrub.json"), Cold: n.Cold,
 		},
 	})
 	if err != nil {

@@ -117,6 +117,7 @@ const closeLimit = 3 * logWriteTimeout
 func (n *Node) Close() error {
 	n.cancel(errors.New("connector: the node is closing"))
 	n.Raft.Hurry()
+	n.Tablets.StopWaiting()
 	closed := make(chan error, 1)
 	go func() {
 		n.work.Wait()
@@ -146,6 +147,9 @@ func (n *Node) closeParts() error {
 	}
 	if n.Tablets != nil {
 		errs = append(errs, n.Tablets.Close())
+	}
+	if n.Cold != nil {
+		n.Cold.Close()
 	}
 	if n.resolver != nil {
 		n.resolver.Close()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
@@ -45,6 +46,8 @@ type WorkKind struct {
 // CheckDisk is the remedy for work that only needs the local disk.
 const CheckDisk = "check the node's disk and its log"
 
+const checkColdStorage = "check the bucket, the network, and the credentials in node.destinations"
+
 // kafkaSection stands in a remedy for the section of the connector's Kafka cluster.
 const kafkaSection = "{kafka}"
 
@@ -66,6 +69,15 @@ var workKinds = map[string]WorkKind{
 		"allow Read on the consumer group and the topics; rows are not affected, but Kafka's tools show a wrong lag"},
 	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
+
+	coldstore.WorkRead: {"reading the cold storage at", time.Minute, 2 * time.Minute,
+		"cold rows cannot be read or changed: " + checkColdStorage},
+	store.WorkColdRead: {"reading cold rows for a write to tablet", time.Minute, time.Minute,
+		"the tablet waits, and keeps the node's log from being truncated: " + checkColdStorage},
+	coldstore.WorkClaim:   {"claiming the cold storage at", time.Minute, 2 * time.Minute, checkColdStorage},
+	coldstore.WorkOffload: {"moving the old ranges of", time.Minute, 15 * time.Minute, "they fill the disks: " + checkColdStorage},
+	coldstore.WorkRecall:  {"bringing back the cold rows of", time.Minute, 15 * time.Minute, "they stay cold until then"},
+	coldstore.WorkSweep:   {"deleting the garbage in", 10 * time.Minute, 30 * time.Minute, checkColdStorage},
 
 	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, CheckDisk},
 	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
@@ -201,6 +213,10 @@ func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}, {Kind: CauseNoQuorum}, {CauseLink, node}}
 	case WorkSaveCatalog, replicas.WorkDelete:
 		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}}
+	case coldstore.WorkRead:
+		return Cause{Kind: CauseCold}, nil
+	case store.WorkColdRead, coldstore.WorkClaim, coldstore.WorkOffload, coldstore.WorkRecall, coldstore.WorkSweep, WorkWriteRows:
+		return Cause{CauseWork, kind}, AnyOf(CauseNoQuorum, CauseDiskFull, CauseLink, CauseCold)
 	case ingest.WorkLogin:
 		return Cause{Kind: CauseKafkaLogin}, nil
 	case ingest.WorkConnect:
@@ -212,8 +228,11 @@ func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 	}
 }
 
-// remedyOf returns the remedy for an error of the operating system, or "".
+// remedyOf returns the remedy for an error of the operating system or of cold storage, or "".
 func remedyOf(err error) string {
+	if errors.Is(err, store.ErrColdUnavailable) {
+		return checkColdStorage
+	}
 	switch errno, _ := errors.AsType[syscall.Errno](err); errno {
 	case syscall.ENOSPC, syscall.EDQUOT:
 		return "free up space or inodes on that disk (df -h, df -i)"

@@ -173,6 +173,9 @@ func (n *Local) laggingTablet(view *catalog.Snapshot) codes.Reason {
 			}
 			return codes.Reasonf(codes.Replica, "%s is not open yet", what)
 		}
+		if tablet := n.Replicas.Tablet(t.ID); tablet != nil && tablet.WaitsForCold() {
+			continue // all nodes may wait for the same outage, and must keep serving the other rows
+		}
 		if s := g.Status(); s.Leader == "" {
 			return codes.Reasonf(codes.NoLeader, "%s has no leader yet", replicas.Fault(t.ID))
 		} else if applyLags(s, n.wasReady.Load()) {

@@ -33,6 +33,8 @@ type Metrics struct {
 	freshness   *prometheus.HistogramVec
 	fsync       prometheus.Histogram
 	compaction  prometheus.Histogram
+
+	coldRequests, coldBytes *prometheus.CounterVec
 }
 
 var fastBuckets = prometheus.ExponentialBuckets(50e-6, 2, 18) // 50 us to 6.5 s
@@ -52,9 +54,25 @@ func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
 	m.compaction = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_compaction_seconds", Help: "Duration of a compaction performed by this node.",
 		Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
-	m.Registry.MustRegister(m.Duplicates, m.Scanned, m.freshness, m.fsync, m.compaction,
+	m.coldRequests = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nyala_cold_operations_total",
+		Help: "Operations on cold storage: read, write, list, delete or claim. A read is one request."}, []string{"operation"})
+	m.coldBytes = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nyala_cold_bytes_total",
+		Help: "Bytes that were requested from cold storage (read), or sent there (write)."}, []string{"operation"})
+	for _, operation := range []string{"read", "write"} { // a series that appears late has no rate at first
+		m.coldRequests.WithLabelValues(operation)
+		m.coldBytes.WithLabelValues(operation)
+	}
+	m.Registry.MustRegister(m.Duplicates, m.Scanned, m.freshness, m.fsync, m.compaction, m.coldRequests, m.coldBytes,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
+}
+
+// CountColdRequest counts an operation on cold storage.
+func (m *Metrics) CountColdRequest(operation string, bytes int64) {
+	m.coldRequests.WithLabelValues(operation).Inc()
+	if bytes > 0 {
+		m.coldBytes.WithLabelValues(operation).Add(float64(bytes))
+	}
 }
 
 // Handler serves the metrics, including those read from local and from cluster. Call it once.

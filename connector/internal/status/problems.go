@@ -46,11 +46,15 @@ const (
 	CauseHeldRows     = "held_rows"
 	CauseTimelessRows = "rows_without_time"
 	CauseScrub        = "scrub"
+	CauseCold         = "cold_storage"
 	CauseOther        = "other"
 )
 
 // OverdueRunbook is the manual's page on recurring work that is overdue.
 const OverdueRunbook = "docs/operate/troubleshooting.md#overdue-backups-exports-and-scrubs"
+
+// ColdRunbook is the manual's page on cold ranges.
+const ColdRunbook = "docs/operate/cold.md"
 
 var runbooks = map[string]string{
 	CauseNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", CauseNodeDown: "docs/operate/runbooks.md#a-lost-node",
@@ -67,6 +71,7 @@ var runbooks = map[string]string{
 	CauseLogDiverged:  "docs/operate/kafka-failover.md#when-kafka-loses-records",
 	CauseQuota:        "docs/operate/troubleshooting.md#a-quota",
 	CauseTransaction:  "docs/operate/troubleshooting.md#an-open-transaction",
+	CauseCold:         ColdRunbook + "#when-cold-storage-is-down",
 	CauseRacks:        "docs/operate/cluster.md#survive-a-lost-zone",
 }
 

@@ -131,6 +131,15 @@ func Open(o Options) (r *Set, err error) {
 		}
 		return spec.History
 	}
+	s.Recalls = func(id store.ID) bool {
+		view := r.catalog.Snapshot()
+		t, ok := view.Tablet(catalog.TabletID(id))
+		if !ok {
+			return false
+		}
+		table, ok := view.TableByID(t.Table)
+		return ok && table.Cold.None && o.DiskFull() == ""
+	}
 	s.Format = func(spec store.Spec) rowset.Format { return formatOf(r.catalog.Snapshot(), spec) }
 	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
 	s.ThirdSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) }
@@ -400,6 +409,7 @@ func (r *Set) stop(id catalog.TabletID) error {
 	if running == nil {
 		return nil
 	}
+	running.Tablet.StopWaiting()
 	return errors.Join(r.Log.StopGroup(raftlog.GroupID(id)), r.Tablets.CloseTablet(store.ID(id)))
 }
 

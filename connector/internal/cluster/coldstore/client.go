@@ -1,0 +1,269 @@
+package coldstore
+
+// The Client, which opens destinations, and reads for the store.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/export/place"
+	"nyala/internal/wait"
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+// The kinds of work whose failures the status reports. Their subject is a destination, or a table.
+const (
+	WorkRead    = "read cold storage"
+	WorkClaim   = "claim cold storage"
+	WorkOffload = "offload"
+	WorkRecall  = "recall"
+	WorkSweep   = "sweep cold storage"
+)
+
+const (
+	readLimit = 20 * time.Second
+	// failingLimit replaces readLimit after a failure, so that waiting reads do not pile up. A cached failure
+	// would be quicker, but would outlast the outage.
+	failingLimit = 3 * time.Second
+	// A write that needs cold rows is proposed only within trustedFor of a successful read.
+	trustedFor = 10 * time.Second
+)
+
+// Options are the dependencies of a Client.
+type Options struct {
+	Node      string
+	File      func() *configs.Config // the node's current file
+	Catalog   func() *catalog.Snapshot
+	FS        vfs.FS                                // for destinations that are directories
+	Go        func(func(context.Context))           // runs a function in a goroutine that the node waits for
+	Attempted func(work, subject string, err error) // gets the outcome of each read
+	Requested func(operation string, bytes int64)   // gets each operation, for the metrics
+	Wrap      func(place.Place) place.Place         // adds faults; only tests set it
+}
+
+// Client implements store.ColdStorage. It is safe for concurrent use.
+type Client struct {
+	options Options
+	mu      struct {
+		sync.Mutex
+		destinations map[string]*destination
+		lost         []catalog.LostObject // until TakeLost
+	}
+}
+
+// destination is an open destination. Client.mu guards the fields after the blank line.
+type destination struct {
+	place.Place
+	to       string
+	settings configs.S3
+
+	succeeded time.Time // when the last successful read ended
+	failure   error     // of the last read, or nil
+	probing   bool
+}
+
+// New returns a Client, which the caller must close.
+func New(o Options) *Client {
+	c := &Client{options: o}
+	c.mu.destinations = map[string]*destination{}
+	return c
+}
+
+// Close closes the idle connections.
+func (c *Client) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range c.mu.destinations {
+		d.Close()
+	}
+}
+
+// open returns a destination, and opens it again if the node's file has changed its settings.
+func (c *Client) open(to string) (*destination, error) {
+	allowed, ok := c.options.File().ColdDestination(to)
+	if !ok {
+		return nil, fmt.Errorf("node %s may not use %s: add it to node.destinations in its file, and reload that", c.options.Node, to)
+	}
+	_, settings, err := allowed.OnThisMachine(os.LookupEnv)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	old := c.mu.destinations[to]
+	if old != nil && old.settings == settings {
+		return old, nil
+	}
+	p, err := place.Open(to, place.Options{FS: c.options.FS, S3: settings, Env: os.LookupEnv, SharesNames: true})
+	if err != nil {
+		return nil, err
+	}
+	if c.options.Wrap != nil {
+		p = c.options.Wrap(p)
+	}
+	if old != nil {
+		old.Close()
+	}
+	c.mu.destinations[to] = &destination{Place: p, to: to, settings: settings}
+	return c.mu.destinations[to], nil
+}
+
+// objectDepth is the number of elements that follow the destination in the location of a rowset's file.
+const objectDepth = 4
+
+// Split returns the destination of a rowset's file, and its name there.
+func Split(location string) (to, name string) {
+	to = location
+	for range objectDepth {
+		to = to[:max(strings.LastIndexByte(to, '/'), 0)]
+	}
+	return to, strings.TrimPrefix(location[len(to):], "/")
+}
+
+// read runs a read with a deadline, and records its outcome. That a file is missing or short is a response
+// like any other.
+func (c *Client) read(ctx context.Context, to string, impatient bool, request func(context.Context, place.Place) error) error {
+	d, err := c.open(to)
+	if err != nil {
+		c.options.Attempted(WorkRead, to, err)
+		return err
+	}
+	c.mu.Lock()
+	limit, earlier := readLimit, d.failure
+	c.mu.Unlock()
+	if earlier != nil && impatient {
+		limit = failingLimit
+	}
+	bounded, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	switch err = request(bounded, d.Place); {
+	case err == nil, errors.Is(err, fs.ErrNotExist), errors.Is(err, place.ErrShort):
+		c.record(d, nil)
+		return err
+	case ctx.Err() != nil:
+		return err
+	case bounded.Err() != nil && limit == failingLimit:
+		err = earlier // it has the cause, which the library reports only after its retries
+	case bounded.Err() != nil:
+		err = fmt.Errorf("%s has not responded within %s", to, limit)
+	}
+	c.record(d, err)
+	return err
+}
+
+func (c *Client) record(d *destination, err error) {
+	c.mu.Lock()
+	d.failure = err
+	if err == nil {
+		d.succeeded = time.Now()
+	}
+	c.mu.Unlock()
+	c.options.Attempted(WorkRead, d.to, err)
+}
+
+// Read implements store.ColdStorage.
+func (c *Client) Read(ctx context.Context, location string, off int64, into ...[]byte) error {
+	return c.readRange(ctx, location, true, off, into)
+}
+
+func (c *Client) readRange(ctx context.Context, location string, impatient bool, off int64, into [][]byte) error {
+	to, name := Split(location)
+	err := c.read(ctx, to, impatient, func(ctx context.Context, p place.Place) error {
+		bytes := 0
+		for _, b := range into {
+			bytes += len(b)
+		}
+		c.options.Requested("read", int64(bytes))
+		return place.ReadRange(ctx, p, name, off, into...)
+	})
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return lostError{location, store.ObjectMissing, fs.ErrNotExist}
+	case errors.Is(err, place.ErrShort):
+		return lostError{location, store.ObjectCorrupt, store.ErrObjectShort}
+	}
+	return err
+}
+
+// lostError is the error for an object that is missing, or that has other bytes than its name says.
+type lostError struct {
+	location, problem string
+	cause             error
+}
+
+func (e lostError) Error() string { return e.location + " " + e.problem }
+func (e lostError) Unwrap() error { return e.cause }
+
+// ProblemOf returns what is wrong with an object, or "" if err does not say that it is lost.
+func ProblemOf(err error) string {
+	lost, _ := errors.AsType[lostError](err)
+	return lost.problem
+}
+
+var errUnchecked = errors.New("it has not been read lately, and is being checked")
+
+// Check implements store.ColdStorage.
+func (c *Client) Check(id store.ID, location string) error {
+	to, _ := Split(location)
+	if known, ok := c.options.Catalog().ColdStore(to); ok {
+		if i := slices.IndexFunc(known.Lost, func(o catalog.LostObject) bool { return store.ID(o.Tablet) == id }); i >= 0 {
+			return lostError{known.Lost[i].Location, known.Lost[i].Problem, nil}
+		}
+	}
+	d, err := c.open(to)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	age, failure := time.Since(d.succeeded), d.failure
+	probes := !d.probing && (failure != nil || age > trustedFor/2) // early, so that steady writes never wait
+	d.probing = d.probing || probes
+	c.mu.Unlock()
+	if probes {
+		c.options.Go(func(ctx context.Context) { c.probe(ctx, d, location) })
+	}
+	if failure == nil && age > trustedFor {
+		return fmt.Errorf("%s: %w", to, errUnchecked)
+	}
+	return failure
+}
+
+// probePause follows a failed probe, because a writer retries much more often.
+const probePause = time.Second
+
+func (c *Client) probe(ctx context.Context, d *destination, location string) {
+	if err := c.readRange(ctx, location, false, 0, [][]byte{make([]byte, 1)}); err != nil && ProblemOf(err) == "" {
+		wait.Sleep(ctx, probePause)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d.probing = false
+}
+
+// Lost implements store.ColdStorage.
+func (c *Client) Lost(id store.ID, location, problem string) {
+	lost := catalog.LostObject{Tablet: catalog.TabletID(id), Location: location, Problem: problem}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.mu.lost) < catalog.LostObjectsMax && !slices.Contains(c.mu.lost, lost) {
+		c.mu.lost = append(c.mu.lost, lost)
+	}
+}
+
+// TakeLost returns the objects that reads have found lost since its last call.
+func (c *Client) TakeLost() (lost []catalog.LostObject) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	lost, c.mu.lost = c.mu.lost, nil
+	return lost
+}

@@ -1,0 +1,12 @@
+// Package coldstore is a node's access to the destinations of cold ranges, with the credentials of its own
+// file. It gives each request a deadline, and knows whether the last reads have succeeded. Package cold, below
+// job, decides what is written and deleted.
+//
+// Everything is addressed by its location, which is one of these:
+//
+//	TO/CLUSTER_ID/owner/NUMBER                          a claim
+//	TO/CLUSTER_ID/owner/disputed                        the mark of two clusters that have met
+//	TO/CLUSTER_ID/DIRECTORY/TABLET/ROWSET-HASH.parquet  a file of a rowset; likewise .keys
+//
+// A probe runs in a goroutine of the node. Client.mu is never held across I/O.
+package coldstore
