@@ -191,6 +191,9 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		if no := renameRejections(base.Config, wanted, view); no != nil {
 			return append(undone, no...)
 		}
+		asRenamed, _ := view.Renamed(wanted)
+		coldWarnings, coldRejections := s.checkCold(ctx, s.At(view).File.Config, wanted, asRenamed)
+		plan.Warnings, undone = append(plan.Warnings, coldWarnings...), append(undone, coldRejections...)
 		if rebuild != nil {
 			if c, no := planRebuild(next, &wanted, view); no != nil {
 				return append(undone, no...)

@@ -25,7 +25,7 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
 		if t, exists := view.Table(spec.Name); exists {
-			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
+			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view), coldRejections(spec, t))
 		} else if _, renames := view.ToRename(spec); renames {
 			list = append(list, reject([]string{"tables", spec.Name, "renamed_from"}, "run nyala apply FILE",
 				"table %s cannot be renamed by editing the nodes' files", spec.RenamedFrom))

@@ -28,6 +28,7 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 			check(c.From != "", "a column's from", catalog.FeatureColumnRules)
 			check(c.Set != "", "a column's set", catalog.FeatureColumnRules)
 		}
+		check(t.Range != nil && t.Range.Cold != configs.Cold{}, "range.cold", catalog.FeatureColdRanges)
 		check(t.Expire.Past != 0, "expire.past", catalog.FeatureExpiryInApply)
 		check(t.Expire.Future != 0, "expire.future", catalog.FeatureExpiryInApply)
 		check(t.Expire.HoldRow != 0, "expire.hold_row", catalog.FeatureExpiryInApply)

@@ -31,6 +31,8 @@ func Waits(w catalog.Wanted, view *catalog.Snapshot, nodes control.Nodes) (waits
 			wait("table %s to get the new page size", spec.Name)
 		case t.Expire != t.ExpiryOf(spec):
 			wait("table %s to get the new expiry", spec.Name)
+		case t.Cold != spec.Cold:
+			wait("table %s to get the new cold setting", spec.Name)
 		case t.Retain != spec.Retain:
 			wait("table %s to get the new retention", spec.Name)
 		case t.Replicas != spec.Replicas:
