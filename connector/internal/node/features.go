@@ -10,6 +10,7 @@ import (
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/connect"
 	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/cold"
 	"nyala/connector/internal/job/create"
 	"nyala/connector/internal/job/duty"
 	"nyala/connector/internal/job/erase"
@@ -31,7 +32,8 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 	exports := exporter.New(h)
 	replayer := replay.New(h, n.options.Replays)
 	seeker := seek.New(h)
-	tabletWork := tabletwork.New(h)
+	coldRanges := cold.New(h)
+	tabletWork := tabletwork.New(h, coldRanges.MoveBack)
 	caches := erase.Caches{
 		{Name: "the files and manifests for engines", Clear: engines.Purge},
 		{Name: "the examples of rejected records", Clear: n.Connectors.ForgetExamples},
@@ -42,10 +44,11 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 		replayer,
 		seeker,
 		tabletWork,
+		coldRanges,
 		backup.New(h),
 		restore.New(h),
 		rebuild.New(h, replayer),
-		erase.New(h, exports, replayer, tabletWork, caches),
+		erase.New(h, exports, replayer, tabletWork, coldRanges, caches),
 		create.New(h, n.Connectors),
 		gaps.New(h),
 		unfinished.New(h),

@@ -101,8 +101,17 @@ func (s *Service) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *ca
 
 // CompactOnLeader compacts a tablet for a caller that does not need the sizes.
 func (s *Service) CompactOnLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) error {
-	_, err := s.RunOnLeader(ctx, view, t, Compact)
+	_, err := s.runAndMoveBack(ctx, view, t, Compact)
 	return err
+}
+
+// runAndMoveBack is RunOnLeader for work that may turn cold files into local ones.
+func (s *Service) runAndMoveBack(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (api.TabletWork, error) {
+	done, err := s.RunOnLeader(ctx, view, t, w)
+	if err == nil && done.After.ColdBytes < done.Before.ColdBytes {
+		err = s.moveBack(ctx, t.ID)
+	}
+	return done, err
 }
 
 // workOn does the work on this node.

@@ -12,6 +12,7 @@ import (
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/openapi"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/cold"
 	"nyala/connector/internal/job/exporter"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/status"
@@ -39,9 +40,11 @@ var workKinds = map[string]status.WorkKind{
 }
 
 // New returns the Server of a node. A purge also clears the caches, which may have copies of rows.
-func New(h *feature.Host, exports *exporter.Service, replayer *replay.Replayer, work *tabletwork.Service, caches Caches) *Server {
+func New(h *feature.Host, exports *exporter.Service, replayer *replay.Replayer, work *tabletwork.Service, coldRanges *cold.Service,
+	caches Caches) *Server {
 	return &Server{
-		Host: h, Scheduler: exports.Scheduler, Replayer: replayer, TabletWork: work, Caches: caches, WriteRows: h.Router.WriteRows,
+		Host: h, Scheduler: exports.Scheduler, Replayer: replayer, TabletWork: work, ColdRanges: coldRanges, Caches: caches,
+		WriteRows: h.Router.WriteRows,
 	}
 }
 

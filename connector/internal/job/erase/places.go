@@ -33,6 +33,7 @@ var holders = []holder{
 	{"tables of rebuilds and restores", (*run).listTables, ofRows},
 	{"the catalog, and dropped ranges", (*run).record, notDry},
 	{"the logs and unused files of the nodes", (*run).awaitNodes, notDry},
+	{"replaced objects in cold storage", (*run).purgeCold, ofRows | notDry},
 	{"scheduled exports", (*run).purgeExports, notDry},
 	{"the caches of the nodes", (*run).clearCaches, notDry},
 	{"rescued values that match only by text", (*run).listTextMatches, ofRows},

@@ -6,11 +6,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/internal/codes"
@@ -121,11 +123,12 @@ func (r *run) awaitNodes(ctx context.Context) error {
 	var files rewrites
 	for wait.Sleep(ctx, time.Second) {
 		reports, view := r.Cluster.Nodes(ctx).Said, r.System.Catalog.Snapshot()
+		waitsForCold := len(view.Offloaded(r.target())) > 0
 		var waits []string
 		var left int64
 		for _, n := range view.Nodes {
 			l, configured := reports[n.Name]
-			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) {
+			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) && !(waitsForCold && lacksColdStorage(l)) {
 				heard[n.Name] = time.Now()
 			}
 			if n.PurgeDue != 0 && time.Since(cmp.Or(heard[n.Name], began)) < downAfter {
@@ -142,6 +145,19 @@ func (r *run) awaitNodes(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// purgeCold follows awaitNodes, because an object is garbage only once all replicas have replaced it.
+func (r *run) purgeCold(ctx context.Context) error {
+	for _, what := range r.ColdRanges.Purge(ctx, r.target()) {
+		r.remains("%s", what)
+	}
+	return ctx.Err()
+}
+
+// lacksColdStorage reports whether a node cannot read cold files, which it may have to rewrite.
+func lacksColdStorage(l api.Local) bool {
+	return slices.Contains(slices.Collect(maps.Values(l.FailingWork)), coldstore.WorkRead)
 }
 
 // isStalled reports whether a node runs, but has a fault that keeps its replicas from catching up.

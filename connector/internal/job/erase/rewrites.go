@@ -34,7 +34,7 @@ func (r *run) checkSpace(ctx context.Context) error {
 		for _, replica := range t.Replicas {
 			size := nodes.Said[replica.Node].Replicas[status.TabletID(id)].Bytes
 			if t.Asleep != nil {
-				size = t.Asleep.Bytes
+				size = t.Asleep.Bytes + t.Asleep.Cold
 			}
 			largest[replica.Node] = max(largest[replica.Node], min(size, fileBytes))
 		}

@@ -153,7 +153,11 @@ func (r *run) deleteFrom(ctx context.Context, of *selection) error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			if err := d.do(ctx); err != nil {
+			err := d.do(ctx)
+			if err == nil && d.rewrites {
+				err = r.ColdRanges.MoveBack(ctx, id)
+			}
+			if err != nil {
 				return fmt.Errorf("table %s: tablet %d: %w", of.table.Name, id, err)
 			}
 			r.finished(d)

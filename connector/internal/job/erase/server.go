@@ -21,6 +21,7 @@ import (
 	"nyala/connector/internal/cluster/tabletwork"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/cold"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/web"
 	"nyala/ingest"
@@ -42,6 +43,7 @@ type Server struct {
 	Scheduler  *lake.Scheduler
 	Replayer   *replay.Replayer
 	TabletWork *tabletwork.Service
+	ColdRanges *cold.Service
 	Caches     Caches
 	// WriteRows is Router.WriteRows. Tests replace it to interrupt a delete.
 	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)

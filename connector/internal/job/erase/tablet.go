@@ -41,16 +41,17 @@ type tabletDelete struct {
 	id catalog.TabletID
 	at int64 // the settled time of the current pass
 
-	holds   bool  // it stores or stored selected rows
-	hidden  bool  // it may store earlier versions of such rows within its history, which a purge shortens
-	last    int64 // timestamp of the last entry
-	missed  bool  // the pass did not delete all that it found
-	kept    int64 // dead letters of the pass that their checkpoints have not passed
-	keys    [][]byte
-	bytes   int
-	others  int64                    // catalog.NoteDeletes.Others of keys
-	letters map[offsets.Source]int64 // an offset above the dead letters in keys
-	exempt  *store.Exemption         // for the keys of all passes; nil before the first key
+	holds    bool  // it stores or stored selected rows
+	hidden   bool  // it may store earlier versions of such rows within its history, which a purge shortens
+	rewrites bool  // a purge has been sent to it
+	last     int64 // timestamp of the last entry
+	missed   bool  // the pass did not delete all that it found
+	kept     int64 // dead letters of the pass that their checkpoints have not passed
+	keys     [][]byte
+	bytes    int
+	others   int64                    // catalog.NoteDeletes.Others of keys
+	letters  map[offsets.Source]int64 // an offset above the dead letters in keys
+	exempt   *store.Exemption         // for the keys of all passes; nil before the first key
 }
 
 // do repeats the pass until it has deleted all that it found.
@@ -118,6 +119,7 @@ func (d *tabletDelete) beginPurge(ctx context.Context) (err error) {
 		}
 	}
 	_, err = d.send(ctx, store.Erase{Purge: at, Exempt: *cmp.Or(d.exempt, &store.Exemption{})}.Entry())
+	d.rewrites = true
 	return err
 }
 

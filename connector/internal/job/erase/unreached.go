@@ -20,6 +20,8 @@ func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 		switch fault := reported.DiskFault; {
 		case n.PurgeDue != 0 && isStalled(reported):
 			r.remains("node %s cannot purge its disks, because %s: it does once that is repaired", n.Name, reported.Withdrawn.Reason)
+		case n.PurgeDue != 0 && lacksColdStorage(reports[n.Name]):
+			r.remains("node %s cannot read the cold files that it must rewrite: it does once cold storage responds", n.Name)
 		case n.PurgeDue != 0:
 			r.remains("node %s is down: it purges its disks before it serves again; if it never returns, wipe them", n.Name)
 		case fault != "":

@@ -1,0 +1,95 @@
+package cold
+
+// What a node does for the jobs, with its own replicas and credentials.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/store"
+)
+
+var (
+	uploadCall   = call[uploadRequest, uploaded]{"upload", (*Service).upload}
+	touchCall    = call[[]store.ColdFile, struct{}]{"touch", (*Service).touch}
+	executedCall = call[executedRequest, api.Files]{"executed", (*Service).awaitExecuted}
+)
+
+const (
+	touchesAtOnce = 8
+	// replicaLimit is how long a replica may take for what needs no cold storage, such as a flush.
+	replicaLimit = time.Minute
+)
+
+type uploadRequest struct {
+	Tablet    catalog.TabletID `json:"tablet"`
+	Directory string           `json:"directory"`
+}
+
+type uploaded struct {
+	store.Offload
+	Before   api.Files `json:"before"`
+	Changing bool      `json:"changing,omitempty"` // nothing was uploaded, because the files are being rewritten
+}
+
+func filesOf(t *store.Tablet) api.Files {
+	s := t.Brief()
+	return api.Files{DiskRowSets: s.RowSets, Bytes: s.FilesSize, DeadRows: s.Deleted, ColdBytes: s.ColdBytes}
+}
+
+// upload uploads the files of this node's replica, including the rows that it has in memory.
+func (s *Service) upload(ctx context.Context, q uploadRequest) (out uploaded, err error) {
+	tablet, err := s.Replicas.OpenTablet(q.Tablet)
+	if err != nil {
+		return out, err
+	}
+	if s.Replicas.Get(q.Tablet) != nil && tablet.Brief().MemBytes > 0 {
+		flushing, cancel := context.WithTimeout(ctx, replicaLimit)
+		defer cancel()
+		if err := tablet.FlushCommitted(flushing); err != nil {
+			return out, err
+		}
+	}
+	out.Before = filesOf(tablet)
+	out.Offload, err = tablet.Upload(q.Directory, func(f store.ColdFile, in io.Reader) error {
+		return s.Cold.Put(ctx, f, func(context.Context) (io.ReadCloser, error) { return io.NopCloser(in), nil })
+	})
+	if errors.Is(err, store.ErrFilesChanging) {
+		return uploaded{Changing: true}, nil
+	}
+	return out, err
+}
+
+// touch checks that this node can read objects. Its credentials may differ from the uploader's, and a
+// directory may not be shared after all.
+func (s *Service) touch(ctx context.Context, files []store.ColdFile) (struct{}, error) {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(touchesAtOnce)
+	for _, f := range files {
+		g.Go(func() error { return s.Cold.Touch(ctx, f) })
+	}
+	return struct{}{}, g.Wait()
+}
+
+type executedRequest struct {
+	Tablet catalog.TabletID `json:"tablet"`
+	Index  uint64           `json:"index"`
+}
+
+// awaitExecuted returns the files of this node's replica once it has executed an entry.
+func (s *Service) awaitExecuted(ctx context.Context, q executedRequest) (api.Files, error) {
+	tablet, err := s.Replicas.OpenTablet(q.Tablet)
+	if err != nil {
+		return api.Files{}, err
+	}
+	if err := tablet.AwaitExecuted(ctx, q.Index); err != nil {
+		return api.Files{}, err
+	}
+	return filesOf(tablet), nil
+}

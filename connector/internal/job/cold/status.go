@@ -1,0 +1,89 @@
+package cold
+
+// What the status says about cold ranges. Failed requests and jobs are reported like other work.
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/progress"
+	"nyala/connector/internal/status"
+)
+
+// The causes of this package's findings.
+const (
+	causeDisputed = "cold_disputed"
+	causeLost     = "cold_object_lost"
+)
+
+// awakeLimit is how long a range may be both due and awake before the status names it.
+const awakeLimit = 2 * time.Hour
+
+func checkStatus(s *status.Builder) {
+	for _, known := range s.View.ColdStoresInUse() {
+		checkDestination(s, known)
+	}
+	for _, t := range s.View.Tables {
+		if t.Recalls() {
+			s.Warn("table %s is bringing its rows back from %s: %s left", t.Name, t.ColdDirectory.To,
+				english.Plural(len(s.View.Offloaded(t)), "tablet", ""))
+		}
+	}
+	checkAwake(s)
+}
+
+func checkDestination(s *status.Builder, known *catalog.ColdStore) {
+	if known.Disputed {
+		s.Report(status.Finding{
+			Cause: status.Cause{Kind: causeDisputed, Subject: known.To}, Text: known.Dispute().Error(),
+			Remedy:  "stop the cluster that was started from copied disks, and run nyala unsafe claim-cold on the one that stays",
+			Runbook: status.ColdRunbook + "#two-clusters-with-the-same-id",
+		})
+	}
+	for _, o := range known.Lost {
+		t, exists := s.View.Tablet(o.Tablet)
+		if !exists {
+			continue
+		}
+		table, _ := s.View.TableByID(t.Table)
+		s.Report(status.Finding{
+			Cause: status.Cause{Kind: causeLost, Subject: table.Name}, Of: status.OfTable(table.Name), Severity: api.SeverityDown,
+			Text: fmt.Sprintf("table %s: the object %s %s, so the range %s cannot be read or written completely", table.Name, o.Location,
+				o.Problem, status.RangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})),
+			Remedy:  "copy it from a backup's objects/HASH, where HASH is the end of its name, or restore the table",
+			Runbook: status.ColdRunbook + "#a-lost-object",
+		})
+	}
+	if u := known.Unknown; u.Count > 0 {
+		s.Warn("%s has %s of %s that no tablet explains, such as %s: they are never deleted, so check them, and delete them by hand",
+			s.View.ColdRoot(known.To), english.Plural(int(u.Count), "object", ""), progress.Size(u.Bytes), u.Example)
+	}
+}
+
+// checkAwake names the tables with a range that does not move, because only a sleeping tablet does.
+func checkAwake(s *status.Builder) {
+	limit := catalog.Micros(awakeLimit.Microseconds())
+	named := map[string]bool{}
+	for _, reported := range s.Tablets {
+		if reported.Asleep || reported.PendingBytes == 0 || named[reported.Table] {
+			continue
+		}
+		id, _ := strconv.ParseUint(reported.ID, 10, 64)
+		t, ok := s.View.Tablet(catalog.TabletID(id))
+		if !ok {
+			continue
+		}
+		table, _ := s.View.TableByID(t.Table)
+		p, _ := table.PartitionOf(t)
+		if table.IsCold(t.High, s.Times.Now-limit) && s.Times.Timestamp-max(t.Woken, p.Created) > limit {
+			named[table.Name] = true
+			s.Warn("table %s: the range %s stays on the local disks, because tablet %d has been awake for over %s: "+
+				"stop the late rows that it gets, or run nyala tablet offload %[1]s", table.Name, reported.Range, t.ID, awakeLimit)
+		}
+	}
+}
