@@ -124,7 +124,7 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 	parts = slices.DeleteFunc(parts, b.reuse)
 	var total int64
 	for _, p := range parts {
-		total += p.Asleep.Bytes
+		total += p.Asleep.Bytes + p.Asleep.Cold
 	}
 	if err := b.lease.CheckSpace(total - b.lease.Listed()); err != nil { // only a pin tells which objects it has
 		return err
@@ -138,7 +138,7 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 		if err := b.lease.CheckSpace(lacks); err != nil {
 			return err
 		}
-		b.Skip(p.Asleep.Bytes - lacks)
+		b.Skip(p.Asleep.Bytes + p.Asleep.Cold - lacks)
 		return b.upload(ctx, p)
 	})
 	for _, p := range parts {

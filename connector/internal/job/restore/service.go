@@ -15,7 +15,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/directory"
-	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
@@ -45,6 +44,11 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 	}
 	if q.From, err = backup.ParseLocation("from", q.From); err != nil {
 		return err
+	}
+	if q.ColdTo != "" {
+		if q.ColdTo, err = backup.ParseLocation("cold_to", q.ColdTo); err != nil {
+			return err
+		}
 	}
 	if q.As == q.Table {
 		q.As = ""
@@ -97,6 +101,9 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	p.warnOfPurges(view)
 	p.warnOfWrites(view)
 	p.adapt(directory.Complete(s.Definition.At(view).Config, view).Cluster, view)
+	if err := p.placeCold(s.Definition.At(view).File.Config); err != nil {
+		return nil, err
+	}
 	if q.RetainAll {
 		p.retainAll()
 	}
@@ -117,11 +124,7 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 	if err != nil {
 		return out, err
 	}
-	var need diskspace.Replicated
-	for _, t := range out.Tables {
-		need.Once, need.All = need.Once+t.Bytes, need.All+t.Bytes*int64(t.Replicas)
-	}
-	if out.Space, err = need.Check("the restore", s.Cluster.Nodes(ctx).List()); err != nil {
+	if out.Space, err = p.localSize().Check("the restore", s.Cluster.Nodes(ctx).List()); err != nil {
 		return out, err
 	}
 	p.warnOfLosses(s.Clocks.Now(), running.Config)

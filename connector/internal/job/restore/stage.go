@@ -121,7 +121,9 @@ func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.S
 		}
 	}
 	rename := func(source offsets.Source) offsets.Source { return renamed(s.Names, source) }
-	return s.Replicas.Stage(ctx, t, store.ImportOptions{Open: s.object, Rename: rename, Copied: copied}, func() error {
+	options := store.ImportOptions{Open: s.object, Rename: rename, Copied: copied}
+	s.importCold(&options, table, t)
+	return s.Replicas.Stage(ctx, t, options, func() error {
 		if !table.IsSystem() || t.Image.Rows == 0 {
 			return nil
 		}
