@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
+	"nyala/connector/export/place"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/replay"
@@ -71,6 +72,8 @@ type Cluster struct {
 	EditFile func(*configs.Config) *configs.Config
 	// ExtraFeature, if set, creates one more feature on each node.
 	ExtraFeature func(*feature.Host) feature.Feature
+	// WrapCold, if set, adds faults to a node's destinations of cold ranges.
+	WrapCold func(id string, p place.Place) place.Place
 
 	traps   traps
 	holding rebuildHold
@@ -148,7 +151,7 @@ func (c *Cluster) TryStart(id string) error {
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
 		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
-		ExtraFeature: c.ExtraFeature,
+		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id),
 	})
 	if err == nil {
 		c.Nodes[id] = n
@@ -160,6 +163,13 @@ func (c *Cluster) TryStart(id string) error {
 		return c.TryStart(id)
 	}
 	return err
+}
+
+func (c *Cluster) wrapCold(id string) func(place.Place) place.Place {
+	if c.WrapCold == nil {
+		return nil
+	}
+	return func(p place.Place) place.Place { return c.WrapCold(id, p) }
 }
 
 // StartAll starts all configured nodes.
