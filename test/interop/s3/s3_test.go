@@ -12,49 +12,17 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-
-	"nyala/test/foreign"
-	"nyala/test/internal/rig"
+	"nyala/test/internal/s3server"
 )
 
-const (
-	minioVersion = "2025.01.20.14.49.07"
-	accessKey    = "tester"
-	secretKey    = "only-for-this-test"
-)
-
-// minioProgram returns the minio on the PATH, or installs it once from conda-forge.
-func minioProgram(t *testing.T) string {
-	if found, err := exec.LookPath("minio"); err == nil {
-		return found
-	}
-	program, err := foreign.Conda("minio-server", minioVersion, "minio")
-	if err != nil {
-		t.Fatalf("there is no minio on the PATH: %v", err)
-	}
-	return program
-}
+const accessKey, secretKey = s3server.AccessKey, s3server.SecretKey
 
 // startS3 runs a server with the bucket "lake".
-func startS3(t *testing.T, dir, address string) {
-	for name, value := range map[string]string{"MINIO_ROOT_USER": accessKey, "MINIO_ROOT_PASSWORD": secretKey, "MINIO_UPDATE": "off",
-		"MINIO_BROWSER": "off"} {
-		t.Setenv(name, value)
-	}
-	server := rig.StartServer(t, "MinIO", exec.Command(minioProgram(t), "server", "--address", address,
-		"--certs-dir", filepath.Join(dir, "certs"), filepath.Join(dir, "minio")))
-	client := rig.Must(minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")}))
-	server.Await(t, 3*time.Minute, func() error { return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) })
-}
+func startS3(t *testing.T, dir, address string) { s3server.Start(t, dir, address) }
 
 var faults = []string{"lost answer", "half a body", "slow down", "reset", "expired keys"}
 
