@@ -42,6 +42,14 @@
 // Footers, indexes, filters, key blocks, deletions and pages are read on demand, through one cache
 // within the Budget.
 //
+// # Cold rowsets
+//
+// The two files of a DiskRowSet may be objects in cold storage (cold.go). The log command Offload
+// replaces them with a stub on every replica, and is executed in log order like a Compact (offload.go).
+// The store only reads objects: its caller uploads them before the Offload, and deletes those that
+// every replica has replaced (cold_inventory.go). A failed read is not damage. A scan returns
+// ErrColdUnavailable, and Apply waits (cold_wait.go).
+//
 // # Invariants
 //
 // Mutation tests break each of these rules (tools/mistakes). The models in test/models show why the
@@ -103,6 +111,7 @@
 //	manifest                       manifests and deltas; the last one is current (manifest_file.go)
 //	0000000000000123.parquet       DiskRowSet of the Freeze at index 123 (package rowset)
 //	0000000000000123.keys
+//	0000000000000123.cold          stub that replaces both once they are cold (package internal/cold)
 //	0000000000000130-1.*           second output of the Compact at index 130
 //	0000000000000125.deletions     written with the Commit or Compact at 125 (deletion_file.go)
 //	0000000000000123.flush.*       written by a flush that is not committed yet
@@ -113,7 +122,7 @@
 //
 // One sweep deletes the files that no manifest, reader or running job names (directory.go).
 // The encodings of the manifest and the commands are documented with their types (manifest.go,
-// command.go).
+// command.go, offload.go).
 //
 // # Goroutines and locks
 //

@@ -11,6 +11,11 @@
 // The files apply_*.go have the commands, and the state that they keep. The files plan_*.go decide
 // from a view which commands to propose. A small feature that has both is in a file of its name.
 //
+// For cold ranges, it records each table's directory in cold storage, and a permit for each tablet
+// that may have rowsets there (cold.go). For each destination, it records the cluster's claims, the
+// lost objects, and the tombstones that prove a dropped tablet's objects to be garbage
+// (cold_store.go). Only a tablet's manifest lists its objects.
+//
 // # Reading
 //
 // Snapshot returns an immutable view without locking. The view is replaced after each Apply that

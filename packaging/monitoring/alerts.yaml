@@ -37,8 +37,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Cluster {{ $labels.job }} is down.
-          description: Every node reports that the catalog or a tablet has no quorum, so rows can be neither written nor read.
-          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in docs/operate/runbooks.md.
+          description: >-
+            Every node reports that the catalog or a tablet has no quorum, or that a cold object is lost, so rows can be neither
+            written nor read.
+          remedy: >-
+            Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in
+            docs/operate/runbooks.md. If it names an object, see "A lost object" in docs/operate/cold.md.
 
       - alert: NyalaNodeWithdrawn
         expr: max by (job, instance) (nyala_node_withdrawn) == 1
