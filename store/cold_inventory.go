@@ -36,7 +36,8 @@ func (t *Tablet) Inventory() (Inventory, error) {
 	if s.failed != nil {
 		return Inventory{}, s.failed
 	}
-	out := Inventory{Durable: s.durable.Index, Executed: max(s.durable.Index, s.committed), Closed: s.saved.closed != 0, Wakes: s.saved.wakes}
+	out := Inventory{Durable: s.durable.Index, Executed: max(s.durable.Index, s.committed)}
+	out.Closed, out.Wakes = s.saved.closed != 0, s.saved.wakes
 	for _, d := range s.disks {
 		if d.isCold() {
 			files := d.coldFiles(d.cold.directory)

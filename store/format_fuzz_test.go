@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"encoding/binary"
 	"testing"
 
 	"nyala/offsets"
@@ -39,6 +40,8 @@ func FuzzManifest(f *testing.F) {
 	idle.deletionFiles = true
 	idle.rowsets[0].summary = &rowset.Summary{Least: []byte("a"), Greatest: []byte("b"), Ranges: []rowset.ColumnRange{{ID: 1}}}
 	idle.rowsets[0].runs = []deletionRun{{in: deletionFile{6, file{size: 40}}, size: 34, chunks: 1, count: 1}}
+	f.Add(idle.written())
+	idle.rowsets[0].cold = &coldCopy{coldDirectory, file{size: 30}}
 	f.Add(idle.written())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		DumpManifest(b)
@@ -114,7 +117,11 @@ func FuzzCommand(f *testing.F) {
 	f.Add(FenceEntry(offsets.SettingsFloor{Connector: "app", Version: 2})[batch.HeaderSize:])
 	f.Add(ForgetEntry(offsets.SettingsFloor{Connector: "app", Version: 2})[batch.HeaderSize:])
 	f.Add(SchemaEntry(appended(pairSchema(), 1))[batch.HeaderSize:])
+	f.Add(offloadCommand{2, coldDirectory, []offloaded{{sampleManifest().addedOnes()[0], file{size: 30}}}}.written())
 	f.Fuzz(func(t *testing.T, body []byte) {
+		if c, err := parseOffload(body); err == nil && !bytes.Equal(c.written(), body) {
+			t.Fatal("offload")
+		}
 		if s, err := parseSchema(body); err == nil && !bytes.Equal(SchemaEntry(s)[batch.HeaderSize:], body) {
 			t.Fatal("schema")
 		}
@@ -140,7 +147,7 @@ func FuzzCommand(f *testing.F) {
 			}
 		}
 		for _, k := range []batch.Kind{batch.KindWrite, batch.KindFreeze, batch.KindCommit, batch.KindAdvance, batch.KindFence,
-			batch.KindSchema, 77} {
+			batch.KindSchema, batch.KindOffload, 77} {
 			DumpEntry(command(k, body))
 		}
 		if r, err := ParseResult(body); err == nil {
@@ -149,6 +156,15 @@ func FuzzCommand(f *testing.F) {
 			}
 		}
 	})
+}
+
+// written returns the body of the command.
+func (c offloadCommand) written() []byte {
+	rowsets := binary.LittleEndian.AppendUint32(nil, uint32(len(c.rowsets)))
+	for _, o := range c.rowsets {
+		rowsets = appendFile(appendAdded(rowsets, o.added), o.stub)
+	}
+	return Offload{Directory: c.directory, RowSets: rowsets}.Entry(c.wakes)[batch.HeaderSize:]
 }
 
 func (m *manifest) addedOnes() (out []added) {

@@ -65,6 +65,9 @@ type model struct {
 	pending   []uint64
 	rowsets   map[uint64]bool   // the rowsets that exist according to the log
 	compacts  []*compactCommand // written by a replica, but not in the log yet
+	uploads   []upload          // likewise; nil in a test without Offloads
+	cold      map[uint64]bool   // the rowsets that became cold according to the log
+	bucket    *bucket
 	files     map[string]rowset.Hash
 	manifests map[[2]uint64][]byte // by durable index and index of the last Commit or Compact
 	replicas  []*modelReplica
@@ -82,7 +85,7 @@ type modelReplica struct {
 
 func newModel(t testing.TB, seed uint64) *model {
 	m := &model{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 1)), live: map[string]int{}, rowsets: map[uint64]bool{}, clock: 1000,
-		files: map[string]rowset.Hash{}, manifests: map[[2]uint64][]byte{}}
+		files: map[string]rowset.Hash{}, manifests: map[[2]uint64][]byte{}, cold: map[uint64]bool{}, bucket: newBucket()}
 	s := modelSchemas()
 	m.schema = s[m.rng.IntN(len(s))]
 	if seed%4 != 0 {
@@ -118,7 +121,8 @@ func (m *model) open(r *modelReplica) {
 	}
 	upgraded := func() bool { return len(m.log) >= []int{0, 0, 0, 30, 1000}[m.seed%5] }
 	r.manager, err = NewManager(ManagerOptions{FS: r.fs, Dir: "tablets", Workers: 1, FlushBytes: 1 << 40,
-		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded, Format: m.format})
+		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded, Format: m.format,
+		Cold: m.bucket})
 	if err != nil {
 		m.failf("manager: %w", err)
 		return
@@ -256,6 +260,9 @@ func (m *model) apply(r *modelReplica, n int) {
 		return
 	}
 	entries := slices.DeleteFunc(slices.Clone(m.log[r.applied:int(r.applied)+n]), func(e Entry) bool { return e.Data == nil })
+	if m.uploads != nil {
+		defer m.bucket.failSome(r.applied)()
+	}
 	for i, b := range r.tablet.Apply(entries) {
 		got, err := ParseResult(b)
 		h := m.at[entries[i].Index-1]
@@ -400,6 +407,9 @@ func (m *model) run(steps int) error {
 			if m.rng.IntN(2) == 0 {
 				m.install(r, m.replicas[m.rng.IntN(3)])
 			}
+		}
+		if m.uploads != nil && m.rng.IntN(8) == 0 {
+			m.offload(r)
 		}
 		if m.fault == nil && m.rng.IntN(3) == 0 {
 			m.check(r)

@@ -71,7 +71,8 @@ func (c *cursor) request(row, until int) {
 		c.file.prefetch(c.chunk.dictionaryAt())
 	}
 	decoded := c.slots[i%len(c.slots)].index == i || c.tools.cache.peek(c.chunk.sum+c.chunk.dictionaryPages()+i) != nil
-	if from := c.chunk.pages[i].Offset; !decoded && !c.hasBytesOf(i) {
+	if !decoded && !c.hasBytesOf(i) {
+		from := c.chunk.pages[i].Offset
 		c.file.prefetch(from, c.readEnd(i, until-base)-from)
 	}
 }
