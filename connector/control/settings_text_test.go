@@ -88,7 +88,7 @@ var unversioned = []string{
 	"Connector.StartFrom", "Connector.OnOffsetOutOfRange", // where reading starts
 	"Connector.OnBadRecord", "Connector.DeadLetterTopic", // what follows a verdict
 	"Connector.Schema.File", "Connector.KeySchema.File", // their content is versioned
-	"Range.Column", "Range.Every", "Range.Ahead", "Range.Retain", // part of the table's definition
+	"Range.Column", "Range.Every", "Range.Ahead", "Range.Retain", "Range.Cold", // part of the table's definition
 }
 
 // visitFields calls visit for each single value below v, except those that are unversioned. It

@@ -114,11 +114,13 @@ func (r offloadRules) next(s offloadState, each func(offloadState, step)) {
 	for directory := int8(1); directory <= s.directory; directory++ {
 		for rowSet := int8(1); rowSet <= s.rowSet; rowSet++ {
 			object := coldObject(directory, rowSet)
-			if c := s; s.uploads&object != 0 {
+			if s.uploads&object != 0 {
+				c := s
 				c.uploads, c.bucket = s.uploads&^object, s.bucket|object
 				visit(c, step{"bucket: the upload of %d/%d arrives", directory, rowSet})
 			}
-			if c := s; s.deletes&object != 0 {
+			if s.deletes&object != 0 {
+				c := s
 				c.deletes, c.bucket = s.deletes&^object, s.bucket&^object
 				visit(c, step{"bucket: the deletion of %d/%d arrives", directory, rowSet})
 			}
@@ -147,19 +149,23 @@ func (r offloadRules) tidy(s offloadState) offloadState {
 
 // tablet visits each possible next entry of the tablet's log.
 func (r offloadRules) tablet(s offloadState, visit func(offloadState, step)) {
-	if c := s; s.asleep && s.wakes < offloadWakes {
+	if s.asleep && s.wakes < offloadWakes {
+		c := s
 		c.wake()
 		visit(c, step{"log: wake %d, for a late row or a compaction", c.wakes, 0})
 	}
-	if c := s; !s.asleep {
+	if !s.asleep {
+		c := s
 		c.asleep = true
 		visit(c, step{format: "log: the tablet is closed, and sleeps"})
 	}
-	if c := s; !s.asleep && s.rowSet < offloadRowSets {
+	if !s.asleep && s.rowSet < offloadRowSets {
+		c := s
 		c.rowSet, c.coldIn = s.rowSet+1, 0
 		visit(c, step{"log: a compaction replaces rowset %d with the local rowset %d", s.rowSet, c.rowSet})
 	}
-	if c := s; r.accepts(&s) {
+	if r.accepts(&s) {
+		c := s
 		c.coldIn, c.offload = s.offload.directory, offloadCommand{}
 		visit(c, step{"log: the Offload of %d/%d arrives", s.offload.directory, s.offload.rowSet})
 	}
@@ -177,7 +183,8 @@ func (r offloadRules) accepts(s *offloadState) bool {
 
 // settings visits each possible next entry of the catalog's log.
 func (r offloadRules) settings(s offloadState, visit func(offloadState, step)) {
-	if c := s; s.revision < offloadRevisions {
+	if s.revision < offloadRevisions {
+		c := s
 		c.revision++
 		c.setting = coldOn
 		if s.setting == coldOff && !r.sameDirectory {
@@ -190,11 +197,13 @@ func (r offloadRules) settings(s offloadState, visit func(offloadState, step)) {
 			visit(c, step{"catalog: revision %d sets cold, with directory %d", c.revision, c.directory})
 		}
 	}
-	if c := s; s.setting == coldNone && s.coldIn == 0 && (s.asleep || r.completeAwake) {
+	if s.setting == coldNone && s.coldIn == 0 && (s.asleep || r.completeAwake) {
+		c := s
 		c.completion = s.revision
 		visit(c, step{"a job finds no cold rowset, and proposes to complete revision %d", s.revision, 0})
 	}
-	if c := s; s.setting == coldNone && s.completion != 0 {
+	if s.setting == coldNone && s.completion != 0 {
+		c := s
 		c.complete()
 		visit(c, step{"catalog: cold: none is complete, and directory %d has a tombstone", s.directory, 0})
 	}
@@ -221,7 +230,8 @@ func (r offloadRules) jobs(s offloadState, visit func(offloadState, step)) {
 			c.uploads |= c.job.object()
 			visit(c, step{"the job uploads %d/%d", s.directory, s.rowSet})
 		}
-		if c := s; r.uploaderDeletes && s.offload != (offloadCommand{}) {
+		if r.uploaderDeletes && s.offload != (offloadCommand{}) {
+			c := s
 			c.deletes |= s.offload.object()
 			visit(c, step{format: "the job has no answer, and deletes its objects"})
 		}
@@ -255,15 +265,18 @@ func (r offloadRules) collects(s offloadState, visit func(offloadState, step)) {
 	if c := s; r.sweep(&c) {
 		visit(c, step{format: "the tablet is swept"})
 	}
-	if c := s; s.bucket&s.tombstones != 0 {
+	if s.bucket&s.tombstones != 0 {
+		c := s
 		c.deletes |= s.bucket & s.tombstones
 		visit(c, step{format: "a job deletes the objects under the tombstones"})
 	}
-	if c := s; r.forgetTombstone && s.bucket&s.tombstones == 0 {
+	if r.forgetTombstone && s.bucket&s.tombstones == 0 {
+		c := s
 		c.tombstones = 0
 		visit(c, step{format: "catalog: the tombstones of empty directories are removed"})
 	}
-	if c := s; r.deleteUnknown {
+	if r.deleteUnknown {
+		c := s
 		c.deletes |= s.bucket &^ coldDirectory(1)
 		visit(c, step{format: "a former leader, which knows only directory 1, deletes the others"})
 	}

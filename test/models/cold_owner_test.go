@@ -70,27 +70,32 @@ func (r ownerRules) start() ownerState {
 
 func (r ownerRules) next(s ownerState, visit func(ownerState, step)) {
 	r.claims(s, originalCluster, visit)
-	if c := s; !s.copied {
+	if !s.copied {
+		c := s
 		c.copied, c.clusters[copiedCluster] = true, claimant{tokens: s.clusters[originalCluster].tokens}
 		visit(c, step{format: "cluster 1 starts from a copy of the disks of cluster 0"})
 		return
 	}
 	r.claims(s, copiedCluster, visit)
-	if c := s; !s.waited && (s.heard || r.originalDown) {
+	if !s.waited && (s.heard || r.originalDown) {
+		c := s
 		c.waited = true
 		visit(c, step{format: "cluster 1 has run for two hours"})
 	}
-	if c := s; r.oldClaim && s.waited && s.clusters[copiedCluster].owns {
+	if r.oldClaim && s.waited && s.clusters[copiedCluster].owns {
+		c := s
 		c.deleted = true
 		visit(c, step{format: "cluster 1 deletes the table's objects"})
 	}
 	// Both clusters write a rowset at the same log index. If the rows are the same, so are the
 	// objects, and an upload changes nothing. Otherwise only the hash keeps the names apart.
-	if c := s; s.content == 0 && !s.clusters[originalCluster].stopped {
+	if s.content == 0 && !s.clusters[originalCluster].stopped {
+		c := s
 		c.content = 1 + originalCluster
 		visit(c, step{format: "cluster 0 offloads its next rowset"})
 	}
-	if c := s; s.content != 0 && r.noHash && !s.clusters[copiedCluster].stopped {
+	if s.content != 0 && r.noHash && !s.clusters[copiedCluster].stopped {
+		c := s
 		c.content = 1 + copiedCluster
 		visit(c, step{format: "cluster 1 uploads other rows under the same name"})
 	}
@@ -99,7 +104,8 @@ func (r ownerRules) next(s ownerState, visit func(ownerState, step)) {
 // claims visits the next steps of the claims of cluster i.
 func (r ownerRules) claims(s ownerState, i int8, visit func(ownerState, step)) {
 	now := s.clusters[i]
-	if c := s; now.late != (ownerObject{}) {
+	if now.late != (ownerObject{}) {
+		c := s
 		c.clusters[i].late = ownerObject{}
 		r.create(&c, now.late)
 		visit(c, step{"bucket: the late request of cluster %d for owner/%d arrives", i, now.late.number})

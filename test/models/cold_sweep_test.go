@@ -15,7 +15,7 @@ import "testing"
 // a log is durable by the time that the replica answers the sweep.
 //
 // The sweep may pause between any two steps, as a former leader does. Its requests may arrive at any
-// later time, so an object counts as deleted for good once it has been called garbage.
+// later time, so an object counts as deleted once it has been called garbage.
 //
 // It would be simpler to read one manifest of a tablet that sleeps without MayLag. But a closed
 // tablet accepts a Compact, even while its replicas are stopping, so their rowsets may differ.
@@ -115,18 +115,21 @@ func (s *sweepState) hasFiles(i int8) bool { return s.replicas[i].durable != 0 }
 // executes visits the next steps of replica i. It may run although the catalog says that it sleeps.
 func (r sweepRules) executes(s sweepState, i int8, visit func(sweepState, step)) {
 	now := s.replicas[i]
-	if c := s; now.committed < s.last {
+	if now.committed < s.last {
+		c := s
 		c.replicas[i].committed++
 		if r.deleteInputs && now.committed+1 == compactIndex {
 			c.deleted |= 1 << 1
 		}
 		visit(c, step{"replica %d executes entry %d", i, now.committed + 1})
 	}
-	if c := s; now.durable < now.committed {
+	if now.durable < now.committed {
+		c := s
 		c.replicas[i].durable = now.committed
 		visit(c, step{"replica %d is durable up to %d", i, now.committed})
 	}
-	if c := s; now.cut < now.durable {
+	if now.cut < now.durable {
+		c := s
 		c.replicas[i].cut = now.durable
 		visit(c, step{"replica %d truncates its log up to %d", i, now.durable})
 	}
@@ -164,7 +167,8 @@ func (r sweepRules) copies(s sweepState, visit func(sweepState, step)) {
 // catalog visits each possible next entry of the catalog's log.
 func (r sweepRules) catalog(s sweepState, visit func(sweepState, step)) {
 	moving := s.members.has(0) && s.members.has(joiner)
-	if c := s; !s.asleep && !moving {
+	if !s.asleep && !moving {
+		c := s
 		c.asleep, c.mayLag = true, !s.caughtUp()
 		if c.mayLag {
 			visit(c, step{format: "catalog: it sleeps, and a replica may lag"})
@@ -172,15 +176,18 @@ func (r sweepRules) catalog(s sweepState, visit func(sweepState, step)) {
 			visit(c, step{format: "catalog: it sleeps without MayLag"})
 		}
 	}
-	if c := s; s.asleep && s.wakes < sweepWakes {
+	if s.asleep && s.wakes < sweepWakes {
+		c := s
 		c.asleep, c.mayLag, c.wakes = false, false, s.wakes+1
 		visit(c, step{format: "catalog: it wakes"})
 	}
-	if c := s; !s.members.has(joiner) {
+	if !s.members.has(joiner) {
+		c := s
 		c.members |= 1 << joiner
 		visit(c, step{"catalog: replica %d joins", joiner, 0})
 	}
-	if c := s; moving && s.hasFiles(joiner) {
+	if moving && s.hasFiles(joiner) {
+		c := s
 		if r.deleteOnLeave {
 			c.deleted |= 1 << s.replicas[0].rowSet()
 		}
@@ -201,7 +208,8 @@ func (s *sweepState) caughtUp() bool {
 
 // sweeps visits the next steps of the sweep.
 func (r sweepRules) sweeps(s sweepState, visit func(sweepState, step)) {
-	if c := s; s.proof == (sweepProof{}) {
+	if s.proof == (sweepProof{}) {
+		c := s
 		if r.begin(&c) {
 			visit(c, step{format: "the sweep begins"})
 		}
@@ -212,7 +220,8 @@ func (r sweepRules) sweeps(s sweepState, visit func(sweepState, step)) {
 			visit(c, step{"replica %d tells the sweep that it has rowset %d", i, s.replicas[i].rowSet()})
 		}
 	}
-	if c := s; s.proof.unasked == 0 {
+	if s.proof.unasked == 0 {
+		c := s
 		r.conclude(&c)
 		visit(c, step{format: "the sweep deletes what it has proved to be garbage"})
 	}

@@ -26,7 +26,7 @@ func cellGuards() []guard {
 			connectors, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},
 		{rule{"a late put ignores its family's delete", skip("store/cell_versions.go", `row.familyDeleted != batch.NoVersion`)},
 			"store", "TestFamilyDeletesInAnyOrder", "want"},
-		{rule{"a family delete misses the rows in files", skip("store/qualifiers.go", `len(rows) > 0`)},
+		{rule{"a family delete misses the rows in files", always("store/qualifiers.go", `len(rows) == 0`)},
 			"store", "TestFamilyDeletesInAnyOrder", "want"},
 		{rule{"the delete of one row removes its family's", always("store/cell_row.go", `name != batch.AllQualifiers`)},
 			connectors, "TestFamilyDeletesSurviveChangesOfTheTable", `zero\|8\|old`},
