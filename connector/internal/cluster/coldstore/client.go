@@ -130,9 +130,11 @@ func Split(location string) (to, name string) {
 	return to, strings.TrimPrefix(location[len(to):], "/")
 }
 
+type requestFunc func(context.Context, place.Place) error
+
 // read runs a read with a deadline, and records its outcome. That a file is missing or short is a response
 // like any other.
-func (c *Client) read(ctx context.Context, to string, impatient bool, request func(context.Context, place.Place) error) error {
+func (c *Client) read(ctx context.Context, to string, impatient bool, request requestFunc) error {
 	d, err := c.open(to)
 	if err != nil {
 		c.options.Attempted(WorkRead, to, err)

@@ -120,7 +120,7 @@ func (c *Client) Sweep(ctx context.Context, to, dir string, garbage func(name st
 	return c.request(ctx, to, "delete", sweepLimit, func(ctx context.Context, p place.Place) error { return p.Sweep(ctx, dir, garbage) })
 }
 
-func (c *Client) request(ctx context.Context, to, operation string, limit time.Duration, do func(context.Context, place.Place) error) error {
+func (c *Client) request(ctx context.Context, to, operation string, limit time.Duration, do requestFunc) error {
 	d, err := c.open(to)
 	if err != nil {
 		return err

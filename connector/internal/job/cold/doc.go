@@ -11,7 +11,7 @@
 //     does no harm.
 //   - Only a sweep deletes (sweep.go). A replica that is moved or repaired, or an upload that fails, deletes
 //     nothing.
-//   - Garbage needs a proof. Either every replica of the tablet has replaced the rowset for good
+//   - Garbage needs a proof. Either every replica of the tablet has permanently replaced the rowset
 //     (inventory.go), or the catalog has a tombstone. A proof stays true, so a former leader does no harm.
 //     Any other object stays, and is reported.
 //   - A cluster that was started from copied disks has the same id and the same proofs. So a process claims

@@ -101,7 +101,8 @@ func (s *Service) survey(ctx context.Context, view *catalog.Snapshot, tablets []
 			}
 			mu.Lock()
 			for i, id := range ids {
-				switch v := surveys[id]; {
+				v := surveys[id]
+				switch {
 				case err != nil:
 					v.failure = fmt.Errorf("node %s: %w", m.Node, err)
 				case answers[i].Error != "":
@@ -126,7 +127,7 @@ func (s *Service) ask(ctx context.Context, q inventoryRequest) ([]inventory, err
 	return answers, err
 }
 
-// proves reports whether something holds on all replicas for good. The caller must then check isCurrent.
+// proves reports whether something holds permanently on all replicas. The caller must then check isCurrent.
 func (v *survey) proves(holds func(*inventory) bool) bool {
 	return v.failure == nil && !slices.ContainsFunc(v.answers, func(a inventory) bool { return !a.Final || !holds(&a) })
 }

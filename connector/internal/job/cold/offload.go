@@ -210,7 +210,7 @@ func (s *Service) nodesOf(view *catalog.Snapshot, t *catalog.Tablet) (nodes []st
 }
 
 // record wakes a tablet, and proposes the Offload. It returns the entry's index, and the tablet's wake count.
-func (s *Service) record(ctx context.Context, id catalog.TabletID, directory string, o store.Offload) (index uint64, wakes uint32, _ error) {
+func (s *Service) record(ctx context.Context, id catalog.TabletID, directory string, o store.Offload) (uint64, uint32, error) {
 	ctx, cancel := context.WithTimeout(ctx, recordLimit)
 	defer cancel()
 	for cause := errors.New("it does not wake"); ; {

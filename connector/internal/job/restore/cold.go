@@ -32,7 +32,8 @@ func (p *plan) placeCold(file *configs.Config) error {
 			continue
 		}
 		defined := &p.definition.Tables[j].Range.Cold
-		if _, allowed := file.ColdDestination(defined.To); t.Cold.Moves() {
+		_, allowed := file.ColdDestination(defined.To)
+		if t.Cold.Moves() {
 			*defined = configs.Cold(t.Cold)
 		} else if defined.To != "" && !allowed {
 			p.warn("table %s is restored without range.cold, because the nodes may not use %s: see --cold-to", t.Name, defined.To)
