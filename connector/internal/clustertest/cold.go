@@ -3,6 +3,7 @@ package clustertest
 // Cold ranges, in a directory of the shared disk that can fail.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/store"
 	"nyala/store/rowset"
+	"nyala/store/vfs"
 )
 
 // ColdTo is the destination of cold ranges, which needs AllowVault. ColdSetting is a value of range.cold.
@@ -30,9 +32,23 @@ var ColdConfig = RetainConfig("every: 1d, ahead: 1, cold: "+ColdSetting) + "node
 // ErrColdDown is the error of ColdFaults.Fail.
 var ErrColdDown = errors.New("503 Service Unavailable")
 
+// ErrColdResponseLost is the error of a request that takes effect nevertheless.
+var ErrColdResponseLost = errors.New("connection reset by peer")
+
+// ColdLate is the error of a request that takes effect so long after it has failed.
+type ColdLate time.Duration
+
+func (ColdLate) Error() string { return "i/o timeout" }
+
 // ColdFaults sits between the nodes and their cold storage. Its zero value passes all requests.
 type ColdFaults struct {
 	Reads atomic.Int64 // the requests for the files of rowsets
+	// Shared is Cluster.Shared. Only ColdLate needs it, because the request's node may be dead by then.
+	Shared vfs.FS
+	// Arrived, if set, is called when a late request takes effect.
+	Arrived func(ColdRequest)
+
+	late  sync.WaitGroup
 	mu    sync.Mutex
 	fault func(ctx context.Context, r ColdRequest) error
 }
@@ -40,7 +56,7 @@ type ColdFaults struct {
 // ColdRequest describes a request to cold storage.
 type ColdRequest struct {
 	Node      string
-	Operation string // the name of the method of place.Place
+	Operation string // the name of the method of place.Place, or Commit
 	Name      string
 }
 
@@ -58,6 +74,9 @@ func (f *ColdFaults) Fail() { f.Set(func(context.Context, ColdRequest) error { r
 func (f *ColdFaults) Hang() {
 	f.Set(func(ctx context.Context, _ ColdRequest) error { <-ctx.Done(); return ctx.Err() })
 }
+
+// AwaitLate waits until all late requests have taken effect.
+func (f *ColdFaults) AwaitLate() { f.late.Wait() }
 
 // Wrap is a value for Cluster.WrapCold.
 func (f *ColdFaults) Wrap(node string, p place.Place) place.Place { return faultyPlace{p, f, node} }
@@ -78,18 +97,72 @@ func (p faultyPlace) before(ctx context.Context, operation, name string) error {
 	return fault(ctx, ColdRequest{p.node, operation, name})
 }
 
+// change sends a request that changes the destination.
+func (p faultyPlace) change(ctx context.Context, operation, name string, do func(context.Context, place.Place) error) error {
+	return p.outcome(ctx, p.before(ctx, operation, name), ColdRequest{p.node, operation, name}, do)
+}
+
+// outcome lets a request take effect now, later or never, depending on its fault.
+func (p faultyPlace) outcome(ctx context.Context, fault error, r ColdRequest, do func(context.Context, place.Place) error) error {
+	if fault == nil {
+		return do(ctx, p.Place)
+	}
+	if errors.Is(fault, ErrColdResponseLost) {
+		_ = do(ctx, p.Place) // its own error is lost too
+	}
+	if delay, isLate := errors.AsType[ColdLate](fault); isLate {
+		p.faults.late.Go(func() {
+			time.Sleep(time.Duration(delay))
+			if p.faults.Arrived != nil {
+				p.faults.Arrived(r)
+			}
+			direct, _ := place.Open(p.URI(""), place.Options{FS: p.faults.Shared, SharesNames: true})
+			_ = do(context.Background(), direct) // nobody waits for the response
+		})
+	}
+	return fault
+}
+
 func (p faultyPlace) Create(ctx context.Context, name string) (place.Upload, error) {
 	if err := p.before(ctx, "Create", name); err != nil {
 		return nil, err
 	}
-	return p.Place.Create(ctx, name)
+	u, err := p.Place.Create(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &faultyUpload{Upload: u, ctx: ctx, to: p, name: name}, nil
+}
+
+type faultyUpload struct {
+	place.Upload
+	ctx     context.Context
+	to      faultyPlace
+	name    string
+	content []byte
+}
+
+func (u *faultyUpload) Write(b []byte) (int, error) {
+	u.content = append(u.content, b...)
+	return u.Upload.Write(b)
+}
+
+// Commit leaves the upload unfinished if it fails, as in a bucket that cannot be reached. A late one is like a
+// single PUT, which no listing shows before it has arrived.
+func (u *faultyUpload) Commit() error {
+	fault := u.to.before(u.ctx, "Commit", u.name)
+	do := func(context.Context, place.Place) error { return u.Upload.Commit() }
+	if _, isLate := errors.AsType[ColdLate](fault); isLate {
+		_ = u.Abort() // it fails on a dead node
+		do = func(ctx context.Context, p place.Place) error {
+			return place.Write(ctx, p, u.name, bytes.NewReader(u.content))
+		}
+	}
+	return u.to.outcome(u.ctx, fault, ColdRequest{u.to.node, "Commit", u.name}, do)
 }
 
 func (p faultyPlace) PutNew(ctx context.Context, name string, data []byte) error {
-	if err := p.before(ctx, "PutNew", name); err != nil {
-		return err
-	}
-	return p.Place.PutNew(ctx, name, data)
+	return p.change(ctx, "PutNew", name, func(ctx context.Context, p place.Place) error { return p.PutNew(ctx, name, data) })
 }
 
 func (p faultyPlace) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, error) {
@@ -121,11 +194,21 @@ func (p faultyPlace) List(ctx context.Context, dir string) ([]string, error) {
 	return p.Place.List(ctx, dir)
 }
 
+// Sweep selects its files at once. If it is late, only their deletion is.
 func (p faultyPlace) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
-	if err := p.before(ctx, "Sweep", dir); err != nil {
+	selected := map[string]bool{}
+	if err := p.Place.Sweep(ctx, dir, func(name string) bool { selected[name] = garbage(name); return false }); err != nil {
 		return err
 	}
-	return p.Place.Sweep(ctx, dir, garbage)
+	return p.change(ctx, "Sweep", dir, func(ctx context.Context, p place.Place) error {
+		return p.Sweep(ctx, dir, func(name string) bool { return selected[name] })
+	})
+}
+
+func (p faultyPlace) AbortUploads(ctx context.Context, dir string, garbage func(string) bool) error {
+	return p.change(ctx, "AbortUploads", dir, func(ctx context.Context, p place.Place) error {
+		return p.(place.Aborter).AbortUploads(ctx, dir, garbage)
+	})
 }
 
 // ColdObjects returns the paths of the files of rowsets below a destination, including unfinished uploads.

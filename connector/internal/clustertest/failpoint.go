@@ -100,6 +100,7 @@ func (c *Cluster) reachedOn(id string) func(point string) {
 		}
 		c.traps.armed = nil
 		if t.Hold != nil {
+			t.mu.node = id
 			c.traps.Unlock()
 			close(t.Fired)
 			<-t.Hold
