@@ -137,10 +137,18 @@ func (f *folder) List(_ context.Context, dir string) ([]string, error) {
 }
 
 func (f *folder) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
+	return f.sweep(ctx, dir, func(final string, _ bool) bool { return garbage(final) })
+}
+
+func (f *folder) AbortUploads(ctx context.Context, dir string, garbage func(string) bool) error {
+	return f.sweep(ctx, dir, func(final string, isTemporary bool) bool { return isTemporary && garbage(final) })
+}
+
+func (f *folder) sweep(ctx context.Context, dir string, garbage func(final string, isTemporary bool) bool) error {
 	names, err := f.List(ctx, dir)
 	removed := false
 	for _, name := range names {
-		if final, _ := finalName(name); err == nil && garbage(final) {
+		if err == nil && garbage(finalName(name)) {
 			removed, err = true, f.remove(f.URI(path.Join(dir, name)))
 		}
 	}

@@ -39,6 +39,12 @@ type Place interface {
 	Close()
 }
 
+// Aborter is implemented by every Place that Open returns.
+type Aborter interface {
+	// AbortUploads is Sweep for incomplete uploads alone. A complete file with the same name stays.
+	AbortUploads(ctx context.Context, dir string, garbage func(name string) bool) error
+}
+
 // Upload is a file that is being written. The caller must call Commit or Abort.
 type Upload interface {
 	io.Writer

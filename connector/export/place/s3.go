@@ -170,9 +170,13 @@ func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) e
 	if err != nil {
 		return err
 	}
+	return s.AbortUploads(ctx, dir, garbage)
+}
+
+func (s *s3) AbortUploads(ctx context.Context, dir string, garbage func(string) bool) error {
 	// One page is enough: a crash leaves one upload, and the next sweep removes any others.
 	var begun minio.ListMultipartUploadsResult
-	err = retry(func() (err error) {
+	err := retry(func() (err error) {
 		begun, err = s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
 		return err
 	})

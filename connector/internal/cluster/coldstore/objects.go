@@ -120,6 +120,13 @@ func (c *Client) Sweep(ctx context.Context, to, dir string, garbage func(name st
 	return c.request(ctx, to, "delete", sweepLimit, func(ctx context.Context, p place.Place) error { return p.Sweep(ctx, dir, garbage) })
 }
 
+// AbortUploads removes the unfinished uploads in a directory that garbage selects, and no object.
+func (c *Client) AbortUploads(ctx context.Context, to, dir string, garbage func(name string) bool) error {
+	return c.request(ctx, to, "delete", sweepLimit, func(ctx context.Context, p place.Place) error {
+		return p.(place.Aborter).AbortUploads(ctx, dir, garbage)
+	})
+}
+
 func (c *Client) request(ctx context.Context, to, operation string, limit time.Duration, do requestFunc) error {
 	d, err := c.open(to)
 	if err != nil {

@@ -89,6 +89,9 @@ func (s *Service) sweepDestination(ctx context.Context, a *job.Attempt, to strin
 		if err := w.deleteGarbage(ctx); err != nil {
 			return err
 		}
+		if err := w.abortUploads(ctx); err != nil {
+			return err
+		}
 		for _, t := range known.Tombstones {
 			if t.IsSpent(at) {
 				note.Forget = append(note.Forget, t.ID)
@@ -273,8 +276,30 @@ func (w *sweep) deleteGarbage(ctx context.Context) error {
 	return nil
 }
 
+// abortUploads removes what interrupted uploads have left beside the objects that a later attempt has
+// completed. Those names are no garbage, so these remains would stay for as long as their rows.
+func (w *sweep) abortUploads(ctx context.Context) error {
+	for _, id := range slices.Sorted(maps.Keys(w.surveys)) {
+		f, files := w.folders[id], w.surveys[id].coldFiles()
+		isComplete := func(name string) bool {
+			return slices.ContainsFunc(files, func(c store.ColdFile) bool { return path.Base(c.Location) == name })
+		}
+		if !slices.ContainsFunc(w.objects[f], func(e place.Entry) bool { return e.Unfinished && isComplete(e.Name) }) {
+			continue
+		}
+		if err := w.Cold.AbortUploads(ctx, w.to, w.pathOf(f), isComplete); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *sweep) pathOf(f folder) string {
+	return fmt.Sprint(w.view.Cluster.ID, "/", f.directory, "/", f.tablet)
+}
+
 func (w *sweep) delete(ctx context.Context, f folder, garbage func(name string) bool) error {
-	err := w.Cold.Sweep(ctx, w.to, fmt.Sprint(w.view.Cluster.ID, "/", f.directory, "/", f.tablet), garbage)
+	err := w.Cold.Sweep(ctx, w.to, w.pathOf(f), garbage)
 	w.reached(PointSwept)
 	return err
 }
