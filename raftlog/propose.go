@@ -167,6 +167,12 @@ func (g *Group) proposeOne(p *proposal) {
 		<-p.gathered
 	}
 	g.throttle(p)
+	if err := g.prefetch(p); err != nil {
+		if p.state.CompareAndSwap(proposalWaits, proposalWithdrawn) {
+			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
+		}
+		return
+	}
 	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
 		return
 	}
@@ -205,6 +211,20 @@ func (g *Group) throttle(p *proposal) {
 		case <-g.stopping:
 		}
 	}
+}
+
+// Prefetcher is a StateMachine whose Apply may have to wait for something that can fail for long.
+type Prefetcher interface {
+	// Prefetch obtains that before the leader proposes an entry. Later proposals wait for it, so it must have a
+	// deadline. With an error, the proposal fails with ErrUnavailable.
+	Prefetch(entry []byte) error
+}
+
+func (g *Group) prefetch(p *proposal) error {
+	if sm, ok := g.sm.(Prefetcher); ok && p.state.Load() == proposalWaits && g.IsLeader() {
+		return sm.Prefetch(p.data)
+	}
+	return nil
 }
 
 // complete runs in a goroutine of the group, the completer. It waits for the results of proposals

@@ -9,12 +9,13 @@ import (
 
 	"nyala/internal/wait"
 	"nyala/store/batch"
+	"nyala/store/internal/cold"
 )
 
 // A write looks its keys up in the cold rowsets, on every replica. An entry that is in the log cannot be
 // rejected, and taking its keys for absent would double their rows. So Apply waits until it can read them.
 // That blocks the tablet, and keeps segments of the log that all tablets share. To make it rare, the leader
-// proposes such an entry only while its own requests succeed.
+// proposes such an entry only while its own requests succeed, and after it has read the rows (Prefetch).
 const coldRetryMin, coldRetryMax = 100 * time.Millisecond, 5 * time.Second
 
 // WorkColdRead is the kind of work of an Apply that waits for cold storage.
@@ -22,16 +23,27 @@ const WorkColdRead = "read cold rows"
 
 // checkColdWrite returns why the leader must not propose an entry now, or nil.
 func (t *Tablet) checkColdWrite(entry []byte) error {
-	if len(entry) < batch.HeaderSize || batch.Kind(entry[4]) != batch.KindWrite && batch.Kind(entry[4]) != batch.KindErase {
+	if len(entry) >= batch.HeaderSize && batch.Kind(entry[4]) == batch.KindAdvance { // a read waits for it
+		return t.checkNotWaiting()
+	}
+	if !looksUpKeys(entry) {
 		return nil
 	}
+	if d := t.anyCold(); d != nil {
+		return t.checkCold([]*diskRowSet{d})
+	}
+	return nil
+}
+
+func looksUpKeys(entry []byte) bool {
+	return len(entry) >= batch.HeaderSize && (batch.Kind(entry[4]) == batch.KindWrite || batch.Kind(entry[4]) == batch.KindErase)
+}
+
+// anyCold returns a cold rowset, or nil if the tablet has none.
+func (t *Tablet) anyCold() *diskRowSet {
 	t.mu.RLock()
-	d := t.mu.anyCold
-	t.mu.RUnlock()
-	if d == nil {
-		return nil
-	}
-	return t.checkCold([]*diskRowSet{d})
+	defer t.mu.RUnlock()
+	return t.mu.anyCold
 }
 
 // untilRead repeats a step of Apply for as long as it fails because of cold storage. The step must be
@@ -66,7 +78,7 @@ func (t *Tablet) WaitsForCold() bool { return t.waitsForCold.Load() }
 // checkNotWaiting fails a read that could otherwise wait for Apply throughout an outage.
 func (t *Tablet) checkNotWaiting() error {
 	if t.WaitsForCold() {
-		return fmt.Errorf("%w: a write to tablet %d waits for it", ErrColdUnavailable, t.spec.ID)
+		return cold.Unavailable(fmt.Errorf("a write to tablet %d waits for it", t.spec.ID))
 	}
 	return nil
 }

@@ -33,6 +33,11 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	writeS3Error(w, status, code, err.Error())
 }
 
+func isColdFailure(err error) bool {
+	_, body := web.Describe(err)
+	return body.Code == "cold_unavailable"
+}
+
 var s3Codes = map[int]string{
 	http.StatusForbidden: "AccessDenied", http.StatusNotFound: "NoSuchKey", http.StatusGone: "NoSuchKey",
 	http.StatusRequestedRangeNotSatisfiable: "InvalidRange", http.StatusServiceUnavailable: "ServiceUnavailable",

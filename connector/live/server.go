@@ -177,7 +177,8 @@ func statusOf(err error) int {
 }
 
 // withRetries retries after errors that are the cluster's fault, because few engines do so
-// themselves.
+// themselves. It does not retry a read of cold storage, which has had its own retries. DuckDB repeats each
+// request three times, so its query would take minutes to fail.
 func withRetries(ctx context.Context, try func(context.Context) error) (last error) {
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
@@ -186,7 +187,7 @@ func withRetries(ctx context.Context, try func(context.Context) error) (last err
 		if err == nil || last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if err != nil && statusOf(err) < http.StatusInternalServerError {
+		if err != nil && (statusOf(err) < http.StatusInternalServerError || isColdFailure(err)) {
 			return backoff.Permanent(err)
 		}
 		return err

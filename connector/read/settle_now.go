@@ -8,10 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cenkalti/backoff/v4"
 	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/catalog"
 	"nyala/connector/web"
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/store"
 )
@@ -155,6 +157,9 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to, until int
 			if t, ok := r.Node.Catalog().Tablet(id); !ok || t.Asleep != nil {
 				return nil // the next iteration sees that the tablet is dropped or asleep
 			}
+			if cold := codes.Find(err, codes.ColdUnavailable); cold != nil { // an outage usually outlasts the read
+				return backoff.Permanent(cold)
+			}
 			return err
 		}
 		result, err := store.ParseResult(out)
@@ -164,7 +169,9 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to, until int
 		reached = result.Timestamp
 		return err
 	})
-	if err != nil {
+	if codes.Of(err) == codes.ColdUnavailable {
+		return 0, err
+	} else if err != nil {
 		return 0, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
 			"no leader of tablet %d answers, and electing one needs a quorum of its replicas: start the nodes that are down: %v", id, err)
 	}

@@ -55,7 +55,7 @@ func (a *Answer) Fail(err error) error {
 	}
 	NoteFailure(a.ResponseWriter)
 	if a.wantsTrailer() {
-		a.Header().Set(api.ErrorTrailer, strings.Join(strings.Fields(err.Error()), " "))
+		a.Header().Set(api.ErrorTrailer, strings.Join(strings.Fields(withoutColdContext(err).Error()), " "))
 		return nil
 	}
 	out := http.NewResponseController(a.ResponseWriter)

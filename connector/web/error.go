@@ -11,6 +11,7 @@ import (
 	"net/http"
 
 	"nyala/connector/api"
+	"nyala/internal/codes"
 	"nyala/store"
 )
 
@@ -52,6 +53,15 @@ func NoTable(name string) error {
 	return Errorf(http.StatusNotFound, "table_not_found", "there is no table %q; `nyala status` lists the tables", name)
 }
 
+// withoutColdContext returns only the cause of a failed read of cold storage, which names the object. Its
+// context names a local file that does not exist. It returns other errors unchanged.
+func withoutColdContext(err error) error {
+	if cause := codes.Find(err, codes.ColdUnavailable); cause != nil {
+		return cause
+	}
+	return err
+}
+
 // Describe returns the status and the body of an error's response.
 func Describe(err error) (int, api.ErrorBody) {
 	status, code := http.StatusInternalServerError, "internal"
@@ -61,8 +71,8 @@ func Describe(err error) (int, api.ErrorBody) {
 		status, code = known.Status, known.Code
 	case errors.Is(err, store.ErrTooOld):
 		status, code = http.StatusBadRequest, "history_too_old"
-	case errors.Is(err, store.ErrColdUnavailable):
-		status, code = http.StatusServiceUnavailable, "cold_unavailable"
+	case errors.Is(err, store.ErrColdUnavailable), codes.Of(err) == codes.ColdUnavailable: // the latter from a tablet's leader
+		status, code, err = http.StatusServiceUnavailable, "cold_unavailable", withoutColdContext(err)
 	case errors.Is(err, context.Canceled):
 		status, code = http.StatusServiceUnavailable, "stopping"
 	}

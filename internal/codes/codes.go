@@ -15,6 +15,8 @@ const (
 	FileCompacted = "file_compacted" // a compaction has replaced the requested file
 	NotAdmitted   = "not_admitted"   // the cluster rejects a node's registration
 	NodeReplaced  = "node_replaced"  // catalog.NodeReplaced
+
+	ColdUnavailable = "cold_unavailable" // an object in cold storage cannot be read now
 )
 
 // The codes of a node's reason.

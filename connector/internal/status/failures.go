@@ -230,7 +230,7 @@ func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 
 // remedyOf returns the remedy for an error of the operating system or of cold storage, or "".
 func remedyOf(err error) string {
-	if errors.Is(err, store.ErrColdUnavailable) {
+	if errors.Is(err, store.ErrColdUnavailable) || codes.Of(err) == codes.ColdUnavailable {
 		return checkColdStorage
 	}
 	switch errno, _ := errors.AsType[syscall.Errno](err); errno {

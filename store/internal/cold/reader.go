@@ -5,12 +5,12 @@ package cold
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/codes"
 	"nyala/store/internal/cache"
 	"nyala/store/rowset"
 )
@@ -107,7 +107,7 @@ func Unavailable(cause error) error {
 	if errors.Is(cause, rowset.ErrUnavailable) {
 		return cause
 	}
-	return fmt.Errorf("%w: %s", rowset.ErrUnavailable, cause.Error())
+	return codes.Errorf(codes.ColdUnavailable, "%w: %s", rowset.ErrUnavailable, cause.Error())
 }
 
 // Stream reads an entire object, without the cache.

@@ -20,7 +20,10 @@ type tabletMachine struct {
 	applied *atomic.Int64 // counts the bytes of entries
 }
 
-var _ raftlog.Throttler = tabletMachine{}
+var (
+	_ raftlog.Throttler  = tabletMachine{}
+	_ raftlog.Prefetcher = tabletMachine{}
+)
 
 // Apply implements raftlog.StateMachine.
 func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {

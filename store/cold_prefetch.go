@@ -1,0 +1,131 @@
+package store
+
+// Lets the leader read the cold rows that an entry needs before it proposes the entry.
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// Prefetch reads what Apply will need of the cold rowsets into the cache. The leader calls it before it
+// proposes an entry, and rejects the entry for now if it fails.
+//
+// A recent success of another request would not do. In a table that gets late rows all the time, one of them
+// would be proposed at the start of each outage. Its tablet would then wait on all replicas, and an engine
+// could not query any range, because it needs the files of all tablets as of one instant. Now only followers
+// wait, and the leader lists the files.
+//
+// This is a precaution, on which no result depends: Apply reads whatever is not in the cache.
+func (t *Tablet) Prefetch(entry []byte) error {
+	if !looksUpKeys(entry) || t.anyCold() == nil {
+		return nil
+	}
+	if err := t.checkColdWrite(entry); err != nil { // the entry may have queued behind one that has failed
+		return err
+	}
+	var s Scanner
+	var columns []schema.Column
+	if s.keys.Keys, columns = t.wantedBy(aligned(entry)); len(s.keys.Keys) == 0 {
+		return nil
+	}
+	slices.SortFunc(s.keys.Keys, bytes.Compare)
+	s.keys.Keys = slices.CompactFunc(s.keys.Keys, bytes.Equal)
+	_, err := t.holdAll(&s, 0)
+	defer releaseAll(s.disks)
+	for _, d := range s.disks {
+		if err == nil && d.isCold() {
+			err = s.prefetchRows(d, columns)
+		}
+	}
+	if errors.Is(err, ErrColdUnavailable) {
+		return err
+	}
+	return nil // Apply handles the damage of a local file
+}
+
+// wantedBy returns the keys that an entry looks up, and the columns that it may read of their rows.
+func (t *Tablet) wantedBy(entry []byte) (keys [][]byte, columns []schema.Column) {
+	t.mu.RLock()
+	s, isClosed := t.mu.schema, t.mu.closed != 0
+	t.mu.RUnlock()
+	var wanted func(position int) bool
+	switch h, body, err := batch.Open(entry); {
+	case err != nil, isClosed:
+		return nil, nil
+	case h.Kind == batch.KindErase:
+		c, err := parseErase(body)
+		if err != nil || !haveWidth(c.Keys, s.KeyWidth()) {
+			return nil, nil
+		}
+		mayLeaveMarkers := c.Expired != Cutoff{} && s.VersionColumn() >= 0
+		keys = c.Keys
+		wanted = func(i int) bool {
+			return s.Columns[i].ID == c.Expired.Column || mayLeaveMarkers && (i == s.VersionColumn() || slices.Contains(s.Key, i))
+		}
+	default:
+		p, err := batch.ParseSparse(entry)
+		if err != nil || p.Truncates() {
+			return nil, nil
+		}
+		keys = t.keysOf(p)
+		readsRows := p.Partial() || p.Has(batch.Merge) || p.Clauses != nil || p.Expiry.Late || s.CellVersionsColumn() >= 0
+		wanted = func(i int) bool {
+			return readsRows || i == s.VersionColumn() || s.Columns[i].ID == p.Expiry.Column && p.Has(batch.Insert)
+		}
+	}
+	for i := range s.Columns {
+		if wanted(i) {
+			columns = append(columns, s.Columns[i])
+		}
+	}
+	return keys, columns
+}
+
+// keysOf returns the encoded keys of a Write, or none if Apply will reject it.
+func (t *Tablet) keysOf(p *batch.Parsed) (list [][]byte) {
+	t.mu.RLock()
+	s, fits := t.mu.schema, t.fits(p)
+	t.mu.RUnlock()
+	if !fits || p.Batch.Rows == 0 {
+		return nil
+	}
+	var keys batch.Keys
+	keys.Begin(s)
+	keys.Append(&p.Batch, 0, p.Batch.Rows)
+	for i := range keys.Len() {
+		list = append(list, keys.At(i))
+	}
+	return list
+}
+
+// prefetchRows reads the key blocks of the scan's keys in a rowset, and some columns of their rows.
+func (s *Scanner) prefetchRows(d *diskRowSet, columns []schema.Column) error {
+	rows, err := s.locate(d)
+	if err != nil || len(rows) == 0 || len(columns) == 0 {
+		return err
+	}
+	file, err := d.Load()
+	if err != nil {
+		return err
+	}
+	for group := range slices.Chunk(columns, 2*groupColumns()) { // as in readStored, to bound the memory
+		scan, err := file.Scan(rowset.ScanOptions{Columns: group, Only: rows, CachedDictionaries: true})
+		if err != nil {
+			return err
+		}
+		for err == nil {
+			_, err = scan.Next()
+		}
+		scan.Close()
+		if err != io.EOF {
+			return err
+		}
+	}
+	return nil
+}
