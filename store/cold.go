@@ -153,6 +153,7 @@ func (f *fileSource) openCold(m *manifestRowSet, o *rowset.HandleOptions) *cold.
 		Damaged: func(err error) { f.cold.damaged(stub, err) },
 	}
 	o.OtherParquet, o.OtherKeys = files.OtherCopy(0), files.OtherCopy(1)
+	o.ReadAhead = f.cold.reader.ReadAhead()
 	o.Unreadable = func(name string, cause error) error {
 		location := objects[0].Location
 		if strings.HasSuffix(name, rowset.KeysSuffix) {

@@ -329,6 +329,14 @@ func (p *Part) ReadStored(b []byte, off int64) error {
 	return p.file.ReadPages(b, off)
 }
 
+// Expect announces that ReadStored will be called for the bytes from off to end, in order. Call it before each
+// of those calls. It starts the requests for a cold file, and does not wait for them.
+func (p *Part) Expect(off, end int64) {
+	if p.load() == nil { // ReadStored returns the error
+		p.file.RequestPages(off, end)
+	}
+}
+
 // Serve generates the rest of the file, for a table with schema s.
 func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error) {
 	if err := p.checkReadable(s); err != nil {

@@ -129,7 +129,7 @@ func (s *Server) makeCombined(ctx context.Context, n name) (*file, []byte, error
 func (s *Server) readMember(ctx context.Context, n name) ([]uint32, error) {
 	return obtain(ctx, s.files, n, func() ([]uint32, int, error) {
 		body := make([]byte, n.size)
-		if _, err := s.read(ctx, n, body, 0); err != nil {
+		if _, err := s.read(ctx, n, body, 0, 0); err != nil {
 			return nil, 0, err
 		}
 		rows, err := iceberg.ReadPositions(body, memberRowsMax)

@@ -30,17 +30,18 @@ const sizeHeader = "Nyala-Size"
 // within truncates b to the bytes that an object has from offset off.
 func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b)), size-off))] }
 
-// read fills b from offset off of an object, stopping at its end, and returns the object's size.
-func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
+// read fills b from offset off of an object, stopping at its end, and returns the object's size. The
+// caller will go on to read up to the offset until, which is 0 if it does not know.
+func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
 	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error
-		size, here = s.readHere(ctx, n, b, off)
+		size, here = s.readHere(ctx, n, b, off, until)
 		if here == nil {
 			return nil
 		}
 		var uncertain error // the error from a node that may have the object
 		ask := func(node *catalog.Node) (err error) {
-			size, err = s.readThere(ctx, node, n, b, off)
+			size, err = s.readThere(ctx, node, n, b, off, until)
 			if remote := (*api.RemoteError)(nil); err != nil &&
 				!(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
 				uncertain = err
@@ -67,8 +68,9 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 	return size, err
 }
 
-func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off int64) (size int64, err error) {
-	query := url.Values{"name": {n.String()}, "offset": {strconv.FormatInt(off, 10)}, "bytes": {strconv.Itoa(len(b))}}
+func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off, until int64) (size int64, err error) {
+	query := url.Values{"name": {n.String()}, "offset": {strconv.FormatInt(off, 10)}, "bytes": {strconv.Itoa(len(b))},
+		"until": {strconv.FormatInt(until, 10)}}
 	err = s.request(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
 		if size, err = strconv.ParseInt(res.Header.Get(sizeHeader), 10, 64); err == nil {
 			_, err = io.ReadFull(res.Body, within(b, off, size))
@@ -87,9 +89,10 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	if !ok || offErr != nil || lengthErr != nil || length > pieceBytes {
 		return web.BadRequest("got %q, want the name of an object, an offset and at most %d bytes", r.URL.RawQuery, pieceBytes)
 	}
+	until, _ := strconv.ParseInt(query.Get("until"), 10, 64) // release 0.5.0 does not send it
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)
-	size, err := s.readHere(r.Context(), n, piece[:length], int64(off))
+	size, err := s.readHere(r.Context(), n, piece[:length], int64(off), until)
 	if err != nil {
 		return err
 	}
@@ -101,10 +104,10 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 }
 
 // readHere is like read, but does not use other nodes' caches and files.
-func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
+func (s *Server) readHere(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
 	defer s.filling()()
 	if n.tablet != 0 {
-		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size))
+		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size), until)
 	}
 	object := s.tableObject
 	if n.kind == kindCombined {
@@ -116,7 +119,7 @@ func (s *Server) readHere(ctx context.Context, n name, b []byte, off int64) (siz
 }
 
 // readFile fills b from a data file or a delete file.
-func (s *Server) readFile(ctx context.Context, n name, b []byte, off int64) error {
+func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int64) error {
 	_, columns, err := s.tableOf(n)
 	if err != nil {
 		return err
@@ -149,6 +152,7 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off int64) erro
 	case stored != p.Stored():
 		return errGone
 	}
+	p.Expect(off, until)
 	return p.ReadStored(pages, off)
 }
 

@@ -64,7 +64,7 @@ func (s *Server) checkRights(r *http.Request, n name) error {
 func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modified time.Time) (err error) {
 	size := n.size
 	if n.kind == kindTicket {
-		if size, err = s.read(r.Context(), n, nil, 0); err != nil {
+		if size, err = s.read(r.Context(), n, nil, 0, 0); err != nil {
 			return err
 		}
 	}
@@ -79,7 +79,11 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 	if r.Method == http.MethodHead {
 		b = nil
 	}
-	if _, err := s.read(r.Context(), n, b, off); err != nil {
+	until := end
+	if end == size { // some engines ask for the rest of the file, and close the connection when they have enough
+		until = 0
+	}
+	if _, err := s.read(r.Context(), n, b, off, until); err != nil {
 		return err
 	}
 	h := w.Header()
@@ -101,7 +105,7 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 			break
 		}
 		b = within(piece[:], off, end)
-		if _, err := s.read(r.Context(), n, b, off); err != nil {
+		if _, err := s.read(r.Context(), n, b, off, until); err != nil {
 			panic(http.ErrAbortHandler) // the client retries from this offset, and then gets the error
 		}
 	}

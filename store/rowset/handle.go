@@ -32,6 +32,7 @@ type HandleOptions struct {
 	// Unreadable is set if most bytes of the files come from another machine. It returns the error for those
 	// that have failed their checks in all copies.
 	Unreadable func(name string, cause error) error
+	ReadAhead  *ReadAhead // for such files; may be nil
 }
 
 // NewHandle returns a Handle for base.parquet and base.keys. It performs no I/O.
@@ -39,6 +40,7 @@ func NewHandle(fsys vfs.FS, base string, o HandleOptions) *Handle {
 	parquet := newShared(fsys, base+ParquetSuffix, o.ParquetSize, o.OtherParquet)
 	keys := newShared(fsys, base+KeysSuffix, o.KeysSize, o.OtherKeys)
 	parquet.unreadable, keys.unreadable = o.Unreadable, o.Unreadable
+	parquet.readAhead = o.ReadAhead
 	return &Handle{fsys: fsys, parquet: parquet, pages: cachedPages{Cache: o.Cache},
 		keys: keysFile{sharedFile: keys, cache: o.Cache, rows: o.Rows, checksum: o.Checksum, parquet: parquet}}
 }

@@ -101,6 +101,11 @@ func (k *keysFile) locate(set *KeySet, a access) (rows Spans, err error) {
 func (s *keySearch) locateKeys(keys [][]byte) (rows Spans, err error) {
 	s.filter, err = s.file.filterFor(s.footer, len(keys), s.access)
 	for i := 0; i < len(keys) && err == nil; i++ {
+		if i%keysAhead == 0 && len(keys) > 1 && s.file.isRemote() && !s.noWait {
+			if err := s.requestBlocks(keys[i:min(i+keysAhead, len(keys))]); err != nil {
+				return nil, err
+			}
+		}
 		passed := []uint32{0}
 		if s.filter != nil {
 			passed, err = s.prober.filter(s.filter, []uint64{schema.HashBytes(keys[i])}, passed, s.noWait)

@@ -28,6 +28,7 @@ type sharedFile struct {
 	size int64
 	// unreadable is HandleOptions.Unreadable. It is nil for a local file.
 	unreadable func(name string, cause error) error
+	readAhead  *ReadAhead // likewise
 
 	spare   atomic.Pointer[OtherCopy]
 	current atomic.Pointer[ReaderAt] // nil before the first read and after renew; written under mu

@@ -36,6 +36,9 @@ func (s *sharedFile) isRemote() bool { return s.unreadable != nil }
 // requestForFilter starts the reads for the predicates of the rows from first on. A short scan also starts
 // those of its results, because it would otherwise wait twice.
 func (s *Scan) requestForFilter(first, until int) {
+	if !s.options.Cached && s.file.readAhead != nil {
+		s.requestAhead(first) // first, because its requests are larger
+	}
 	for i := range s.ids {
 		if own := s.file.column(s.options.Where.matchers[i].column); own != nil && s.assemblers[i] == nil {
 			s.buffers.byLeaf[own.first].request(first, until)

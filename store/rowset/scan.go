@@ -76,6 +76,8 @@ type Scan struct {
 	pending     []uint32 // selected rows of the current row group that did not fit into the last batch
 	until       int      // the row up to which their pages may be read ahead
 	fitting     int      // rows that will probably fit into the next batch
+
+	ahead lookahead // for a remote file
 }
 
 // predicateTable caches a predicate's result for each id of a dictionary.
@@ -138,6 +140,7 @@ func (s *Scan) Close() {
 	if s.buffers != nil {
 		s.buffers.release()
 		s.insertTimes.close()
+		s.ahead.close()
 		s.buffers, s.todo, s.pending = nil, nil, nil
 	}
 }
@@ -223,6 +226,7 @@ func (s *Scan) next() (*ScanBatch, error) {
 			s.requestForFilter(first, until)
 		}
 		left, err := s.filter(first, s.at-first, until)
+		s.ahead.noteBatch(left > 0)
 		if requests && left > 0 && !s.options.Count {
 			s.requestForSelection(first, until)
 		}

@@ -27,6 +27,10 @@ import (
 // between attempts.
 const attempts = 10
 
+// idleConnections exceeds the requests that a scan of a cold range sends together. With the default of 16,
+// each of its steps would open new connections.
+const idleConnections = 128
+
 type s3 struct {
 	core           *minio.Core
 	transport      *http.Transport
@@ -55,6 +59,7 @@ func openS3(to string, o Options) (Place, error) {
 	if s.transport, err = minio.DefaultTransport(secure); err != nil {
 		return nil, err
 	}
+	s.transport.MaxIdleConnsPerHost = idleConnections
 	switch o.S3.Encryption {
 	case configs.EncryptionS3:
 		s.encryption = encrypt.NewSSE()

@@ -37,8 +37,13 @@ type request struct {
 	err    error
 }
 
-// run is a sequence of reads, each of which began where the previous one ended. A scan has one for each column.
-type run struct{ next, bytes int64 }
+// run is a sequence of reads, each of which began where the previous one ended. A merge has one for each column.
+type run struct {
+	next, bytes int64
+	// unannounced is set once a read has found its blocks not requested. Until then the reader is taken to
+	// request what it needs, as a scan does, which is better than a guess.
+	unannounced bool
+}
 
 // runsMax bounds the runs of an object. The columns of a wider scan are too short to be read ahead.
 const runsMax = 64
@@ -69,8 +74,9 @@ func (o *Object) read(b []byte, off int64) error {
 	}
 	first, end := blocksOf(off, int64(len(b)))
 	o.mu.Lock()
+	isMiss := o.lacksLocked(first, end)
 	cached, pending := o.requestLocked(first, end)
-	o.readAheadLocked(off, int64(len(b)))
+	o.readAheadLocked(off, int64(len(b)), isMiss)
 	o.mu.Unlock()
 	var limit <-chan time.Time
 	for i, block := range cached {
@@ -116,19 +122,29 @@ func (o *Object) readCached(b []byte, off int64) bool {
 func (o *Object) prefetch(off, n int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.reader.mayPrefetch() {
-		o.requestLocked(blocksOf(off, n))
+	if first, end := blocksOf(off, n); o.reader.mayPrefetch() && o.lacksLocked(first, end) {
+		o.requestLocked(first, end)
 	}
 }
 
-// readAheadLocked notes a read. The bytes that are requested ahead of a run grow with it, so a get fetches
-// nothing in vain, and a scan of one column at most twice what it reads.
-func (o *Object) readAheadLocked(off, n int64) {
-	r := run{next: off + n, bytes: n}
+// lacksLocked reports whether one of the blocks [first, end) is neither cached nor requested.
+func (o *Object) lacksLocked(first, end int) bool {
+	for i := first; i < end; i++ {
+		if o.mu.blocks == nil || o.mu.blocks[i].pending == nil && o.mu.blocks[i].cached.Get() == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// readAheadLocked notes a read. The bytes that are requested ahead of a run grow with it, so it fetches
+// at most twice what it reads in vain.
+func (o *Object) readAheadLocked(off, n int64, isMiss bool) {
+	r := run{next: off + n, bytes: n, unannounced: isMiss}
 	oldest := 0
 	for i, earlier := range o.mu.runs {
 		if earlier.next == off {
-			r.bytes, oldest = r.bytes+earlier.bytes, i
+			r.bytes, r.unannounced, oldest = r.bytes+earlier.bytes, r.unannounced || earlier.unannounced, i
 		}
 	}
 	if r.bytes > n || len(o.mu.runs) == runsMax {
@@ -136,11 +152,11 @@ func (o *Object) readAheadLocked(off, n int64) {
 	}
 	o.mu.runs = append(o.mu.runs, r)
 	ahead := min(2*r.bytes, o.reader.readAheadMax(), o.size-r.next)
-	if r.bytes < BlockBytes/2 || ahead == 0 || !o.reader.mayPrefetch() {
+	if !r.unannounced || r.bytes < BlockBytes/2 || ahead == 0 || !o.reader.mayPrefetch() {
 		return
 	}
 	// It waits until half of the blocks ahead are used up, so that each request is large.
-	if half := &o.mu.blocks[(r.next+ahead/2)/BlockBytes]; half.pending == nil && half.cached.Get() == nil {
+	if o.lacksLocked(blocksOf(r.next+ahead/2, 1)) {
 		o.requestLocked(blocksOf(r.next, ahead))
 	}
 }

@@ -28,6 +28,8 @@ const (
 	prefetchShare, readAheadShare = 16, 128
 	// prefetchMin lets a get request the pages of all its columns together, however little memory there is.
 	prefetchMin = 8 << 20
+	// scanAheadMax lets scans read 2 GB a second with a latency of 30 ms.
+	scanAheadMax = 128 << 20
 )
 
 // Options are the dependencies of a Reader.
@@ -45,6 +47,7 @@ type Reader struct {
 	ctx      context.Context // done once the Reader is closed
 	cancel   context.CancelFunc
 	inFlight atomic.Int64 // bytes that have been requested
+	ahead    rowset.ReadAhead
 	mu       struct {
 		sync.Mutex
 		requests sync.WaitGroup // none is added once ctx is done
@@ -54,6 +57,7 @@ type Reader struct {
 // NewReader returns a Reader, which the caller must close.
 func NewReader(o Options) *Reader {
 	r := &Reader{options: o}
+	r.ahead.Bytes = min(r.inFlightMax()/4*3, scanAheadMax)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -74,9 +78,11 @@ func (r *Reader) Close() {
 // Busy reports whether a request is in flight.
 func (r *Reader) Busy() bool { return r.inFlight.Load() > 0 }
 
-func (r *Reader) mayPrefetch() bool {
-	return r.inFlight.Load() < max(r.options.Memory/prefetchShare, prefetchMin)
-}
+// ReadAhead returns what the node's scans may request before they need it.
+func (r *Reader) ReadAhead() *rowset.ReadAhead { return &r.ahead }
+
+func (r *Reader) inFlightMax() int64 { return max(r.options.Memory/prefetchShare, prefetchMin) }
+func (r *Reader) mayPrefetch() bool  { return r.inFlight.Load() < r.inFlightMax() }
 
 func (r *Reader) readAheadMax() int64 {
 	return min(max(r.options.Memory/readAheadShare, BlockBytes), requestBytes)
