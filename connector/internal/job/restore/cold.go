@@ -4,12 +4,14 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/connector/internal/progress"
 	"nyala/store"
 )
 
@@ -60,6 +62,20 @@ func (p *plan) localSize() (need diskspace.Replicated) {
 		}
 	}
 	return need
+}
+
+// suggestColdTo adds a remedy to the error for a lack of space, if some of it is for cold rowsets.
+func (p *plan) suggestColdTo(noSpace error) error {
+	var cold int64
+	for _, table := range p.Tables {
+		for _, t := range p.TabletsOf(table.ID) {
+			cold += t.Image.ColdBytes
+		}
+	}
+	if cold == 0 || p.request.ColdTo != "" {
+		return noSpace
+	}
+	return fmt.Errorf("%w, or pass --cold-to, which keeps %s of cold ranges off the disks", noSpace, progress.Size(cold))
 }
 
 // importCold completes the options of a tablet whose cold rowsets stay cold. The node of its preferred leader

@@ -125,7 +125,7 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 		return out, err
 	}
 	if out.Space, err = p.localSize().Check("the restore", s.Cluster.Nodes(ctx).List()); err != nil {
-		return out, err
+		return out, p.suggestColdTo(err)
 	}
 	p.warnOfLosses(s.Clocks.Now(), running.Config)
 	s.warnOfKafka(ctx, p)
