@@ -45,6 +45,8 @@ func commands() []Command {
 		SetExpiry{1, Expiry{1, 1}}, NoteExpiry{1, Expiry{1, 1}, 1, true, Spared{Timeless: 1}},
 		SetRetain{"events", microsPerDay}, NotePuts{1}, SetPutLease{Table: 1, State: LeaseGranted},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
+		SetCold{1, toLake}, PermitOffload{2, 0, "1-9"}, NoteRecalled{2, 9}, FinishRecall{1}, ClaimCold{lake, ColdToken{1, "a"}, true},
+		DisputeCold{lake, 1}, NoteCold{To: lake, Lost: []LostObject{{Tablet: 2}}, Listed: 1, Forget: []uint64{9}},
 		AddNode{"n4", "n4:7401", ":7481", "a"},
 		ReplaceNode{"n1", "00000001", "n2"}, Revise{Revision{Number: 1, Text: "tables: []"}, true, "f00d", "events", nil},
 		MatchFiles{1, "f00d"}, SetBuckets{1, 3}, Revise{Revision: Revision{Number: 1, Text: "a"}, Renames: []Rename{{1, "b"}}},

@@ -99,6 +99,12 @@ var featureOfKind = map[Kind]Feature{
 	KindAdoptKafka:     FeaturePositions,
 	KindNoteDivergence: FeaturePositions,
 	KindSetCold:        FeatureColdRanges,
+	KindPermitOffload:  FeatureColdRanges,
+	KindNoteRecalled:   FeatureColdRanges,
+	KindFinishRecall:   FeatureColdRanges,
+	KindClaimCold:      FeatureColdRanges,
+	KindDisputeCold:    FeatureColdRanges,
+	KindNoteCold:       FeatureColdRanges,
 }
 
 // needsFeature rejects what the catalog's format does not have.

@@ -29,6 +29,8 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 	rounded := events("rounded", 1, 1)
 	rounded.Schema.Columns[4].Type, rounded.Schema.Columns[4].Default = schema.Type{Kind: schema.Timestamp}, nil
 	rounded.Schema.Columns[4].Round.Every = 60_000_000
+	tiered := events("tiered", 1, 1)
+	tiered.Cold = toLake
 	nextRounded := *rounded.Schema
 	nextRounded.Version = 2
 	for format, commands := range map[int][]Command{
@@ -49,7 +51,10 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}, SetPageSize{}, CreateTable{paged}},
-		9: {HoldTable{}, CreateTable{rounded}, ChangeTable{Table: "events", Schema: &nextRounded}},
+		9: {
+			HoldTable{}, CreateTable{rounded}, ChangeTable{Table: "events", Schema: &nextRounded},
+			CreateTable{tiered}, SetCold{}, PermitOffload{}, NoteRecalled{}, FinishRecall{}, ClaimCold{}, DisputeCold{}, NoteCold{},
+		},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)
