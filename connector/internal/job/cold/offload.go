@@ -146,7 +146,7 @@ func (s *Service) find(ctx context.Context, id catalog.TabletID) (*catalog.Snaps
 
 // offloadAsleep is offload for the job.
 func (s *Service) offloadAsleep(ctx context.Context, id catalog.TabletID) error {
-	done, err := s.offload(ctx, id)
+	done, err := s.offload(ctx, id, false)
 	if t, ok := s.Catalog.Snapshot().Tablet(id); ok && t.Asleep != nil && (errors.Is(err, errChanged) || err == nil && !done.Done) {
 		return s.wake(ctx, t) // it finishes its work, and sleeps again with a correct summary
 	}
@@ -156,8 +156,9 @@ func (s *Service) offloadAsleep(ctx context.Context, id catalog.TabletID) error 
 	return err
 }
 
-// offload moves the local rowsets of a tablet, which may be awake, and lets it go to sleep.
-func (s *Service) offload(ctx context.Context, id catalog.TabletID) (done api.TabletWork, _ error) {
+// offload moves the local rowsets of a tablet, which may be awake, and lets it go to sleep. If somebody waits
+// for that, a node that does not respond counts as down.
+func (s *Service) offload(ctx context.Context, id catalog.TabletID, awaited bool) (done api.TabletWork, _ error) {
 	view, table, t, err := s.find(ctx, id)
 	if err != nil {
 		return done, err
@@ -183,10 +184,12 @@ func (s *Service) offload(ctx context.Context, id catalog.TabletID) (done api.Ta
 		return done, nil
 	}
 	s.reached(PointUploaded)
-	for _, node := range nodes[1:] {
-		if _, err := touchCall.send(ctx, s, node, files.Files); err != nil {
-			return done, fmt.Errorf("node %s cannot read what node %s has uploaded: %w", node, nodes[0], err)
-		}
+	needed := len(nodes)
+	if awaited {
+		needed = min(needed, len(t.Replicas)/2+1)
+	}
+	if nodes, err = s.confirmReadable(ctx, nodes, needed, files.Files); err != nil {
+		return done, err
 	}
 	index, wakes, err := s.record(ctx, id, table.ColdDirectory.Name, files.Offload)
 	if err != nil {
@@ -196,6 +199,26 @@ func (s *Service) offload(ctx context.Context, id catalog.TabletID) (done api.Ta
 	done.Done, done.After = true, s.awaitReplicas(ctx, nodes, executedRequest{id, index})
 	s.close(ctx, id, wakes)
 	return done, nil
+}
+
+// confirmReadable returns the nodes that can read what the first one has uploaded. It fails if one responds that
+// it cannot, or if fewer than needed can.
+func (s *Service) confirmReadable(ctx context.Context, nodes []string, needed int, files []store.ColdFile) ([]string, error) {
+	readers := []string{nodes[0]}
+	for i, node := range nodes[1:] {
+		asking, cancel := context.WithTimeout(ctx, replicaLimit)
+		_, err := touchCall.send(asking, s, node, files)
+		cancel()
+		_, responded := errors.AsType[*api.RemoteError](err)
+		unasked := len(nodes) - i - 2
+		switch {
+		case err == nil:
+			readers = append(readers, node)
+		case responded || node == s.Self.ID || len(readers)+unasked < needed:
+			return nil, fmt.Errorf("node %s cannot read what node %s has uploaded: %w", node, nodes[0], err)
+		}
+	}
+	return readers, nil
 }
 
 // nodesOf lists the running nodes whose replicas have all rows of a tablet. The uploads are spread like the

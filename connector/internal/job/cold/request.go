@@ -86,7 +86,7 @@ func (s *Service) awaitCompacted(ctx context.Context, t *catalog.Tablet) error {
 func (s *Service) offloadWhenRewritten(ctx context.Context, id catalog.TabletID) (api.TabletWork, error) {
 	pauses := wait.Doubling(poll, 2*time.Second)
 	for began := time.Now(); ; {
-		done, err := s.offload(ctx, id)
+		done, err := s.offload(ctx, id, true)
 		if !errors.Is(err, errChanged) || time.Since(began) > rewriteLimit || !wait.Sleep(ctx, pauses.NextBackOff()) {
 			return done, err
 		}
