@@ -26,7 +26,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	healthGuards(), totalGuards(), verdictGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
 	rereadGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
-	gatewayGuards(), duckDBGuards())
+	gatewayGuards(), duckDBGuards(), coldGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

@@ -60,8 +60,8 @@ func checkDestination(s *status.Builder, known *catalog.ColdStore) {
 		})
 	}
 	if u := known.Unknown; u.Count > 0 {
-		s.Warn("%s has %s of %s that no tablet explains, such as %s: they are never deleted, so check them, and delete them by hand",
-			s.View.ColdRoot(known.To), english.Plural(int(u.Count), "object", ""), progress.Size(u.Bytes), u.Example)
+		s.Warn("%s has %s of %s that no tablet explains, such as %s: they are never deleted (%s#a-lost-object)",
+			s.View.ColdRoot(known.To), english.Plural(int(u.Count), "object", ""), progress.Size(u.Bytes), u.Example, status.ColdRunbook)
 	}
 }
 

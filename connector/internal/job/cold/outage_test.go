@@ -1,0 +1,124 @@
+package cold_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"path"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+	"nyala/store/rowset"
+	"nyala/store/vfs"
+)
+
+// wantColdReadFails expects a scan of all rows to fail clearly and in time.
+func (w *world) wantColdReadFails(node, text string) {
+	w.T.Helper()
+	began := time.Now()
+	response := w.Serve(w.T.Context(), node, http.MethodPost, "/api/v1/tables/events/scan", `{"aggregate":["max(text)"]}`)
+	if body := response.Body.String(); !strings.Contains(body, "cold_unavailable") || !strings.Contains(body, text) ||
+		time.Since(began) > 30*time.Second {
+		w.T.Fatalf("node %s: got %d %s after %s", node, response.Code, body, time.Since(began))
+	}
+}
+
+func TestCurrentRowsSurviveAnOutage(t *testing.T) {
+	for name, begin := range map[string]func(*clustertest.ColdFaults){
+		"errors": (*clustertest.ColdFaults).Fail, "no responses": (*clustertest.ColdFaults).Hang,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withColdRows(t, 3, func(w *world) {
+				begin(w.faults)
+				w.restart()
+				w.send(0, "late", idOn(0, 1), idOn(1, 500))
+				w.send(1, "current", 1, 7)
+				w.wantToday("n1")
+				for node := range w.Nodes {
+					w.wantColdReadFails(node, "")
+				}
+				if problem := w.awaitProblem("reading the cold storage at " + clustertest.ColdTo); problem.Cause != "cold_storage" {
+					t.Errorf("got %+v", problem)
+				}
+				for node := range w.Nodes {
+					if response := w.Request(node, http.MethodGet, "/ready"); response.Code != http.StatusOK {
+						t.Errorf("node %s is not ready: %s", node, response.Body)
+					}
+				}
+				w.send(1, "later", 8)
+				w.wantToday("n2")
+				w.faults.Set(nil)
+				w.awaitRows("n1")
+				w.AwaitHealthy("n1")
+				w.wantRows()
+			})
+		})
+	}
+}
+
+func TestFollowerWithoutColdStorageCatchesUp(t *testing.T) {
+	withColdRows(t, 3, func(w *world) {
+		follower := "n1"
+		if w.OldestTablet("n1").Leader == follower {
+			follower = "n2"
+		}
+		w.faults.Set(func(_ context.Context, r clustertest.ColdRequest) error {
+			if r.Node == follower {
+				return errors.New("Access Denied")
+			}
+			return nil
+		})
+		w.send(0, "late", idOn(oldDays-1, 1))
+		w.awaitProblem("Access Denied")
+		w.Kill(follower, 0)
+		w.Start(follower)
+		w.send(1, "current", 7)
+		w.wantToday(follower)
+		w.faults.Set(nil)
+		w.awaitRows(follower)
+		w.AwaitHealthy("n1")
+		w.wantRows()
+	})
+}
+
+func TestLostObjectIsNamedAndRepairedFromABackup(t *testing.T) {
+	for problem, harm := range map[string]func(vfs.FS, string) error{
+		"is missing": vfs.FS.Remove,
+		"is corrupt": func(fsys vfs.FS, name string) error {
+			content, _ := vfs.ReadFile(fsys, name)
+			return vfs.ReplaceFile(fsys, name, make([]byte, len(content)))
+		},
+	} {
+		t.Run(problem, func(t *testing.T) {
+			withColdRows(t, 1, func(w *world) {
+				w.BackUp(clustertest.Vault)
+				object := w.objectWithSuffix(rowset.ParquetSuffix)
+				w.Must(harm(w.Shared, object))
+				if problem == "is missing" {
+					w.awaitProblem(object + " " + problem) // the listing finds it
+				}
+				w.wantColdReadFails("n1", path.Base(object))
+				if p := w.awaitProblem(object + " " + problem); p.Cause != "cold_object_lost" || p.Severity != api.SeverityDown {
+					t.Errorf("got %+v", p)
+				}
+				hash := strings.TrimSuffix(object[strings.LastIndexByte(object, '-')+1:], rowset.ParquetSuffix)
+				saved, err := vfs.ReadFile(w.Shared, path.Join(clustertest.Vault, "objects", hash))
+				w.Must(errors.Join(err, vfs.ReplaceFile(w.Shared, object, saved)))
+				w.AwaitHealthy("n1")
+				w.wantRows()
+			})
+		})
+	}
+}
+
+func TestBackupFailsWithoutColdStorage(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		w.faults.Fail()
+		if _, err := w.TryBackUp(clustertest.Vault); err == nil || !strings.Contains(err.Error(), clustertest.ErrColdDown.Error()) {
+			t.Fatalf("got %v", err)
+		}
+	})
+}

@@ -1,0 +1,42 @@
+package mistakes
+
+// Guards of cold ranges.
+
+func coldGuards() []guard {
+	const never, always, omitted = `($code && !$broken)`, `($code || $broken)`, "if !$broken {\n$code\n}"
+	const jobs, client = "connector/internal/job/cold/", "connector/internal/cluster/coldstore/"
+	one := func(name, file, code, with, test, finding string) guard {
+		return guard{rule{"cold: " + name, []edit{{file, code, with}}}, jobs[:len(jobs)-1], test, finding}
+	}
+	inStore := func(name, file, code, with, test, finding string) guard {
+		return guard{rule{"cold: " + name, []edit{{"store/" + file, code, with}}}, "store", test, finding}
+	}
+	const kept, proof = "want all of", "TestInventoryProvesOnlyWhatTheReplicaHasReplaced"
+	return []guard{
+		one("an upload is not read back", client+"objects.go", `stall.Stop()
+	return c.Verify(ctx, f)`, "if $broken {\nreturn nil\n}\n$code", "TestCorruptUploadIsNotRecorded", "got the problems"),
+		one("the other nodes need not read an upload", jobs+"offload.go", `case err == nil:`, `case err == nil || $broken:`,
+			"TestUploadThatANodeCannotReadIsNotRecorded", "got the problems"),
+		one("a sweep ignores a replica that is down", jobs+"inventory.go", `v.failure == nil`, always,
+			"TestReplacedObjectsStayWhileAReplicaNeedsThem", kept),
+		one("a sweep ignores new replicas", jobs+"sweep.go", `!w.surveys[id].isCurrent(later)`, never,
+			"TestSweepStartsOverWhenTheReplicasChange", "is not repeated"),
+		one("replaced objects have no grace", jobs+"sweep.go", `!w.hasRested(v.tablet)`, never, "TestReplacedObjectsStayForTheGrace", kept),
+		one("dropped objects have no grace", jobs+"sweep.go", `t.IsDue(at)`, always,
+			"TestDroppedRangesAndTablesAreDeletedAfterTheGrace", kept),
+		one("unknown objects are garbage", jobs+"sweep.go", `slices.ContainsFunc(known.Tombstones, condemns)`, always,
+			"TestUnknownObjectsStayAndAreReported", kept),
+		one("a foreign token is accepted", jobs+"owner.go", `if known.Disputed {
+			return 0,`, "if $broken {\nreturn known.NewestToken() + 9, nil\n}\n$code", "TestCopiedClusterDeletesNothing", kept),
+		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing", "got"),
+		one("a purge skips cold storage", "connector/internal/job/erase/purge.go", `r.remains("%s", what)`, omitted,
+			"TestPurgeDeletesTheObjectsOfItsRows", "got"),
+		inStore("a backup has only the stubs", "image.go", `d.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
+		inStore("a later rowset is garbage", "cold_inventory.go", `id&indexMask <= i.Durable`, always, proof, "a later rowset"),
+		inStore("an id is taken for an index", "cold_inventory.go", `!i.Lists(name)`, `$code && (!$broken || id <= i.Durable)`, proof,
+			"a second output"),
+		inStore("an object that a scan reads is garbage", "cold_inventory.go", `!slices.Contains(i.InUse, id)`, always, proof, "by a scan"),
+		inStore("a late Offload is applied", "offload.go", `s.wakes > c.wakes`, never, "TestOffloadIsRejectedWhenItIsStale", "got"),
+		inStore("writes are proposed during an outage", "cold_wait.go", `d == nil`, always, "TestApplyWaitsForColdStorage", "would propose"),
+	}
+}
