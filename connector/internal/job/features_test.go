@@ -1,6 +1,7 @@
 package job_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/cold"
 	"nyala/tools/exported"
 )
 
@@ -51,6 +53,8 @@ func jobs() []feature {
 		{name: "a drop", kinds: kinds(catalog.JobClear), point: "job.clear.drop_table", request: dropAndCreate, prepare: addSecondTable},
 		{name: "a start at latest", kinds: kinds(catalog.JobGaps), point: "job.gaps.ask_fates", request: readOldTopic,
 			prepare: addOldTopic},
+		{name: "cold ranges", kinds: kinds(catalog.JobOffload, catalog.JobSweep), point: cold.PointUploaded, request: moveOldRange,
+			setup: func(w *world) { w.SleepAfter = 10 * time.Second }},
 		{name: "a pause", around: pauseFor(3 * history)},
 		{name: "a seek", around: seekBack},
 		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, prepare: func(*world) { time.Sleep(time.Minute) }},
@@ -276,6 +280,33 @@ func dropAndCreate(ctx context.Context, w *world) error {
 		return err
 	}
 	return until(ctx, "the dead letter returns", func() bool { n, _ := w.letters("second"); return n == 1 })
+}
+
+const agedTable = `
+tables:
+  - name: aged
+    columns: [{name: at, type: timestamp}]
+    primary_key: [at]
+    range: {column: at, every: 1d, cold: ` + clustertest.ColdSetting + `}
+`
+
+// moveOldRange adds a table with an old row, and waits until that is cold.
+func moveOldRange(ctx context.Context, w *world) error {
+	if _, err := w.Submit(w.node(), clustertest.Adding(agedTable)); err != nil {
+		return err
+	}
+	err := until(ctx, "the old row is written", func() bool {
+		return w.Serve(ctx, w.node(), http.MethodPost, "/api/v1/tables/aged/rows", `{"at":"1999-12-01T00:00:00Z"}`).Code == http.StatusOK
+	})
+	if err = cmp.Or(err, until(ctx, "it is cold", func() bool { return len(w.ColdTablets(w.node(), "aged")) == 1 })); err != nil {
+		return err
+	}
+	w.Reached(w.node(), "job.offload.moved")
+	if w.view().ColdStores[0].Listed != 0 {
+		w.Reached(w.node(), "job.sweep.listed")
+	}
+	w.checks = append(w.checks, func() { w.AwaitRowCount(w.node(), "aged", 1) })
+	return nil
 }
 
 func addOldTopic(w *world) {
