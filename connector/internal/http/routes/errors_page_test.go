@@ -56,6 +56,7 @@ var errorSections = []struct {
 		{"no_quorum", "yes", "The node reaches no quorum of the catalog, or of a tablet that the request needs."},
 		{"catalog_unavailable", "yes", "The catalog did not respond."},
 		{"tablet_unavailable", "yes", "A tablet has no leader, or none of its replicas can be read."},
+		{"cold_unavailable", "later", "Cold storage is down, or one of its objects is lost. `nyala status` says which."},
 		{"wrong_cluster", "no", "The file, or the node's data directory, belongs to another cluster."},
 		{"internal", "yes", "An unexpected error, which the node also logs."},
 	}},
@@ -147,6 +148,7 @@ var errorSections = []struct {
 		{"clock_differs", "no", "The time to confirm is over an hour from the cluster's."},
 		{"tablet_not_found", "no", "There is no such tablet."},
 		{"not_leader", "yes", "The tablet's leader has changed, or the tablet is still waking."},
+		{"no_cold_ranges", "no", "The tablet's table does not move its ranges to cold storage."},
 		{"no_room", "later", "A compaction lacks disk space."},
 	}},
 	{"Kafka Connect and Iceberg", "These interfaces have their own forms of errors, with the status and the message but no code. " +
