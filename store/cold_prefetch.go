@@ -31,7 +31,8 @@ func (t *Tablet) Prefetch(entry []byte) error {
 	}
 	var s Scanner
 	var columns []schema.Column
-	if s.keys.Keys, columns = t.wantedBy(aligned(entry)); len(s.keys.Keys) == 0 {
+	s.keys.Keys, columns = t.wantedBy(aligned(entry))
+	if len(s.keys.Keys) == 0 {
 		return nil
 	}
 	slices.SortFunc(s.keys.Keys, bytes.Compare)

@@ -51,7 +51,8 @@ func TestLeaderDoesNotWaitForWhatItHasPrefetched(t *testing.T) {
 				defer s.bucket.setDown(false)
 				applied := make(chan Result, 1)
 				go func() { applied <- s.apply(entry, 0) }()
-				if synctest.Wait(); len(applied) == 0 {
+				synctest.Wait()
+				if len(applied) == 0 {
 					t.Error("the entry waits for cold storage")
 					s.bucket.setDown(false)
 				}

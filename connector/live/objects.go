@@ -31,7 +31,7 @@ const sizeHeader = "Nyala-Size"
 func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b)), size-off))] }
 
 // read fills b from offset off of an object, stopping at its end, and returns the object's size. The
-// caller will go on to read up to the offset until, which is 0 if it does not know.
+// caller will continue up to the offset until, which is 0 if it does not know.
 func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
 	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error

@@ -53,7 +53,8 @@ func (a *lookahead) close() {
 
 // noteBatch records whether the filter has left any rows of a batch.
 func (a *lookahead) noteBatch(hasRows bool) {
-	if a.selected++; !hasRows {
+	a.selected++
+	if !hasRows {
 		a.selected = 0
 	}
 }
@@ -115,7 +116,8 @@ func (s *Scan) requestStep(leaves []int, bytes int64) (st step) {
 		if isLast {
 			a.next = first + max(1, int(float64(r.next-first)*float64(bytes-st.bytes)/float64(wanted)))
 		}
-		if st.bytes += g.eachExtent(leaves, first, a.next, s.file.prefetch); isLast || st.bytes >= bytes {
+		st.bytes += g.eachExtent(leaves, first, a.next, s.file.prefetch)
+		if isLast || st.bytes >= bytes {
 			break
 		}
 	}
@@ -149,7 +151,8 @@ func (g *rowGroup) eachExtent(leaves []int, first, next int, visit func(off, n i
 func (r *RowSet) RequestPages(off, end int64) {
 	if p := r.parquet; p.isRemote() && p.readAhead != nil {
 		half := max(1, p.readAhead.Bytes/2)
-		if end = min(end, p.tail, (off/half+2)*half); off < end { // it moves in steps, so that each request is large
+		end = min(end, p.tail, (off/half+2)*half) // it moves in steps, so that each request is large
+		if off < end {
 			p.prefetch(off, end-off)
 		}
 	}

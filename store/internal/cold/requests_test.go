@@ -33,7 +33,8 @@ func must[T any](v T, err error) T {
 var testSchema = func() *schema.Schema {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}}
 	for i := range testColumns {
-		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: string(rune('a' + i)), Type: schema.Type{Kind: schema.Int64}})
+		c := schema.Column{ID: schema.ColumnID(i + 1), Name: string(rune('a' + i)), Type: schema.Type{Kind: schema.Int64}}
+		s.Columns = append(s.Columns, c)
 	}
 	return s
 }()
