@@ -225,7 +225,14 @@ test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
 	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
-	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/interop/s3
+	$(GOTEST) -tags foreign -run 'BackupAndRestore|ExportsThrough' -count 1 -timeout 15m ./test/interop/s3
+
+.PHONY: test-cold bench-cold
+test-cold: ## cold ranges with MinIO and DuckDB, through outages; needs python3 with venv, micromamba and unshare; ARGS='-run /lost'
+	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 10 -timeout 30m -v ./test/interop/s3 $(ARGS)
+
+bench-cold: ## scans of a cold range with 30 ms of latency, against a local range; needs python3 with venv and micromamba
+	$(GOTEST) -tags foreign -run '^$$' -bench ColdScan -benchtime 1x -timeout 30m ./test/interop/s3 $(ARGS)
 
 .PHONY: test-online test-spark test-trino tpch bench-live bench-engines
 test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; needs python3 with venv, a JDK and mvn

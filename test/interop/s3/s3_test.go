@@ -22,7 +22,7 @@ import (
 const accessKey, secretKey = s3server.AccessKey, s3server.SecretKey
 
 // startS3 runs a server with the bucket "lake".
-func startS3(t *testing.T, dir, address string) { s3server.Start(t, dir, address) }
+func startS3(t testing.TB, dir, address string) { s3server.Start(t, dir, address) }
 
 var faults = []string{"lost answer", "half a body", "slow down", "reset", "expired keys"}
 
