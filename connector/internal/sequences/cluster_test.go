@@ -55,6 +55,8 @@ type cluster struct {
 
 	machines []configs.ClusterNode // the last is a spare
 
+	coldFaults clustertest.ColdFaults
+
 	// Of a sequence with failovers.
 	sites    map[string]*clustertest.DurableKafka
 	site     *clustertest.DurableKafka // that the connector app reads
@@ -82,6 +84,9 @@ func recoverFailure(err *error, step *int) {
 
 // play runs a sequence in a bubble, and returns its first failure.
 func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
+	if s.on["cold"] {
+		time.Sleep(coldAge)
+	}
 	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1, nodeConfig,
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
 	if s.on["kafka"] {
@@ -93,6 +98,9 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	c.machines = c.Config.Cluster.Nodes
 	c.useMachines(s.nodes)
 	c.AllowVault()
+	if s.on["cold"] {
+		c.WrapCold, c.SleepAfter = c.coldFaults.Wrap, 10*time.Second
+	}
 	c.Observers = append(c.Observers, c)
 	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.Broker.ListenAddrs()...), kgo.Dialer(c.KafkaNetwork.DialContext),
 		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond))
@@ -152,6 +160,9 @@ func (c *cluster) call(method, path, body string, last any) {
 func (c *cluster) compare() {
 	if got, want := c.rows(), c.want.rows(); !slices.Equal(got, want) {
 		check(fmt.Errorf("got the rows\n  %s\nwant\n  %s", strings.Join(got, "\n  "), strings.Join(want, "\n  ")))
+	}
+	if c.want.on["cold"] {
+		c.checkCold()
 	}
 	if !c.created {
 		return

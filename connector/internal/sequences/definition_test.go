@@ -52,6 +52,7 @@ type definition struct {
 	versions, cells    bool
 	expireAfter        string // "" means that no row is old enough
 	history            string // "" means that it outlasts the sequence
+	cold               string // range.cold: its destination, coldNone, or "" if it is omitted
 	counts             bool   // merge rules, conditions and returned rows are drawn
 	restoredIn         int    // the step; a restored table needs a new destination for its export
 
@@ -224,6 +225,7 @@ func (d *definition) tableSection() object {
 		columns, t["primary_key"] = append(columns, object{"name": "day", "type": "timestamp"}), []any{"day", "id"}
 		t["range"] = object{"column": "day", "every": "1d", "ahead": 1, "past": "90d", "future": "9d", "retain": "60d",
 			"late": "dead_letter"}
+		d.addCold(t["range"].(object))
 	}
 	columns = append(columns, object{"name": "v", "type": "int64"})
 	if d.versions {

@@ -7,6 +7,8 @@
 // Steps do not overlap, which keeps the model free of alternatives. Package simulation and the pairs of
 // package job cover faults and concurrency.
 //
+// Cold ranges change no row, so those sequences have the same model. They also check the objects (cold_test.go).
+//
 // A second kind of sequence has a fixed table, and lets time pass. It draws implausible times, dead letters,
 // deletes and replays while rows expire (lifetimes_test.go).
 //

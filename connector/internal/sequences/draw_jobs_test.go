@@ -228,7 +228,11 @@ func (s *sequence) backUpOrRestore(t *rapid.T) {
 	dropped := s.table
 	s.model = s.backup.clone()
 	s.restoredIn = len(s.steps)
-	s.step("drop the table, and restore it", func(c *cluster) { c.restore(dropped) }, catalog.JobClear, catalog.JobRestore)
+	text, coldTo := "drop the table, and restore it", s.drawColdTo(t)
+	if coldTo != "" {
+		text += " with --cold-to " + coldTo
+	}
+	s.step(text, func(c *cluster) { c.restore(dropped, coldTo) }, catalog.JobClear, catalog.JobRestore)
 	for _, record := range s.records {
 		s.consume(record)
 	}

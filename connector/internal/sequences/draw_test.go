@@ -37,7 +37,7 @@ type sequence struct {
 	records, seconds []write // of the two connectors, since the backup
 }
 
-func drawSequence(t *rapid.T, counts, failsOver, shaped bool) *sequence {
+func drawSequence(t *rapid.T, counts, failsOver, shaped, cools bool) *sequence {
 	s := &sequence{model: &model{definition: drawDefinition(t), keys: map[int]*entry{}}, newest: 10, offered: map[int][]leaves{}}
 	if shaped {
 		s.shape = drawShape(t)
@@ -47,6 +47,9 @@ func drawSequence(t *rapid.T, counts, failsOver, shaped bool) *sequence {
 	}
 	if failsOver {
 		s.site = "home"
+	}
+	if cools {
+		s.drawCold(t)
 	}
 	if s.on["start_from"] {
 		s.step("start after a record", (*cluster).start, catalog.JobGaps)
@@ -67,6 +70,9 @@ func drawSequence(t *rapid.T, counts, failsOver, shaped bool) *sequence {
 	}
 	if failsOver {
 		maps.Copy(actions, map[string]func(*rapid.T){"a move to a mirror": s.moveToMirror, "a truncated log": s.truncateLog})
+	}
+	if s.on["cold"] {
+		s.withOffloads(actions)
 	}
 	t.Repeat(actions)
 	s.erasePerson(t)

@@ -11,7 +11,7 @@ import (
 	"nyala/connector/catalog"
 )
 
-// lastMonth is the only time in records that is more than a day old.
+// lastMonth is the only time in records that is more than ten days old.
 const lastMonth = "1999-12-02T00:00:00Z"
 
 func (d *definition) addExpiry(table object) {
@@ -48,7 +48,7 @@ func (s *sequence) expireRows() {
 	if !found {
 		return
 	}
-	s.expireAfter = "1d"
+	s.expireAfter = "10d"
 	s.step("shorten the expiry", (*cluster).expireRows, catalog.JobExpire)
 	s.expireAfter = ""
 	s.step("lengthen the expiry", (*cluster).apply)

@@ -82,7 +82,7 @@ func (c *cluster) hasText(row leaves) bool {
 	return false
 }
 
-// eachStoredRow visits the live and dead rows in the table's Parquet files on all nodes.
+// eachStoredRow visits the live and dead rows in the table's Parquet files on all nodes, and in cold storage.
 func (c *cluster) eachStoredRow(visit func(file string, row leaves)) {
 	table, _ := c.view().Table(c.want.table)
 	for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
@@ -95,6 +95,12 @@ func (c *cluster) eachStoredRow(visit func(file string, row leaves)) {
 					c.readRows(content, table.Schema.Columns, func(row leaves) { visit(dir+name, row) })
 				}
 			}
+		}
+	}
+	for _, name := range c.coldObjects() {
+		content, _ := vfs.ReadFile(c.Shared, name) // a sweep may be deleting it
+		if strings.Contains(name, fmt.Sprint(c.view().Cluster.ID, "/", table.ID, "-")) && bytes.HasSuffix(content, parquetMagic) {
+			c.readRows(content, table.Schema.Columns, func(row leaves) { visit(name, row) })
 		}
 	}
 }
@@ -139,18 +145,30 @@ func (s *sequence) erasePerson(t *rapid.T) {
 		s.history = "1m"
 		s.step("let the history pass", (*cluster).passHistory)
 	}
+	if s.movesRanges() {
+		s.step("offload", (*cluster).offload, catalog.JobOffload)
+	}
 	where := condition{"customer": address}
 	s.step("purge the person", func(c *cluster) {
 		c.delete(customer.name+" = '"+address+"'", true)
 		for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
-			found, err := exported.Holding(c.Disks[node].Mem, "data", street, address)
-			check(err)
-			if found != nil {
-				check(fmt.Errorf("the person is still in %q", found))
+			searchPerson(c.Disks[node].Mem, "data")
+		}
+		for _, to := range coldDestinations {
+			if c.ColdObjects(to) != nil {
+				searchPerson(c.Shared, to)
 			}
 		}
 	}, catalog.JobPurge, catalog.JobCleanup)
 	s.searchFiles(where)
+}
+
+func searchPerson(disk vfs.FS, dir string) {
+	found, err := exported.Holding(disk, dir, street, address)
+	check(err)
+	if found != nil {
+		check(fmt.Errorf("the person is still in %q", found))
+	}
 }
 
 // putCustomers writes a file with the keys from first to last. Only the first gets the text.

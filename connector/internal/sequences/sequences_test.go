@@ -17,21 +17,23 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009",
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009,40041",
 		"the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence {
-	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"), true)
+	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"), true, chance(t, 3, "cools"))
 })
 
 // The fixed seeds from countingFrom on draw merge rules and conditional writes. Those from failingFrom on
 // also draw moves to a mirror and truncated logs, and those from shapedFrom on draw row sizes and key skew.
-const countingFrom, failingFrom, shapedFrom = 10_000, 20_000, 30_000
+// Those from coldFrom on draw cold ranges and merge rules, but neither failovers nor shapes.
+const countingFrom, failingFrom, shapedFrom, coldFrom = 10_000, 20_000, 30_000, 40_000
 
 func example(seed int) *sequence {
 	return rapid.Custom(func(t *rapid.T) *sequence {
-		return drawSequence(t, seed >= countingFrom, seed >= failingFrom, seed >= shapedFrom)
+		cools := seed >= coldFrom
+		return drawSequence(t, seed >= countingFrom, seed >= failingFrom && !cools, seed >= shapedFrom && !cools, cools)
 	}).Example(seed)
 }
 
@@ -66,7 +68,8 @@ func TestSequences(t *testing.T) {
 // purge among similar values, given cell versions, the rebuild of a cell that was dropped and added, and
 // the purge of a row whose matching version is gone.
 // The next two have overflows, their replays, conditional writes and verifications. One more has a sum,
-// two truncated logs, a move to a mirror and a failback. The last has large rows.
+// two truncated logs, a move to a mirror and a failback. The next has large rows. The last has cold ranges, with
+// an outage, a purge, a rebuild, a sweep and cold: none.
 func TestFixedSequences(t *testing.T) {
 	eachSeed(t, *fixedSeeds, func(t *testing.T, seed int) {
 		s := example(seed)
@@ -102,6 +105,9 @@ func TestEverySettingAndJobIsDrawn(t *testing.T) {
 	all := []*sequence{example(countingFrom), example(countingFrom + 1), example(countingFrom + 2)}
 	for seed := range 300 {
 		all = append(all, example(seed))
+	}
+	for seed := range 10 {
+		all = append(all, example(coldFrom+seed))
 	}
 	for _, s := range all {
 		for _, step := range s.steps {

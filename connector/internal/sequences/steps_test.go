@@ -162,9 +162,9 @@ func (c *cluster) replay() { c.call(http.MethodPost, "dead-letters/replay?connec
 
 func (c *cluster) backUp() { c.call(http.MethodPost, "backups?to="+clustertest.Vault, "", nil) }
 
-func (c *cluster) restore(dropped string) {
+func (c *cluster) restore(dropped, coldTo string) {
 	c.drop(dropped)
-	request := api.RestoreRequest{From: clustertest.Vault, Table: c.want.table}
+	request := api.RestoreRequest{From: clustertest.Vault, Table: c.want.table, ColdTo: coldTo}
 	if c.want.on["hash_columns"] {
 		request.HashSecrets = []string{secret}
 	}

@@ -413,7 +413,7 @@ func (s *tracking) keepUp(t *rapid.T) {
 	default:
 		s.step("back up, drop and restore", func(c *trackedCluster) {
 			c.backUp()
-			c.restore("events")
+			c.restore("events", "")
 			c.resume("app")
 		})
 	}
