@@ -39,7 +39,7 @@ func (s *simulation) submitNewest(id string, patterns bool) bool {
 	if s.Nodes[id] == nil {
 		return false
 	}
-	next := *s.newest
+	next := s.withColdSetting(*s.newest)
 	next.Connectors = slices.Clone(next.Connectors)
 	for i, k := range next.Connectors {
 		if patterns && len(k.Topics) == 1 && k.Table != ordersTable {

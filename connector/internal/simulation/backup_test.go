@@ -35,7 +35,8 @@ type backups struct {
 func backsUpAtLimit(seed uint64) bool { return seed%16 == 13 || seed%32 == 18 }
 
 func (s *simulation) prepareBackups() {
-	if s.Seed%8 == 6 || s.Seed%16 == 12 || backsUpAtLimit(s.Seed) { // the first kind applies no definitions online
+	usual := s.Seed%8 == 6 || s.Seed%16 == 12 || backsUpAtLimit(s.Seed) // the first kind applies no definitions online
+	if usual || *simCold && s.Seed%3 == 0 {
 		s.backups = &backups{}
 		s.AllowVault()
 	}
@@ -157,8 +158,10 @@ func (s *simulation) checkRestore(id string) {
 		s.Stop(id)
 	}
 	s.witness.forgetHistory(s.IDs())
+	s.loseColdObjects()
 	s.ReplaceCluster(len(s.IDs()) - 2)
 	defined := s.restore(id)
+	s.checkColdObjects()
 	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)
 	if !defined {
 		return // no connector runs, but the seed's last backup has its definition in force
@@ -190,8 +193,12 @@ var pendingDrop = regexp.MustCompile(`was not in force, and would drop column (\
 // restore restores a backup, and reports whether that includes its definition. One that was taken during
 // the faults may have a definition that had yet to drop a column.
 func (s *simulation) restore(id string) (defined bool) {
-	q := api.RestoreRequest{Backup: id, AcceptTimestamps: true}
+	q := api.RestoreRequest{Backup: id, AcceptTimestamps: true, ColdTo: s.coldTo()}
 	_, err := s.BeginRestore(q)
+	if strings.Contains(fmt.Sprint(err), "--cold-to has no effect") { // the backup has cold: none
+		q.ColdTo = ""
+		_, err = s.BeginRestore(q)
+	}
 	drop := pendingDrop.FindStringSubmatch(fmt.Sprint(err))
 	if ids := s.backups.mu.ids; drop == nil || id == ids[len(ids)-1] {
 		s.Must(err)

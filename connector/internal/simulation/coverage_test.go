@@ -19,7 +19,7 @@ var comparisonsMin = comparisons{
 	"rows": 250_000, "dead letters": 5000, "versioned rows": 25, "checkpoints": 400, "ledger offsets": 200,
 	"reads during faults": 20, "repeated reads": 20, "aggregates, gets and pages": 20, "moments": 40,
 	"verifications during faults": 2, "pairs of replicas": 60, "replicas without dead rows": 10, "purged disks": 6,
-	"increments": 600, "records through failovers": 3000, "healthy statuses in failovers": 10,
+	"increments": 600, "records through failovers": 3000, "healthy statuses in failovers": 10, "cold objects": 50,
 }
 
 var comparedLine = regexp.MustCompile(`(?m)^compared: (.+)$`)

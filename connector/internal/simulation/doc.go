@@ -6,7 +6,8 @@
 // truncations, schema evolution, direct writes, live reads and a scheduled export. One in four is
 // upgraded from an older release during the faults, and two in five use TLS and tokens. Two in
 // eleven add a Kafka cluster that loses records, and fails over to a mirror. Up to two in seven add
-// a table with a drawn row size and key skew.
+// a table with a drawn row size and key skew. Two in thirteen move their old ranges to a cold storage
+// that has faults of its own.
 //
 // The gate's seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
 // seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. A seed that failed

@@ -29,6 +29,7 @@ type erasures struct {
 	ends    []int64     // by person: the offset after their records
 	next    int         // the even people below it are erased
 	running chan error  // nil if there is no request
+	began   time.Time   // the request
 	cancel  context.CancelFunc
 }
 
@@ -93,7 +94,7 @@ func (s *simulation) beginErasure(id string) {
 		q.Contains = []string{emailOf(e.next)}
 	}
 	ctx, cancel := context.WithTimeout(s.T.Context(), 3*time.Minute)
-	e.running, e.cancel = done, cancel
+	e.running, e.began, e.cancel = done, time.Now(), cancel
 	s.note("delete on %s: %+v", id, q)
 	go func() {
 		d, err := clustertest.RequestDelete(ctx, client, peopleTable, q)
@@ -126,6 +127,9 @@ func (s *simulation) finishErasure() error {
 			s.T.Fatalf("%s still has the purged %s in %q", id, emailOf(e.next), found)
 		}
 		s.compared["purged disks"]++
+	}
+	if e.purges() {
+		s.checkColdPurge(emailOf(e.next), e.began)
 	}
 	maps.DeleteFunc(e.rows, func(_, person int) bool { return person == e.next })
 	s.Happened(eraseEvents[e.next/2%2])

@@ -56,6 +56,11 @@ func simulateHealing(t *testing.T, seed uint64) {
 	h.healing, h.DNS = true, &clustertest.DNS{}
 	h.prepareOrders()
 	h.prepareAccess()
+	if isCold(seed) { // the seed's moves then meet purges and cold: none
+		h.prepareErasures()
+		h.prepareApplies()
+		h.prepareCold()
+	}
 	defer h.end()
 	h.unwatch = h.watchNodes()
 	defer func() { h.unwatch() }()
@@ -79,6 +84,9 @@ func simulateHealing(t *testing.T, seed uint64) {
 		h.pause(2 * time.Second)
 		h.phase(step, 3)
 		h.disturb()
+		h.phase(step, 4)
+		h.useErasures()
+		h.useCold(step)
 		h.checkStep(step)
 		_ = h.removeLeaving() // it is retried
 	}
@@ -132,7 +140,7 @@ func (h *healing) lose(id string) {
 	h.await(time.Now().Add(endLimit), func() error {
 		h.tendStopped()
 		for _, other := range h.IDs() {
-			if other != id && (h.Nodes[other] == nil || h.Configs[other] != h.newest) {
+			if other != id && (h.Nodes[other] == nil || !h.online && h.Configs[other] != h.newest) {
 				h.renew(other, true)
 			}
 		}

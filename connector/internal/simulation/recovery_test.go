@@ -113,6 +113,7 @@ func (s *simulation) recoverWithout(lost []string, left string) {
 		return err
 	})
 	s.Happened("recovered")
+	s.noteColdRecovery()
 	s.checkLosses(report, left, lost, known)
 }
 
@@ -184,6 +185,7 @@ func (w *witness) forgetHistory(lost []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(w.mu.manifests)
+	w.mu.view = nil
 	for _, id := range lost {
 		delete(w.mu.nodes, id)
 	}

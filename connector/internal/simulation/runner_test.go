@@ -43,6 +43,9 @@ type runner struct {
 // runSeeds plays the seeds that the flags select, and requires the events that they must cover.
 func runSeeds(t *testing.T, set seedSet, simulate func(*testing.T, uint64)) {
 	seeds, wanted := set.selected()
+	if *simCold { // the lists are for seeds with all features
+		wanted = nil
+	}
 	if len(seeds) == 1 {
 		t.Run(fmt.Sprintf("seed=%d", seeds[0]), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { simulate(t, seeds[0]) })
@@ -75,7 +78,7 @@ func (r *runner) run(seed uint64, total int) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), seedTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+r.t.Name()+"$", "-test.v", "-test.timeout=0", "-sim.inside",
-		fmt.Sprint("-sim.seed=", seed), "-sim.traces="+*simTraces)
+		fmt.Sprint("-sim.seed=", seed), "-sim.traces="+*simTraces, fmt.Sprint("-sim.cold=", *simCold))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=300")
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it prints its stacks
 	output, err := cmd.CombinedOutput()

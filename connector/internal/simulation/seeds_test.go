@@ -3,6 +3,8 @@ package simulation
 import (
 	"flag"
 	"slices"
+
+	"nyala/connector/internal/job/cold"
 )
 
 var (
@@ -26,7 +28,7 @@ const seedsForAll = 250
 
 func ingestionSeeds() seedSet {
 	set := seedSet{
-		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6, 14 and 35 are upgraded
+		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6, 14 and 35 are upgraded; 4 and 17 are cold
 		features: []string{
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
 			"versions", "cell versions", "row key layout", "qualifiers", "merges", "rescue", "upgrade with updates",
@@ -34,6 +36,7 @@ func ingestionSeeds() seedSet {
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells", "racks",
 			"counters", "returning", "large rows", "popular keys",
+			"cold ranges", cold.PointOffloaded, cold.PointSwept, "cold: none",
 		},
 		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop},
 			[]string{"overflow", "replayed overflow", "direct overflow", "direct condition_failed"}),
@@ -41,6 +44,10 @@ func ingestionSeeds() seedSet {
 	}
 	set.features = append(set.features, failoverFeatures...)
 	set.rare = slices.Concat(set.rare, failoverEvents, []string{"expired rows"})
+	set.rare = slices.Concat(set.rare, coldEvents, cold.Points())
+	for _, f := range coldFaults {
+		set.rare = append(set.rare, f.name)
+	}
 	for _, f := range faults {
 		set.rare = append(set.rare, f.name)
 	}

@@ -61,6 +61,7 @@ type simulation struct {
 	versioned  *versioned           // likewise
 	counters   *counters            // likewise
 	failovers  *failovers           // likewise
+	cold       *coldRanges          // nil if no table has cold ranges
 	healing    bool                 // nodes join and leave
 	misclocked string               // the node whose clock is far off, or ""
 	injected   []string             // the faults, each with its node
@@ -83,6 +84,9 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 
 func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation {
 	streams := newStreams(rand.New(rand.NewPCG(seed, 2)))
+	if *simCold {
+		streams = coldStreams()
+	}
 	if backsUpAtLimit(seed) && !slices.ContainsFunc(streams, func(st *stream) bool { return st.ranged }) {
 		streams = append(streams, streamOf(&topic{name: "measures", repeat: true, ranged: true, begun: 2}, "insert"))
 	}
@@ -93,6 +97,10 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	if minutes, short := hasMinutes(seed); minutes {
 		streams = append(streams, minuteStream(short))
 	}
+	return newSimulationFor(t, seed, nodes, replicas, streams)
+}
+
+func newSimulationFor(t *testing.T, seed uint64, nodes, replicas int, streams []*stream) *simulation {
 	kafka := []kfake.Opt{kfake.NumBrokers(simBrokers), kfake.Ports(simPort, simPort+1, simPort+2)}
 	for _, t := range topicsOf(streams) {
 		if !t.compacted {
@@ -137,6 +145,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	s.Segment = []int64{0, 256 << 10}[s.Rand.IntN(2)]
 	// Ranges sleep, and are woken by the next records.
 	s.SleepAfter = []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[seed/2%3]
+	if *simCold { // for the purges
+		s.Segment = 256 << 10
+	}
 	if s.Rand.IntN(2) == 0 { // lagging followers are sent files, not the log
 		s.Timings.Retain, s.Timings.PinGrace = time.Second, time.Second
 	}
@@ -198,9 +209,8 @@ func TestSeedFixesTheFaults(t *testing.T) {
 	}
 }
 
-func (s *simulation) play() {
-	defer s.end()
-	defer s.watchNodes()()
+// prepare adds the seed's features.
+func (s *simulation) prepare() {
 	s.prepareReplays()
 	s.prepareUpgrade()
 	s.prepareApplies()
@@ -218,6 +228,17 @@ func (s *simulation) play() {
 	s.prepareOrders()
 	s.prepareAccess()
 	s.prepareBackups()
+	s.prepareCold()
+}
+
+func (s *simulation) play() {
+	defer s.end()
+	defer s.watchNodes()()
+	if *simCold {
+		s.prepareColdAlone()
+	} else {
+		s.prepare()
+	}
 	s.noteFeatures()
 	if s.Rand.IntN(6) == 0 {
 		s.crashAtPoint("") // in the first start
@@ -261,6 +282,8 @@ func (s *simulation) play() {
 		s.useCounters(step)
 		s.phase(step, 6)
 		s.useFailovers(step)
+		s.phase(step, 7)
+		s.useCold(step)
 		s.phase(step, 5)
 		s.checkStep(step)
 	}
@@ -275,6 +298,7 @@ func (s *simulation) checkStep(step int) {
 	s.pause(3 * time.Second)
 	s.tendStopped()
 	s.checkSeen()
+	s.checkColdObjects()
 	s.checkMarks()
 	s.takeSnapshot()
 	if step%4 == 3 {
@@ -292,6 +316,7 @@ func (s *simulation) endFaults() {
 	s.healAll()        // a node checks every second for fatal errors, and no supervisor restarts it from here on
 	s.finishSettings() // first, because a cluster whose files have always differed has no tables
 	s.finishIncrements()
+	s.finishCold()
 }
 
 // checkEnd runs all oracles, and stops the cluster.
@@ -321,6 +346,7 @@ func (s *simulation) checkEnd() {
 	s.checkOrders()
 	s.checkSeen()
 	s.checkMarks()
+	s.checkColdGarbage()
 	s.checkJobsEnded()
 	s.checkStorageProgress()
 	s.checkRestores()
@@ -332,6 +358,7 @@ func (s *simulation) checkEnd() {
 func (s *simulation) end() {
 	s.note("end")
 	s.printEvents()
+	defer s.awaitCold()
 	if s.T.Failed() {
 		s.traceFailure()
 	} else if !s.lostRows {
@@ -395,6 +422,7 @@ func (s *simulation) restartSome() {
 // boot starts a node. The start may fail only on a failing disk.
 func (s *simulation) boot(id string) {
 	s.note("start %s", id)
+	s.checkColdObjects() // before it catches up
 	if !s.online {
 		s.Configs[id] = s.newest
 	}
@@ -442,6 +470,7 @@ func (s *simulation) healAll() {
 		s.Disks[id].Heal()
 	}
 	s.healKafka()
+	s.healCold()
 	s.restartStopped()
 }
 

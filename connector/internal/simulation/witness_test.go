@@ -10,8 +10,10 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/cold"
 	"nyala/connector/internal/node"
 	"nyala/offsets"
 	"nyala/store"
@@ -39,8 +41,9 @@ type witness struct {
 		manifests map[manifestKey]seenManifest
 		newest    map[*node.Node]map[store.ID]extent
 		marks     map[*node.Node]map[offsets.Source]int64
-		agreed    time.Time // the latest time that a quorum of the clocks has shown
-		broken    string    // the first violated rule
+		view      *catalog.Snapshot // see newestView
+		agreed    time.Time         // the latest time that a quorum of the clocks has shown
+		broken    string            // the first violated rule
 	}
 }
 
@@ -105,6 +108,9 @@ func (w *witness) Write(line []byte) (int, error) {
 }
 
 func (w *witness) Reached(id, point string) {
+	if point == cold.PointSwept {
+		w.newestView()
+	}
 	gone := point == replicas.FilesDeleted.String()
 	if point != "store.swapped" && point != "store.restored" && !gone {
 		return
@@ -125,6 +131,19 @@ func (w *witness) Reached(id, point string) {
 	for _, t := range n.Tablets.Tablets() {
 		w.manifestLocked(id, n, t)
 	}
+}
+
+// newestView returns the newest catalog that a node has had at some call, or nil. A node that restarts
+// has an older one at first.
+func (w *witness) newestView() *catalog.Snapshot {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, n := range w.mu.nodes {
+		if view := n.Catalog.Snapshot(); w.mu.view == nil || view.Generation > w.mu.view.Generation {
+			w.mu.view = view
+		}
+	}
+	return w.mu.view
 }
 
 func (w *witness) manifestLocked(id string, n *node.Node, t *store.Tablet) {
