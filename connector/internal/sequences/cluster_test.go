@@ -24,8 +24,10 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
 	"nyala/connector/read"
+	"nyala/connector/read/query"
 	"nyala/store"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 const nodeConfig = `
@@ -220,19 +222,26 @@ func (c *cluster) rowsOfReplica(node string, id catalog.TabletID, settled *read.
 	}
 	in, err := replica.Scan(scan)
 	check(err)
+	rows, err = readObjects(in, s.Columns)
+	check(err)
+	return rows
+}
+
+// readObjects returns the sorted rows of a stream as JSON, and closes it.
+func readObjects(in query.Stream, columns []schema.Column) (rows []string, _ error) {
 	defer in.Close()
-	check(read.Each(in, func(b *batch.Batch) error {
+	err := read.Each(in, func(b *batch.Batch) error {
 		for row := range b.Rows {
 			var members []string
-			for i, column := range s.Columns {
+			for i, column := range columns {
 				members = append(members, fmt.Sprintf("%q:%s", column.Name, column.AppendJSON(nil, b.Columns[i].Value(row))))
 			}
 			rows = append(rows, "{"+strings.Join(members, ",")+"}")
 		}
 		return nil
-	}))
+	})
 	slices.Sort(rows)
-	return rows
+	return rows, err
 }
 
 // flatten adds the values of an object that are not null. A path that is there twice gets both values.

@@ -3,19 +3,20 @@ package sequences_test
 // Cold ranges. They change no row, so the model has only the setting, and all other steps meet cold rowsets.
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"pgregory.net/rapid"
 
-	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/read"
+	"nyala/internal/codes"
+	"nyala/store"
 )
 
 // coldAge is how old the rows are in a sequence with cold ranges. Its cluster starts that much later.
@@ -31,7 +32,8 @@ func (d *definition) drawCold(t *rapid.T) {
 	if d.format.carries("at") {
 		d.ranges = "day"
 	}
-	if d.on["cold"] = d.ranges == "day"; d.on["cold"] && !chance(t, 4, "cold is set later") {
+	d.on["cold"] = d.ranges == "day"
+	if d.on["cold"] && !chance(t, 4, "cold is set later") {
 		d.cold = clustertest.ColdTo
 	}
 }
@@ -152,10 +154,11 @@ func (c *cluster) abandonRecall() {
 	c.apply()
 }
 
-// breakCold begins an outage, in which a scan must return all rows or say why it cannot. A restart also
-// empties the caches.
+// breakCold begins an outage, in which a scan must return all rows, or say within 30 seconds why it cannot.
+// A restart also empties the caches.
 func (c *cluster) breakCold(hangs, restarts bool, want []string) {
-	if c.coldFaults.Fail(); hangs {
+	c.coldFaults.Fail()
+	if hangs {
 		c.coldFaults.Hang()
 	}
 	for _, id := range c.IDs() {
@@ -163,8 +166,12 @@ func (c *cluster) breakCold(hangs, restarts bool, want []string) {
 			c.crash(id)
 		}
 	}
-	rows, err := c.ScanAndResume("n1", c.want.table, api.ScanRequest{})
-	if err != nil && strings.Contains(err.Error(), "cold storage") {
+	var rows []string
+	in, _, err := c.ReadAt("n1", c.want.table, 0, nil, 30*time.Second)
+	if err == nil {
+		rows, err = readObjects(in, c.table().Schema.Columns)
+	}
+	if errors.Is(err, store.ErrColdUnavailable) || codes.Of(err) == codes.ColdUnavailable {
 		return
 	}
 	check(err)

@@ -17,7 +17,7 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009,40041",
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009,40017,40072",
 		"the seeds of TestFixedSequences, such as 3,7-9")
 )
 
@@ -68,8 +68,8 @@ func TestSequences(t *testing.T) {
 // purge among similar values, given cell versions, the rebuild of a cell that was dropped and added, and
 // the purge of a row whose matching version is gone.
 // The next two have overflows, their replays, conditional writes and verifications. One more has a sum,
-// two truncated logs, a move to a mirror and a failback. The next has large rows. The last has cold ranges, with
-// an outage, a purge, a rebuild, a sweep and cold: none.
+// two truncated logs, a move to a mirror and a failback. The next has large rows. The last two have cold
+// ranges, with purges, rebuilds, a restore to cold storage, an outage and cold: none.
 func TestFixedSequences(t *testing.T) {
 	eachSeed(t, *fixedSeeds, func(t *testing.T, seed int) {
 		s := example(seed)
