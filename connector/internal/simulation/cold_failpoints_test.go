@@ -58,8 +58,11 @@ func (s *simulation) crossCold(t *clustertest.Trap, meanwhile func(id string)) {
 	s.T.Helper()
 	if !slices.Contains(offloadPoints, t.Point) {
 		s.ArmTrap(t)
-	} else if s.produceLate(); !s.armAfterPermit(t, time.Minute) {
-		s.T.Fatalf("no Offload precedes %s", t.Point)
+	} else {
+		s.produceLate()
+		if !s.armAfterPermit(t, 2*time.Minute) { // a few late rows wait for the grace
+			s.T.Fatalf("no Offload precedes %s", t.Point)
+		}
 	}
 	for tries := 0; !t.Await(100 * time.Millisecond); tries++ {
 		if tries == 10 {

@@ -5,6 +5,7 @@ package simulation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"path"
@@ -57,18 +58,15 @@ func (s *simulation) readCold() {
 		rows, err = readRows(stream)
 		stream.Close()
 	}
-	if _, wrong := errors.AsType[*wrongRows](err); err == nil {
+	_, wrong := errors.AsType[*wrongRows](err)
+	lostPower := slices.ContainsFunc(injectedErrors, func(text string) bool { return strings.Contains(fmt.Sprint(err), text) })
+	switch {
+	case err == nil:
 		s.compared["reads of cold tables"]++
-		err = s.checkSnapshot(table, rows, floors)
-	} else if isColdUnavailable(err) && faulty {
+		s.Must(s.checkSnapshot(table, rows, floors))
+	case isColdUnavailable(err) && faulty:
 		s.Happened("cold_unavailable")
-		return
-	} else if diesMeanwhile := slices.ContainsFunc(injectedErrors, func(text string) bool {
-		return strings.Contains(err.Error(), text)
-	}); !wrong && (!isColdUnavailable(err) || diesMeanwhile) {
-		return // there may be no quorum
-	}
-	if err != nil {
+	case wrong, isColdUnavailable(err) && !lostPower: // after any other error, there may be no quorum
 		s.T.Fatalf("read of %s at %s: %v", table, id, err)
 	}
 }
@@ -90,7 +88,8 @@ func (s *simulation) checkColdPurge(text string, began time.Time) {
 	s.Must(err)
 	s.cold.mu.Lock()
 	defer s.cold.mu.Unlock()
-	if found = slices.DeleteFunc(found, func(name string) bool { return !s.cold.mu.arrived[name].Before(began) }); len(found) > 0 {
+	found = slices.DeleteFunc(found, func(name string) bool { return !s.cold.mu.arrived[name].Before(began) })
+	if len(found) > 0 {
 		s.T.Fatalf("cold storage still has the purged %s in %q", text, found)
 	}
 	s.compared["purges of cold storage"]++

@@ -101,7 +101,8 @@ func (s *simulation) withColdSetting(c configs.Config) configs.Config {
 			continue
 		}
 		r := *t.Range
-		if r.Cold = coldSetting; s.cold.none {
+		r.Cold = coldSetting
+		if s.cold.none {
 			r.Cold = configs.Cold{None: true}
 		}
 		c.Tables[i].Range = &r
@@ -234,7 +235,7 @@ var (
 )
 
 // stopAt stops the node that reaches a failpoint of the jobs. It loses its power or hangs, or only the job waits
-// while the cluster goes on.
+// while the cluster continues.
 func (s *simulation) stopAt(point string, limit time.Duration) {
 	t := &clustertest.Trap{Point: point, Survive: []float64{0, 0.5, 1}[s.Rand.IntN(3)]}
 	kind, hang := s.Rand.IntN(5), time.Duration(1+s.Rand.IntN(15))*time.Second
@@ -288,7 +289,8 @@ func (s *simulation) produceLate() {
 // interruptOffload runs nyala tablet offload, and in half of the steps stops a node in the middle of it.
 func (s *simulation) interruptOffload() {
 	s.askForTablets("offload")
-	switch point := offloadPoints[s.Rand.IntN(len(offloadPoints))]; s.Rand.IntN(6) {
+	point := offloadPoints[s.Rand.IntN(len(offloadPoints))]
+	switch s.Rand.IntN(6) {
 	case 0, 1:
 		s.stopAt(movePoints[s.Rand.IntN(len(movePoints))], 5*time.Second)
 	case 2:
@@ -316,7 +318,8 @@ func (s *simulation) armAfterPermit(t *clustertest.Trap, limit time.Duration) bo
 // restUntilSwept lets the tablets sleep and the grace pass, and stops the node that then sweeps. In
 // half of the steps, the files were rewritten without one of the nodes, which still needs the old objects.
 func (s *simulation) restUntilSwept() {
-	if id := s.anyNode(); s.Rand.IntN(2) == 0 {
+	id := s.anyNode()
+	if s.Rand.IntN(2) == 0 {
 		s.rewriteWithout(id)
 	}
 	time.Sleep(s.SleepAfter + 5*time.Second)
