@@ -57,7 +57,8 @@ type Client struct {
 	mu      struct {
 		sync.Mutex
 		destinations map[string]*destination
-		lost         []catalog.LostObject // until TakeLost
+		lost         []catalog.LostObject     // until TakeLost
+		puts         map[string]chan struct{} // the running ones, by location; each is closed when it ends
 	}
 }
 
@@ -75,7 +76,7 @@ type destination struct {
 // New returns a Client, which the caller must close.
 func New(o Options) *Client {
 	c := &Client{options: o}
-	c.mu.destinations = map[string]*destination{}
+	c.mu.destinations, c.mu.puts = map[string]*destination{}, map[string]chan struct{}{}
 	return c
 }
 

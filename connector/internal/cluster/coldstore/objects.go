@@ -26,6 +26,11 @@ const (
 // Put creates an object, and reads it back. It does not call open if the object is there already, as after
 // an interrupted upload.
 func (c *Client) Put(ctx context.Context, f store.ColdFile, open func(context.Context) (io.ReadCloser, error)) error {
+	end, err := c.beginPut(ctx, f.Location)
+	if err != nil {
+		return err
+	}
+	defer end()
 	if err := c.Verify(ctx, f); ProblemOf(err) == "" {
 		return err
 	}
@@ -52,6 +57,34 @@ func (c *Client) Put(ctx context.Context, f store.ColdFile, open func(context.Co
 	}
 	stall.Stop()
 	return c.Verify(ctx, f)
+}
+
+// beginPut waits until no other Put of this node has the location. The job and a request often move
+// the same tablet together, and both would find its objects missing.
+func (c *Client) beginPut(ctx context.Context, location string) (end func(), _ error) {
+	own := make(chan struct{})
+	for {
+		c.mu.Lock()
+		other := c.mu.puts[location]
+		if other == nil {
+			c.mu.puts[location] = own
+		}
+		c.mu.Unlock()
+		if other == nil {
+			break
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.mu.puts, location)
+		close(own)
+	}, nil
 }
 
 // watched postpones a timer with each read.
