@@ -3,6 +3,7 @@ package configs
 // A range's cold key, which moves the files of old ranges to object storage.
 
 import (
+	"path"
 	"path/filepath"
 	"strings"
 	"time"
@@ -85,7 +86,7 @@ func parseColdDestination(v yamldoc.Value) (string, error) {
 	if leavesDirectory(to) {
 		return "", yamldoc.Got(v, "a path without ..")
 	}
-	return to, nil
+	return path.Clean(to), nil // two spellings would be two destinations, whose claims contradict each other
 }
 
 // checkColdDestinations reports the tables of a node's own file whose cold.to the node may not use.

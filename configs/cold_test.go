@@ -25,6 +25,7 @@ func TestColdIsReadPrintedAndStored(t *testing.T) {
 	for keys, want := range map[string]Cold{
 		"":             {},
 		", cold: none": {None: true},
+		", cold: {after: 7d, to: /mnt/cold//./a}":                      {After: 7 * day, To: "/mnt/cold/a", Grace: day},
 		", cold: {after: 7d, to: S3a://lake//cold/}":                   {After: 7 * day, To: "s3://lake/cold", Grace: day},
 		", retain: 2d, cold: {after: 1m, to: /mnt/cold/a/, grace: 1m}": {After: time.Minute, To: "/mnt/cold/a", Grace: time.Minute},
 	} {

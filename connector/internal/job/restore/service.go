@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"path"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -48,6 +49,9 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 	if q.ColdTo != "" {
 		if q.ColdTo, err = backup.ParseLocation("cold_to", q.ColdTo); err != nil {
 			return err
+		}
+		if path.IsAbs(q.ColdTo) {
+			q.ColdTo = path.Clean(q.ColdTo) // as in a definition
 		}
 	}
 	if q.As == q.Table {
