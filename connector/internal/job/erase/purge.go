@@ -17,6 +17,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/internal/codes"
 	"nyala/internal/wait"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -123,12 +124,11 @@ func (r *run) awaitNodes(ctx context.Context) error {
 	var files rewrites
 	for wait.Sleep(ctx, time.Second) {
 		reports, view := r.Cluster.Nodes(ctx).Said, r.System.Catalog.Snapshot()
-		waitsForCold := len(view.Offloaded(r.target())) > 0
 		var waits []string
 		var left int64
 		for _, n := range view.Nodes {
 			l, configured := reports[n.Name]
-			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) && !(waitsForCold && lacksColdStorage(l)) {
+			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) && !r.lacksColdStorage(view, l) {
 				heard[n.Name] = time.Now()
 			}
 			if n.PurgeDue != 0 && time.Since(cmp.Or(heard[n.Name], began)) < downAfter {
@@ -155,9 +155,11 @@ func (r *run) purgeCold(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// lacksColdStorage reports whether a node cannot read cold files, which it may have to rewrite.
-func lacksColdStorage(l api.Local) bool {
-	return slices.Contains(slices.Collect(maps.Values(l.FailingWork)), coldstore.WorkRead)
+// lacksColdStorage reports whether a node cannot clean its disks until cold storage responds. Either it may
+// have to rewrite cold files, or a write to any table waits, and keeps the log from being truncated.
+func (r *run) lacksColdStorage(view *catalog.Snapshot, l api.Local) bool {
+	failing := slices.Collect(maps.Values(l.FailingWork))
+	return slices.Contains(failing, store.WorkColdRead) || slices.Contains(failing, coldstore.WorkRead) && len(view.Offloaded(r.target())) > 0
 }
 
 // isStalled reports whether a node runs, but has a fault that keeps its replicas from catching up.

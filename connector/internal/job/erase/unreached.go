@@ -20,8 +20,8 @@ func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 		switch fault := reported.DiskFault; {
 		case n.PurgeDue != 0 && isStalled(reported):
 			r.remains("node %s cannot purge its disks, because %s: it does once that is repaired", n.Name, reported.Withdrawn.Reason)
-		case n.PurgeDue != 0 && lacksColdStorage(reports[n.Name]):
-			r.remains("node %s cannot read the cold files that it must rewrite: it does once cold storage responds", n.Name)
+		case n.PurgeDue != 0 && r.lacksColdStorage(view, reports[n.Name]):
+			r.remains("node %s cannot purge its disks without cold storage: it does once that responds", n.Name)
 		case n.PurgeDue != 0:
 			r.remains("node %s is down: it purges its disks before it serves again; if it never returns, wipe them", n.Name)
 		case fault != "":
@@ -94,6 +94,9 @@ func (r *run) listCopies(context.Context) error {
 	}
 	if r.target().Schema.LastDrop() > 1 {
 		r.outOfReach("dropped columns, in rows that the condition does not match: remove them with nyala tablet compact %s", r.Table)
+	}
+	if to := r.target().ColdDirectory.To; to != "" {
+		r.outOfReach("the objects of other clusters in %s, such as one whose backup was restored here", to)
 	}
 	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, log messages, " +
 		"and what readers have copied")
