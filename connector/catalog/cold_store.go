@@ -17,6 +17,9 @@ type ColdStore struct {
 	// and only a forced claim resets it. Nothing is uploaded or deleted meanwhile.
 	Tokens   []ColdToken `json:"tokens,omitempty"`
 	Disputed bool        `json:"disputed,omitempty"`
+	// Written is the last token that is known to have arrived. A location that lacks it is not the one with
+	// the objects, as when a directory is not mounted. It is zero once the cluster has nothing there.
+	Written ColdToken `json:"written,omitzero"`
 
 	Tombstones []Tombstone `json:"tombstones,omitempty"` // oldest first
 	// Listed is when the objects were last compared with the tablets, and Unknown what that left unexplained.
@@ -90,6 +93,8 @@ type NoteCold struct {
 	Lost   []LostObject `json:"lost,omitempty"`
 	Intact []string     `json:"intact,omitempty"` // lost objects that were repaired, or are no longer needed
 
+	Written ColdToken `json:"written,omitzero"` // a claim that has arrived; the other fields must then be zero
+
 	// A complete listing sets the following fields.
 	Listed  Micros         `json:"listed,omitempty"`
 	Unknown UnknownObjects `json:"unknown,omitzero"`
@@ -110,10 +115,12 @@ func (s *Snapshot) ColdStore(to string) (*ColdStore, bool) {
 
 // ColdStoresInUse lists the destinations that have objects of this cluster, or are about to.
 func (s *Snapshot) ColdStoresInUse() []*ColdStore {
-	return slices.DeleteFunc(slices.Clone(s.ColdStores), func(store *ColdStore) bool {
-		restores := s.Restore != nil && slices.ContainsFunc(s.Restore.Tables, func(t Table) bool { return t.ColdDirectory.To == store.To })
-		return !restores && len(store.Tombstones) == 0 && len(s.TablesIn(store)) == 0
-	})
+	return slices.DeleteFunc(slices.Clone(s.ColdStores), func(store *ColdStore) bool { return !s.uses(store) })
+}
+
+func (s *Snapshot) uses(store *ColdStore) bool {
+	restores := s.Restore != nil && slices.ContainsFunc(s.Restore.Tables, func(t Table) bool { return t.ColdDirectory.To == store.To })
+	return restores || len(store.Tombstones) > 0 || len(s.TablesIn(store)) > 0
 }
 
 // TablesIn lists the tables that have a directory at a destination.
@@ -181,6 +188,9 @@ func (cmd ClaimCold) apply(c *change) Result {
 			s.Tokens = slices.Delete(s.Tokens, first, first+1)
 		}
 		s.Tokens, s.Disputed = append(s.Tokens, cmd.Token), false
+		if cmd.Force {
+			s.Written = ColdToken{}
+		}
 		return true
 	})
 }
@@ -195,6 +205,11 @@ func (cmd DisputeCold) apply(c *change) Result {
 
 func (cmd NoteCold) apply(c *change) Result {
 	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
+		if cmd.Written != (ColdToken{}) {
+			isCurrent := slices.Contains(s.Tokens, cmd.Written) && cmd.Written.Number >= s.Written.Number
+			s.Written = cmd.Written
+			return isCurrent
+		}
 		before := s.Lost
 		s.Lost = without(s.Lost, func(o LostObject) bool { return slices.Contains(cmd.Intact, o.Location) })
 		if len(before) == LostObjectsMax && len(s.Lost) < len(before) {
@@ -211,6 +226,9 @@ func (cmd NoteCold) apply(c *change) Result {
 		}
 		s.Listed, s.Unknown = min(cmd.Listed, c.now), cmd.Unknown
 		s.Tombstones = without(s.Tombstones, func(t Tombstone) bool { return slices.Contains(cmd.Forget, t.ID) })
+		if !c.view().uses(s) { // the prefix may be deleted now, and be used again later
+			s.Written = ColdToken{}
+		}
 		return true
 	})
 }

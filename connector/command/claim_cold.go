@@ -28,7 +28,10 @@ nyala status reports it.
 
 This command declares the cluster that it connects to the owner. That cluster then uploads and
 deletes again, and it deletes objects that the other cluster may still need. Stop the other cluster
-first, and do not start it again.`,
+first, and do not start it again.
+
+It also accepts an empty location after the prefix was deleted. Do not run it if the location only
+looks empty, because of a missing mount or a wrong endpoint.`,
 		Example: "  nyala unsafe claim-cold --dry-run\n  nyala unsafe claim-cold",
 		Args:    arguments(),
 	}

@@ -29,6 +29,7 @@ func coldGuards() []guard {
 		one("a foreign token is accepted", jobs+"owner.go", `if known.Disputed {
 			return 0,`, "if $broken {\nreturn known.NewestToken() + 9, nil\n}\n$code", "TestCopiedClusterDeletesNothing", kept),
 		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing", "got"),
+		one("an empty location is accepted", jobs+"owner.go", `written.Number > 0`, never, "TestEmptyLocationGetsNoFiles", "got the problems"),
 		one("a purge skips cold storage", "connector/internal/job/erase/purge.go", `r.remains("%s", what)`, omitted,
 			"TestPurgeDeletesTheObjectsOfItsRows", "got"),
 		inStore("a backup has only the stubs", "image.go", `d.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
@@ -37,6 +38,6 @@ func coldGuards() []guard {
 			"a second output"),
 		inStore("an object that a scan reads is garbage", "cold_inventory.go", `!slices.Contains(i.InUse, id)`, always, proof, "by a scan"),
 		inStore("a late Offload is applied", "offload.go", `s.wakes > c.wakes`, never, "TestOffloadIsRejectedWhenItIsStale", "got"),
-		inStore("writes are proposed during an outage", "cold_wait.go", `d == nil`, always, "TestApplyWaitsForColdStorage", "would propose"),
+		inStore("writes are proposed during an outage", "cold_wait.go", `!looksUpKeys(entry)`, always, "TestApplyWaitsForColdStorage", "would propose"),
 	}
 }

@@ -72,6 +72,8 @@ var workKinds = map[string]WorkKind{
 
 	coldstore.WorkRead: {"reading the cold storage at", time.Minute, 2 * time.Minute,
 		"cold rows cannot be read or changed: " + checkColdStorage},
+	coldstore.WorkObject: {"reading the object", 30 * time.Second, 2 * time.Minute,
+		"its rows cannot be read or changed: check its storage class, its encryption key and its permissions"},
 	store.WorkColdRead: {"reading cold rows for a write to tablet", time.Minute, time.Minute,
 		"the tablet waits, and keeps the node's log from being truncated: " + checkColdStorage},
 	coldstore.WorkClaim:   {"claiming the cold storage at", time.Minute, 2 * time.Minute, checkColdStorage},
@@ -213,7 +215,7 @@ func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}, {Kind: CauseNoQuorum}, {CauseLink, node}}
 	case WorkSaveCatalog, replicas.WorkDelete:
 		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}}
-	case coldstore.WorkRead:
+	case coldstore.WorkRead, coldstore.WorkObject:
 		return Cause{Kind: CauseCold}, nil
 	case store.WorkColdRead, coldstore.WorkClaim, coldstore.WorkOffload, coldstore.WorkRecall, coldstore.WorkSweep, WorkWriteRows:
 		return Cause{CauseWork, kind}, AnyOf(CauseNoQuorum, CauseDiskFull, CauseLink, CauseCold)

@@ -21,9 +21,10 @@ import (
 	"nyala/store/vfs"
 )
 
-// The kinds of work whose failures the status reports. Their subject is a destination, or a table.
+// The kinds of work whose failures the status reports. Their subject is a destination, an object or a table.
 const (
 	WorkRead    = "read cold storage"
+	WorkObject  = "read cold object"
 	WorkClaim   = "claim cold storage"
 	WorkOffload = "offload"
 	WorkRecall  = "recall"
@@ -59,6 +60,7 @@ type Client struct {
 		destinations map[string]*destination
 		lost         []catalog.LostObject     // until TakeLost
 		puts         map[string]chan struct{} // the running ones, by location; each is closed when it ends
+		failed       []string                 // the objects whose last read has failed, up to failedMax
 	}
 }
 
@@ -176,7 +178,42 @@ func (c *Client) record(d *destination, err error) {
 
 // Read implements store.ColdStorage.
 func (c *Client) Read(ctx context.Context, location string, off int64, into ...[]byte) error {
-	return c.readRange(ctx, location, true, off, into)
+	err := c.readRange(ctx, location, true, off, into)
+	if err != nil && ProblemOf(err) == "" && ctx.Err() == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if len(c.mu.failed) < failedMax && !slices.Contains(c.mu.failed, location) {
+			c.mu.failed = append(c.mu.failed, location)
+		}
+	}
+	return err
+}
+
+const failedMax = 20
+
+// RetryFailed reads the objects again whose reads have failed, and reports those that still fail. Call it
+// regularly while the destination responds. Otherwise nothing would reveal an object that was archived, or
+// whose encryption key was disabled, because other requests succeed.
+func (c *Client) RetryFailed(ctx context.Context, to string) {
+	c.mu.Lock()
+	failed := slices.Clone(c.mu.failed)
+	c.mu.Unlock()
+	for _, location := range failed {
+		of, name := Split(location)
+		if of != to {
+			continue
+		}
+		err := c.request(ctx, to, "read", failingLimit, func(ctx context.Context, p place.Place) error {
+			return place.ReadRange(ctx, p, name, 0, make([]byte, 1))
+		})
+		if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, place.ErrShort) { // deleted, or for the listing to find
+			err = nil
+			c.mu.Lock()
+			c.mu.failed = slices.DeleteFunc(c.mu.failed, func(o string) bool { return o == location })
+			c.mu.Unlock()
+		}
+		c.options.Attempted(WorkObject, location, err)
+	}
 }
 
 func (c *Client) readRange(ctx context.Context, location string, impatient bool, off int64, into [][]byte) error {

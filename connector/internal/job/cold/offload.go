@@ -173,7 +173,7 @@ func (s *Service) offload(ctx context.Context, id catalog.TabletID, awaited bool
 	if len(nodes) == 0 {
 		return done, errors.New("none of its replicas is available")
 	}
-	files, err := uploadCall.send(ctx, s, nodes[0], uploadRequest{id, view.ColdLocation(table, id)})
+	files, err := uploadCall.send(ctx, s, nodes[0], uploadRequest{id, table.Cold.To, view.ColdLocation(table, id)})
 	done.Node, done.Before, done.After = nodes[0], files.Before, files.Before
 	switch {
 	case err != nil:

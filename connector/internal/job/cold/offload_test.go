@@ -98,9 +98,11 @@ func TestCorruptUploadIsNotRecorded(t *testing.T) {
 }
 
 func TestOffloadContinuesAfterAPowerCut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
 	for _, point := range []string{cold.PointClaiming, cold.PointUploaded, cold.PointPermitted, cold.PointOffloaded} {
 		t.Run(point, func(t *testing.T) {
-			skipShort(t)
 			withRows(t, 3, nil, func(w *world) {
 				trap := w.Arm(point, "", 0, 0)
 				if point == cold.PointClaiming {
@@ -144,6 +146,9 @@ func TestOffloadOnRequest(t *testing.T) {
 }
 
 func TestColdNoneBringsTheRowsBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
 	withColdRows(t, 3, func(w *world) {
 		first := w.objects()
 		for _, keys := range []string{"retain: none", "cold: {after: 1d, to: /lake/other}"} {

@@ -61,7 +61,7 @@ func TestCurrentRowsSurviveAnOutage(t *testing.T) {
 
 func TestFollowerWithoutColdStorageCatchesUp(t *testing.T) {
 	withColdRows(t, 3, func(w *world) {
-		follower := "n1"
+		follower := "n3"
 		if w.OldestTablet("n1").Leader == follower {
 			follower = "n2"
 		}
@@ -71,12 +71,14 @@ func TestFollowerWithoutColdStorageCatchesUp(t *testing.T) {
 			}
 			return nil
 		})
-		w.send(0, "late", idOn(oldDays-1, 1))
+		w.merge("late", idOn(oldDays-1, 1))
 		w.awaitProblem("Access Denied")
+		w.WantWarning("n1", "reading cold rows for a write")
 		w.Kill(follower, 0)
 		w.Start(follower)
 		w.send(1, "current", 7)
 		w.wantToday(follower)
+		w.AwaitThat("it is ready", func() bool { return w.Request(follower, http.MethodGet, "/ready").Code == http.StatusOK })
 		w.faults.Set(nil)
 		w.awaitRows(follower)
 		w.AwaitHealthy("n1")
@@ -120,5 +122,65 @@ func TestBackupFailsWithoutColdStorage(t *testing.T) {
 		if _, err := w.TryBackUp(clustertest.Vault); err == nil || !strings.Contains(err.Error(), clustertest.ErrColdDown.Error()) {
 			t.Fatalf("got %v", err)
 		}
+	})
+}
+
+// An empty mount point, a wrong endpoint and a directory that is not shared all look like this.
+func TestEmptyLocationGetsNoFiles(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		root := w.Nodes["n1"].Catalog.Snapshot().ColdRoot(clustertest.ColdTo)
+		claims, err := w.Shared.List(root + "/owner")
+		for _, name := range claims {
+			err = errors.Join(err, w.Shared.Remove(root+"/owner/"+name))
+		}
+		w.Must(err)
+		w.restart()
+		w.send(0, "another day", idOn(oldDays, 0))
+		w.awaitProblem("not the location with the cluster's objects")
+		if got := w.objects(); len(got) != 2*oldDays {
+			t.Fatalf("got the objects %q", got)
+		}
+		w.Must(w.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, nil))
+		w.AwaitCold("events", oldDays+1)
+		w.AwaitHealthy("n1")
+	})
+}
+
+func TestArchivedObjectIsNamed(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		object := w.objectWithSuffix(rowset.ParquetSuffix)
+		w.faults.Set(func(_ context.Context, r clustertest.ColdRequest) error {
+			if r.Operation == "Open" && strings.HasSuffix(object, r.Name) {
+				return errors.New("InvalidObjectState")
+			}
+			return nil
+		})
+		w.wantColdReadFails("n1", "InvalidObjectState")
+		if p := w.awaitProblem("reading the object " + object); p.Cause != "cold_storage" {
+			t.Errorf("got %+v", p)
+		}
+		w.faults.Set(nil)
+		w.AwaitHealthy("n1")
+	})
+}
+
+// After a restart, the write waits in the log that all tables share.
+func TestPurgeOfAnotherTableEndsWhileAWriteWaits(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		w.Apply(clustertest.Adding(clustertest.SecondTable))
+		w.merge("late", idOn(0, 1))
+		w.Kill("n1", 1)
+		w.faults.Fail()
+		w.Start("n1")
+		w.awaitProblem("reading the cold storage")
+		ctx, cancel := context.WithTimeout(w.T.Context(), 10*time.Minute)
+		defer cancel()
+		d, err := clustertest.RequestDelete(ctx, w.AsAdmin("n1", true), "second", api.DeleteRequest{Where: []string{"id = 1"}, Purge: true})
+		if err != nil || d.Complete || !strings.Contains(strings.Join(d.Remaining, "\n"), "without cold storage") {
+			t.Errorf("got %+v, %v", d, err)
+		}
+		w.faults.Set(nil)
+		w.awaitRows("n1")
+		w.AwaitHealthy("n1")
 	})
 }

@@ -30,6 +30,9 @@ import (
 // So a copy must give the original time to object. Every node reads the claims regularly, and a process
 // deletes nothing until its first claim has stood for two such intervals. An original that is down or cut off
 // for that long is not protected, because nothing tells that from a cluster that has moved.
+//
+// The claims also identify the location. A node that does not find the last one sees another location under
+// the same name, such as an empty mount point, and must not move files there.
 const (
 	checkEvery   = 15 * time.Second
 	claimStands  = 2*checkEvery + 5*time.Second
@@ -75,10 +78,10 @@ func (s *Service) watchDestination(ctx context.Context, to string) {
 			s.Failures.Attempted(coldstore.WorkRead, to, nil)
 		case known.Disputed:
 			_, _ = s.Cold.ReadSmall(ctx, to, claimName(view, 1)) // the client reports a failure
-		case s.claimedAt(to).IsZero():
-			_, err = s.claim(ctx, to)
 		default:
-			_, err = s.checkOwner(ctx, to)
+			if err = s.confirm(ctx, to); err == nil {
+				s.Cold.RetryFailed(ctx, to)
+			}
 		}
 		if errors.Is(err, errDisputed) {
 			err = nil // the status has it from the catalog
@@ -87,13 +90,27 @@ func (s *Service) watchDestination(ctx context.Context, to string) {
 	}
 }
 
+// confirm returns an error unless this node sees the cluster's own claims at a destination.
+func (s *Service) confirm(ctx context.Context, to string) (err error) {
+	if s.claimedAt(to).IsZero() {
+		_, err = s.claim(ctx, to)
+	} else {
+		_, err = s.checkOwner(ctx, to)
+	}
+	return err
+}
+
 func (s *Service) claimedAt(to string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.claimed[to]
 }
 
-var errDisputed = errors.New("see nyala status")
+var (
+	errDisputed      = errors.New("see nyala status")
+	errOtherLocation = errors.New("so this is not the location with the cluster's objects: check the endpoint, or that all nodes " +
+		"have mounted the same directory; only if the prefix was deleted, run nyala unsafe claim-cold")
+)
 
 // checkOwner returns the number of the next claim, or an error if another cluster uses the destination.
 func (s *Service) checkOwner(ctx context.Context, to string) (next uint64, err error) {
@@ -136,7 +153,14 @@ func (s *Service) readClaims(ctx context.Context, view *catalog.Snapshot, known 
 	if _, disputed, err := read(ownerDirectory(view) + "/" + disputedMark); disputed || err != nil {
 		return 0, err
 	}
-	if newest := known.NewestToken(); newest > 0 {
+	if written := known.Written; written.Number > 0 {
+		if value, _, err := read(claimName(view, written.Number)); err != nil {
+			return 0, err
+		} else if value != written.Value {
+			return 0, fmt.Errorf("it lacks the cluster's claim %s, %w", claimName(view, written.Number), errOtherLocation)
+		}
+	}
+	if newest := known.NewestToken(); newest > known.Written.Number {
 		switch value, exists, err := read(claimName(view, newest)); {
 		case err != nil:
 			return 0, err
@@ -181,6 +205,9 @@ func (s *Service) writeClaim(ctx context.Context, to string, number uint64, forc
 	if err := s.Cold.PutNew(ctx, to, claimName(view, number), []byte(token.Value)); err != nil {
 		return nil, err
 	}
+	if view, err = s.commit(ctx, catalog.NoteCold{To: to, Written: token}); err != nil {
+		return nil, err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.claimed[to].IsZero() {
@@ -203,7 +230,7 @@ func (s *Service) claimToDelete(ctx context.Context, to string) (*catalog.Snapsh
 	return s.claim(ctx, to)
 }
 
-// serveClaim ends the disputes in favour of this cluster.
+// serveClaim ends the disputes in favour of this cluster, and accepts the locations that have lost their claims.
 func (s *Service) serveClaim(w http.ResponseWriter, r *http.Request) error {
 	view, err := s.latest(r.Context())
 	if err != nil {
@@ -211,7 +238,7 @@ func (s *Service) serveClaim(w http.ResponseWriter, r *http.Request) error {
 	}
 	var out api.ColdClaim
 	for _, known := range view.ColdStores {
-		if !known.Disputed {
+		if _, err := s.checkOwner(r.Context(), known.To); !errors.Is(err, errDisputed) && !errors.Is(err, errOtherLocation) {
 			continue
 		}
 		if err := s.forceClaim(r.Context(), view, known); err != nil {

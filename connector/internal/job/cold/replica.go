@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/internal/wait"
 	"nyala/store"
 )
 
@@ -29,7 +30,8 @@ const (
 
 type uploadRequest struct {
 	Tablet    catalog.TabletID `json:"tablet"`
-	Directory string           `json:"directory"`
+	To        string           `json:"to"`
+	Directory string           `json:"directory"` // below To
 }
 
 type uploaded struct {
@@ -43,10 +45,24 @@ func filesOf(t *store.Tablet) api.Files {
 	return api.Files{DiskRowSets: s.RowSets, Bytes: s.FilesSize, DeadRows: s.Deleted, ColdBytes: s.ColdBytes}
 }
 
+// openTablet waits for a replica that is just waking or going to sleep.
+func (s *Service) openTablet(ctx context.Context, id catalog.TabletID) (*store.Tablet, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*s.System.Timeout())
+	defer cancel()
+	for {
+		if tablet, err := s.Replicas.OpenTablet(id); err == nil || !wait.Sleep(ctx, poll/10) {
+			return tablet, err
+		}
+	}
+}
+
 // upload uploads the files of this node's replica, including the rows that it has in memory.
 func (s *Service) upload(ctx context.Context, q uploadRequest) (out uploaded, err error) {
-	tablet, err := s.Replicas.OpenTablet(q.Tablet)
+	tablet, err := s.openTablet(ctx, q.Tablet)
 	if err != nil {
+		return out, err
+	}
+	if err := s.confirm(ctx, q.To); err != nil { // the job's node may see another location
 		return out, err
 	}
 	if s.Replicas.Get(q.Tablet) != nil && tablet.Brief().MemBytes > 0 {
@@ -84,7 +100,7 @@ type executedRequest struct {
 
 // awaitExecuted returns the files of this node's replica once it has executed an entry.
 func (s *Service) awaitExecuted(ctx context.Context, q executedRequest) (api.Files, error) {
-	tablet, err := s.Replicas.OpenTablet(q.Tablet)
+	tablet, err := s.openTablet(ctx, q.Tablet)
 	if err != nil {
 		return api.Files{}, err
 	}

@@ -43,7 +43,7 @@ func (s *Service) serveOffload(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	if err != nil && !errors.Is(err, errGone) {
-		return unavailable(fmt.Errorf("tablet %d: %w", t.ID, err))
+		return unavailable(err)
 	}
 	out.Tablet, out.Table, out.Bucket = status.TabletID(t.ID), table.Name, t.Bucket
 	out.Range = status.RangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})

@@ -153,7 +153,7 @@ func (w *sweep) classify(ctx context.Context, withoutObjects bool) (err error) {
 			w.folders[f.tablet] = f
 		case slices.ContainsFunc(known.Tombstones, condemns):
 			w.buried = append(w.buried, f)
-		case slices.ContainsFunc(known.Tombstones, buries), w.view.Stages(f.tablet):
+		case slices.ContainsFunc(known.Tombstones, buries), w.view.Stages(f.tablet), w.isOfOtherDestination(f):
 		default:
 			for _, e := range w.objects[f] {
 				w.noteUnknown(fmt.Sprint(f.directory, "/", f.tablet, "/", e.Name), e.Size)
@@ -184,6 +184,13 @@ func (w *sweep) belongs(f folder) bool {
 	}
 	table, ok := w.view.TableByID(t.Table)
 	return ok && table.ColdDirectory.To == w.to && table.ColdDirectory.Name == f.directory
+}
+
+// isOfOtherDestination reports whether a folder belongs to another name of the same location, such as a link.
+func (w *sweep) isOfOtherDestination(f folder) bool {
+	return slices.ContainsFunc(w.view.Tables, func(t *catalog.Table) bool {
+		return t.ColdDirectory.Name == f.directory && t.ColdDirectory.To != w.to
+	})
 }
 
 // prove returns the garbage in the folder of a tablet. If only some replicas have replaced an object, it

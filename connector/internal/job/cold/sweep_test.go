@@ -71,6 +71,9 @@ func TestReplacedObjectsStayWhileAReplicaNeedsThem(t *testing.T) {
 
 // A replica that joins may have copied a manifest before its sender answered.
 func TestSweepStartsOverWhenTheReplicasChange(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
 	withColdRows(t, 3, func(w *world) {
 		holdSweep := func() *clustertest.Trap {
 			trap := &clustertest.Trap{Point: cold.PointProven, Hold: make(chan struct{})}
@@ -151,6 +154,9 @@ func (w *world) purge(id int) api.Deletion {
 }
 
 func TestPurgeDeletesTheObjectsOfItsRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
 	withColdRows(t, 3, func(w *world) {
 		for n, obstacle := range []struct {
 			begin, end func()

@@ -73,13 +73,6 @@ func (w *world) copy() *world {
 	return other
 }
 
-// skipShort skips a test that repeats what the simulation does.
-func skipShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long; the simulation covers it")
-	}
-}
-
 // withRows runs a test on a cluster that has rows of today and of the old days.
 func withRows(t *testing.T, nodes int, adjust func(*world), test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -117,6 +110,17 @@ func (w *world) send(partition int32, text string, ids ...int) {
 		values = append(values, fmt.Sprintf(`{"at":%d,"id":%d,"text":%q}`, clustertest.ChangeDay(dayOf(id)).UnixMilli(), id, w.texts[id]))
 	}
 	w.Send(partition, values...)
+}
+
+// merge changes a row's text, which needs its object. An upsert does not, because the stub of a small
+// file has all its keys.
+func (w *world) merge(text string, id int) {
+	w.T.Helper()
+	w.texts[id] = text
+	row := fmt.Sprintf(`{"at":%d,"id":%d,"text":%q}`, clustertest.ChangeDay(dayOf(id)).UnixMilli(), id, text)
+	if got := w.PostUntilAnswered("n1", "op=update", row); got.Error.Code != "" {
+		w.T.Fatalf("got %+v", got)
+	}
 }
 
 // compare returns an error unless a table has exactly the rows of the model.
