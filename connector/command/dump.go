@@ -71,6 +71,9 @@ func (p *program) dumpOne(use, short, long string, dump func(name string, w io.W
 
 // dumpRowSet prints a DiskRowSet if both of its files exist, and otherwise only the Parquet file.
 func dumpRowSet(files vfs.FS, name string, w io.Writer) error {
+	if strings.HasSuffix(name, ".cold") {
+		return fmt.Errorf("%s has only the indexes of a cold rowset: nyala dump manifest shows where its files are", name)
+	}
 	base := strings.TrimSuffix(strings.TrimSuffix(name, rowset.ParquetSuffix), rowset.KeysSuffix)
 	_, err := files.Stat(base + rowset.KeysSuffix)
 	if err == nil {

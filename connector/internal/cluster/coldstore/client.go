@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,7 @@ const (
 // Options are the dependencies of a Client.
 type Options struct {
 	Node      string
+	Own       []string               // its data directory and its disks
 	File      func() *configs.Config // the node's current file
 	Catalog   func() *catalog.Snapshot
 	FS        vfs.FS                                // for destinations that are directories
@@ -97,6 +99,10 @@ func (c *Client) open(to string) (*destination, error) {
 	if !ok {
 		return nil, fmt.Errorf("node %s may not use %s: add it to node.destinations in its file, and reload that", c.options.Node, to)
 	}
+	if own := c.ownDirectoryAbove(to); own != "" {
+		return nil, fmt.Errorf("%s is within the directory %s of node %s, and would be lost with it: choose a directory that all nodes share",
+			to, own, c.options.Node)
+	}
 	_, settings, err := allowed.OnThisMachine(os.LookupEnv)
 	if err != nil {
 		return nil, err
@@ -119,6 +125,19 @@ func (c *Client) open(to string) (*destination, error) {
 	}
 	c.mu.destinations[to] = &destination{Place: p, to: to, settings: settings}
 	return c.mu.destinations[to], nil
+}
+
+// ownDirectoryAbove returns the directory of Options.Own that a destination is at or below, or "".
+func (c *Client) ownDirectoryAbove(to string) string {
+	if place.IsS3(to) {
+		return ""
+	}
+	for _, own := range c.options.Own {
+		if absolute, err := filepath.Abs(own); err == nil && strings.HasPrefix(to+"/", filepath.ToSlash(absolute)+"/") {
+			return own
+		}
+	}
+	return ""
 }
 
 // objectDepth is the number of elements that follow the destination in the location of a rowset's file.

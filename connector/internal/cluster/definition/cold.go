@@ -4,9 +4,11 @@ package definition
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/diskspace"
 )
@@ -45,13 +47,13 @@ func (s *Server) checkCold(ctx context.Context, file *configs.Config, w catalog.
 		if !exists || !spec.Cold.None || t.ColdDirectory.To == "" {
 			continue
 		}
-		var need diskspace.Replicated
+		var need diskspace.Replicated // the job checks each tablet again
+		nodes := s.Nodes(ctx)
 		for _, tablet := range slices.DeleteFunc(view.Offloaded(t), view.IsDropped) {
-			if tablet.Asleep != nil { // the job checks each tablet again
-				need.Once, need.All = need.Once+tablet.Asleep.Cold, need.All+tablet.Asleep.Cold*int64(len(tablet.Replicas))
-			}
+			size := coldBytes(tablet, nodes.Said)
+			need.Once, need.All = need.Once+size, need.All+size*int64(len(tablet.Replicas))
 		}
-		note, err := need.Check("the return of the cold rows of table "+t.Name, s.Nodes(ctx).List())
+		note, err := need.Check("the return of the cold rows of table "+t.Name, nodes.List())
 		if err != nil {
 			no = append(no, reject(coldPath(spec.Name), "keep cold as it is", "%v", err))
 		} else {
@@ -59,4 +61,15 @@ func (s *Server) checkCold(ctx context.Context, file *configs.Config, w catalog.
 		}
 	}
 	return warnings, no
+}
+
+// coldBytes returns the size of a tablet's objects, or 0 if it is awake and none of its nodes responds.
+func coldBytes(t *catalog.Tablet, reports map[string]api.Local) (size int64) {
+	if t.Asleep != nil {
+		return t.Asleep.Cold
+	}
+	for _, r := range t.Replicas {
+		size = max(size, reports[r.Node].Replicas[fmt.Sprint(t.ID)].ColdBytes)
+	}
+	return size
 }

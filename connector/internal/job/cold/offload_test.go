@@ -97,6 +97,15 @@ func TestCorruptUploadIsNotRecorded(t *testing.T) {
 	withRows(t, 1, corrupt, func(w *world) { w.wantNoOffload("is corrupt", func() { w.faults.Set(nil) }) })
 }
 
+func TestDirectoryOfANodeIsNoDestination(t *testing.T) {
+	inData := func(w *world) { w.Config.Cluster.Nodes[0].Data = "/lake" }
+	withRows(t, 1, inData, func(w *world) {
+		if w.awaitProblem("would be lost with it"); len(w.objects()) > 0 {
+			t.Errorf("got the objects %q", w.objects())
+		}
+	})
+}
+
 func TestOffloadContinuesAfterAPowerCut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds; make test-long runs it")
@@ -177,6 +186,11 @@ func TestColdNoneBringsTheRowsBack(t *testing.T) {
 
 func TestColdNoneIsRejectedIfTheRowsDoNotFit(t *testing.T) {
 	withColdRows(t, 1, func(w *world) {
+		w.LeaveFree("n1", w.objectBytes()/2)
+		w.WantRejection(withRange("cold: none"), "the return of the cold rows")
+		w.LeaveFree("n1", 1<<30)
+		w.send(0, "wakes", idOn(0, 1), idOn(1, 1), idOn(2, 1))
+		w.awaitRows("n1")
 		w.LeaveFree("n1", w.objectBytes()/2)
 		w.WantRejection(withRange("cold: none"), "the return of the cold rows")
 	})

@@ -79,11 +79,14 @@ func (s *Service) sweepDestination(ctx context.Context, a *job.Attempt, to strin
 	if err := w.classify(ctx, true); err != nil {
 		return err
 	}
-	note := catalog.NoteCold{To: to, Listed: at.Timestamp, Unknown: w.unknown}
-	var err error
-	if note.Lost, err = w.findLost(ctx); err != nil {
+	lost, err := w.findLost(ctx)
+	if err == nil && lost != nil { // at once, because the deletions may keep failing
+		_, err = s.commit(ctx, catalog.NoteCold{To: to, Lost: lost})
+	}
+	if err != nil {
 		return err
 	}
+	note := catalog.NoteCold{To: to, Listed: at.Timestamp, Unknown: w.unknown}
 	if known, _ := w.view.ColdStore(to); !known.Disputed {
 		a.Step("deleting")
 		if err := w.deleteGarbage(ctx); err != nil {
