@@ -4,6 +4,7 @@ package erase
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"nyala/connector/api"
@@ -21,26 +22,33 @@ const (
 
 // checkSpace fails if a node lacks twice the size of one file, as a compaction needs, or a new file for
 // its log. Files are rewritten in turn and do not grow, so a purge may use the space above node.disk.
+// The files of a cold tablet stay local until all of them are rewritten, so those need space too.
 func (r *run) checkSpace(ctx context.Context) error {
 	if !r.Purge || r.DryRun {
 		return nil
 	}
 	nodes, view, largest := r.Cluster.Nodes(ctx), r.System.Catalog.Snapshot(), map[string]int64{}
+	cold := map[string][]int64{}
 	for _, id := range read.Candidates(r.target(), r.selected.of(r.Table).plan) {
 		t, ok := view.Tablet(id)
 		if !ok {
 			continue
 		}
 		for _, replica := range t.Replicas {
-			size := nodes.Said[replica.Node].Replicas[status.TabletID(id)].Bytes
+			size := nodes.Said[replica.Node].Replicas[status.TabletID(id)]
 			if t.Asleep != nil {
-				size = t.Asleep.Bytes + t.Asleep.Cold
+				size.Bytes, size.ColdBytes = t.Asleep.Bytes, t.Asleep.Cold
 			}
-			largest[replica.Node] = max(largest[replica.Node], min(size, fileBytes))
+			largest[replica.Node] = max(largest[replica.Node], min(size.Bytes+size.ColdBytes, fileBytes))
+			cold[replica.Node] = append(cold[replica.Node], size.ColdBytes)
 		}
 	}
 	for _, name := range nodes.Names {
 		disk, need := diskspace.OfNode(nodes.Said[name].Node, 0), max(2*largest[name], r.Replicas.Log.RetireBytes())
+		slices.Sort(cold[name])
+		for _, size := range cold[name][max(0, len(cold[name])-tabletsAtOnce):] {
+			need += size
+		}
 		if err := disk.Check("the purge", need, "free some space, and repeat the command"); err != nil {
 			return err
 		}
