@@ -56,7 +56,8 @@ func (m *model) offload(r *modelReplica) {
 	if err != nil && !errors.Is(err, ErrFilesChanging) {
 		m.failf("upload: %w", err)
 	}
-	if wakes := m.history().wakes; len(o.Files) > 0 {
+	if len(o.Files) > 0 {
+		wakes := m.history().wakes
 		m.uploads = append(m.uploads, upload{o.Entry(wakes), wakes, idsOf(warmRowSets(r.tablet.mu.disks))})
 	}
 	if len(m.uploads) == 0 || m.rng.IntN(4) == 0 {

@@ -1,5 +1,7 @@
 package s3server
 
+// Finds MinIO, and starts it.
+
 import (
 	"os"
 	"os/exec"

@@ -49,7 +49,8 @@ func TestOnlyReadsOfColdRowsSendRequests(t *testing.T) {
 		} {
 			before := w.faults.Reads.Load()
 			c.do()
-			if w.AwaitHealthy("n1"); w.faults.Reads.Load() != before {
+			w.AwaitHealthy("n1")
+			if w.faults.Reads.Load() != before {
 				t.Errorf("%s reads objects %d times", c.what, w.faults.Reads.Load()-before)
 			}
 		}
@@ -100,7 +101,8 @@ func TestCorruptUploadIsNotRecorded(t *testing.T) {
 func TestDirectoryOfANodeIsNoDestination(t *testing.T) {
 	inData := func(w *world) { w.Config.Cluster.Nodes[0].Data = "/lake" }
 	withRows(t, 1, inData, func(w *world) {
-		if w.awaitProblem("would be lost with it"); len(w.objects()) > 0 {
+		w.awaitProblem("would be lost with it")
+		if len(w.objects()) > 0 {
 			t.Errorf("got the objects %q", w.objects())
 		}
 	})
@@ -123,7 +125,8 @@ func TestOffloadContinuesAfterAPowerCut(t *testing.T) {
 				w.Kill(trap.FiredOn(), 0)
 				w.Start(trap.FiredOn())
 				w.AwaitCold("events", oldDays)
-				if w.AwaitHealthy("n1"); len(w.objects()) != 2*oldDays {
+				w.AwaitHealthy("n1")
+				if len(w.objects()) != 2*oldDays {
 					t.Errorf("got the objects %q", w.objects())
 				}
 				w.wantRows()

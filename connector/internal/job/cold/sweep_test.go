@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/cold"
 	"nyala/store/rowset"
@@ -184,6 +185,18 @@ func TestPurgeDeletesTheObjectsOfItsRows(t *testing.T) {
 	})
 }
 
+func TestPurgeNeedsSpaceForItsColdTablets(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		w.FillDisk("n1", w.Nodes["n1"].Replicas.Log.RetireBytes()+w.objectBytes()/2)
+		time.Sleep(2 * diskspace.Interval)
+		q := api.DeleteRequest{Where: []string{"id >= 3000"}, Purge: true}
+		_, err := clustertest.RequestDelete(w.T.Context(), w.AsAdmin("n1", true), "events", q)
+		if err == nil || !strings.Contains(err.Error(), "free some space") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestCopiedClusterDeletesNothing(t *testing.T) {
 	withColdRows(t, 1, func(original *world) {
 		objects := original.objects()
@@ -198,7 +211,8 @@ func TestCopiedClusterDeletesNothing(t *testing.T) {
 		}
 		copied.Stop("n1")
 		var claim api.ColdClaim
-		if original.Must(original.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, &claim)); len(claim.Claimed) != 1 {
+		original.Must(original.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, &claim))
+		if len(claim.Claimed) != 1 {
 			t.Errorf("got %+v", claim)
 		}
 		original.AwaitHealthy("n1")

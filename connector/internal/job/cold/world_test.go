@@ -201,7 +201,8 @@ func (w *world) wantToday(node string) {
 	q := api.ScanRequest{Columns: []string{"text"}, Where: []string{"at >= 2000-01-01T00:00:00Z"}, Order: "key"}
 	got, err := w.Scan(node, "events", q)
 	for began := time.Now(); err != nil || !slices.Equal(got.Rows, want); got, err = w.Scan(node, "events", q) {
-		if time.Sleep(time.Second); time.Since(began) > time.Minute {
+		time.Sleep(time.Second)
+		if time.Since(began) > time.Minute {
 			w.T.Fatalf("node %s: got %q, %v, want %q; status %q", node, got.Rows, err, want, w.problems())
 		}
 	}

@@ -159,7 +159,8 @@ func (r *run) purgeCold(ctx context.Context) error {
 // have to rewrite cold files, or a write to any table waits, and keeps the log from being truncated.
 func (r *run) lacksColdStorage(view *catalog.Snapshot, l api.Local) bool {
 	failing := slices.Collect(maps.Values(l.FailingWork))
-	return slices.Contains(failing, store.WorkColdRead) || slices.Contains(failing, coldstore.WorkRead) && len(view.Offloaded(r.target())) > 0
+	rewritesCold := len(view.Offloaded(r.target())) > 0
+	return slices.Contains(failing, store.WorkColdRead) || rewritesCold && slices.Contains(failing, coldstore.WorkRead)
 }
 
 // isStalled reports whether a node runs, but has a fault that keeps its replicas from catching up.
