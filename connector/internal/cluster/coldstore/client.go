@@ -100,7 +100,7 @@ func (c *Client) open(to string) (*destination, error) {
 		return nil, fmt.Errorf("node %s may not use %s: add it to node.destinations in its file, and reload that", c.options.Node, to)
 	}
 	if own := c.ownDirectoryAbove(to); own != "" {
-		return nil, fmt.Errorf("%s is within the directory %s of node %s, and would be lost with it: choose a directory that all nodes share",
+		return nil, fmt.Errorf("%s is within the directory %s of node %s, and would be lost with it: choose a shared directory",
 			to, own, c.options.Node)
 	}
 	_, settings, err := allowed.OnThisMachine(os.LookupEnv)
