@@ -15,5 +15,5 @@
 //
 // The test's goroutine produces the records and controls the nodes. One more goroutine takes the
 // samples and trims the topic; the test's cleanup waits for it. While a long job runs, a third one
-// produces the records.
+// produces the records. The part cold runs a few commands at a time in goroutines, and waits for them.
 package scale

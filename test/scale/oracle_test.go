@@ -3,6 +3,7 @@
 package scale
 
 import (
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -82,6 +83,10 @@ func (r *record) hundredths(name string, v int64) {
 
 func (r *record) quoted(name string, v []byte) {
 	r.text = append(append(append(r.field(name, xxhash.Sum64(v)), '"'), v...), '"')
+}
+
+func (r *record) binary(name string, v []byte) {
+	r.text = append(base64.StdEncoding.AppendEncode(append(r.field(name, xxhash.Sum64(v)), '"'), v), '"')
 }
 
 func (r *record) uuid(name string, v [16]byte) {
@@ -173,6 +178,8 @@ func cells(column arrow.Array) func(int) uint64 {
 		return func(i int) uint64 { return math.Float64bits(c.Value(i)) }
 	case *array.String:
 		return func(i int) uint64 { return xxhash.Sum64String(c.Value(i)) }
+	case *array.Binary:
+		return func(i int) uint64 { return xxhash.Sum64(c.Value(i)) }
 	case *array.FixedSizeBinary:
 		return func(i int) uint64 { return xxhash.Sum64(c.Value(i)) }
 	case array.ExtensionArray:

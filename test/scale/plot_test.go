@@ -7,15 +7,18 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strings"
 )
 
-// figures are the panels of the plot, and columns of the CSV file. Each is computed from a sample
-// and the one before it. NaN means no value.
-var figures = []struct {
+// figure is a panel of the plot, and a column of the CSV file. It is computed from a sample and the
+// one before it. NaN means no value.
+type figure struct {
 	name  string
 	value func(before, s sample) float64
-}{
+}
+
+var figures = []figure{
 	{"thousand records a second", rate},
 	{"CPU us a record", cost},
 	{"resident MiB", func(_, s sample) float64 { return s.residentMiB }},
@@ -23,6 +26,14 @@ var figures = []struct {
 	{"tablets MiB", func(_, s sample) float64 { return s.tabletMiB }},
 	{"height", func(_, s sample) float64 { return float64(s.height) }},
 	{"files", func(_, s sample) float64 { return float64(s.files) }},
+}
+
+// figuresOf adds the cold bytes to the figures, if a run has any.
+func figuresOf(samples []sample) []figure {
+	if !slices.ContainsFunc(samples, func(s sample) bool { return s.coldMiB > 0 }) {
+		return figures
+	}
+	return append(slices.Clip(figures), figure{"cold storage MiB", func(_, s sample) float64 { return s.coldMiB }})
 }
 
 func rate(before, s sample) float64 {
@@ -45,6 +56,7 @@ func (r *run) plot() {
 }
 
 func csvOf(samples []sample) []byte {
+	figures := figuresOf(samples)
 	out := []byte("seconds,records,CPU seconds,")
 	for _, f := range figures {
 		out = append(out, f.name+","...)
@@ -62,6 +74,7 @@ func csvOf(samples []sample) []byte {
 
 func svgOf(samples []sample) []byte {
 	const left, width, height, gap, ticks = 70, 760, 100, 50, 4
+	figures := figuresOf(samples)
 	out := fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" font-family="sans-serif" font-size="12">`+
 		`<rect width="%[1]d" height="%[2]d" fill="white"/>`, left+width+gap, len(figures)*(height+gap)+10)
 	text := func(x, y float64, anchor, label string) {

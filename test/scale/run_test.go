@@ -41,6 +41,9 @@ type setup struct {
 	connector string // its keys in YAML that say how it writes; "" means upserts
 	workload  workload
 	batch     int64 // records in a Kafka batch; 0 means batchRecords
+
+	spaceMiB    int    // of each node's data directory; 0 means no limit
+	destination string // a further element of node.destinations in YAML, or ""
 }
 
 // run is a running setup.
@@ -65,10 +68,17 @@ func begin(t *testing.T, s setup) *run {
 	r.report, err = os.Create(filepath.Join(dir, "report.txt"))
 	rig.Check(t, err)
 	definition := fmt.Sprintf(definitionText, s.table, s.name, cmp.Or(s.connector, "write: upsert, on_bad_record: fail"))
+	destinations := []string{strconv.Quote(dir)}
+	if s.destination != "" {
+		destinations = append(destinations, s.destination)
+	}
 	r.Cluster = rig.NewCluster(t, rig.Options{Binary: s.binary, Dir: dir, Name: "scale", Nodes: s.replicas,
-		Memory: fmt.Sprint(s.memoryMiB, "MiB"), Destinations: []string{strconv.Quote(dir)}, Kafka: brokerAddr, Definition: definition})
+		Memory: fmt.Sprint(s.memoryMiB, "MiB"), Destinations: destinations, Kafka: brokerAddr, Definition: definition})
 	for _, n := range r.Nodes {
 		n.Prefix = []string{"env", "-u", "GOGC", "-u", "GOMEMLIMIT"} // settings for the build must not reach the nodes
+		if s.spaceMiB > 0 {
+			r.limitSpace(n)
+		}
 	}
 	t.Cleanup(r.close)
 	r.logf("%s at size %g, in %s", s.binary, *sizeFlag, dir)

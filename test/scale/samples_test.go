@@ -32,6 +32,7 @@ type sample struct {
 	cpuSeconds           float64 // of all node processes so far
 	residentMiB, peakMiB float64
 	diskMiB, tabletMiB   float64 // of the data directory, and of the tablets in it
+	coldMiB              float64 // of the table, in cold storage
 	height, files        int
 	problem              string // "" if the cluster is healthy
 }
@@ -139,7 +140,7 @@ func (r *run) sample() sample {
 	s := r.history.account(r.Nodes)
 	s.seconds, s.records = time.Since(r.began).Seconds(), r.history.stored()
 	for _, n := range r.Nodes {
-		s.diskMiB = max(s.diskMiB, sizeMiB(n.Data))
+		s.diskMiB = max(s.diskMiB, sizeMiB(r.dataOf(n)))
 	}
 	s.tabletMiB = r.tabletMiB()
 	status, err := r.status()
@@ -150,6 +151,7 @@ func (r *run) sample() sample {
 	}
 	files := map[string]int{}
 	for _, tablet := range status.Tablets {
+		s.coldMiB += float64(tablet.ColdBytes) / mib
 		for _, replica := range tablet.Replicas {
 			files[replica.Node] += replica.DiskRowSets
 			s.height, s.files = max(s.height, replica.Height), max(s.files, files[replica.Node])
@@ -211,7 +213,7 @@ func (r *run) summarize() {
 // tabletMiB returns the size of all files of the tablets, on the node with the most.
 func (r *run) tabletMiB() (most float64) {
 	for _, n := range r.Nodes {
-		most = max(most, sizeMiB(filepath.Join(n.Data, "tablets")))
+		most = max(most, sizeMiB(filepath.Join(r.dataOf(n), "tablets")))
 	}
 	return most
 }

@@ -39,6 +39,7 @@ var parts = map[string]func(*testing.T){
 	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
+	"cold":     testCold,
 	"counters": testCounters,
 	"jobs":     testJobs,
 	"reads":    testReads,
