@@ -59,6 +59,7 @@ func simulateHealing(t *testing.T, seed uint64) {
 	if isCold(seed) { // the seed's moves then meet purges and cold: none
 		h.prepareErasures()
 		h.prepareApplies()
+		h.prepareAlters()
 		h.prepareCold()
 	}
 	defer h.end()
