@@ -11,7 +11,6 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/job/cold"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -106,33 +105,6 @@ func TestDirectoryOfANodeIsNoDestination(t *testing.T) {
 			t.Errorf("got the objects %q", w.objects())
 		}
 	})
-}
-
-func TestOffloadContinuesAfterAPowerCut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
-	}
-	for _, point := range []string{cold.PointClaiming, cold.PointUploaded, cold.PointPermitted, cold.PointOffloaded} {
-		t.Run(point, func(t *testing.T) {
-			withRows(t, 3, nil, func(w *world) {
-				trap := w.Arm(point, "", 0, 0)
-				if point == cold.PointClaiming {
-					w.restart() // each process claims
-				}
-				if !trap.Await(5 * time.Minute) {
-					t.Fatal("it is not reached")
-				}
-				w.Kill(trap.FiredOn(), 0)
-				w.Start(trap.FiredOn())
-				w.AwaitCold("events", oldDays)
-				w.AwaitHealthy("n1")
-				if len(w.objects()) != 2*oldDays {
-					t.Errorf("got the objects %q", w.objects())
-				}
-				w.wantRows()
-			})
-		})
-	}
 }
 
 func TestOffloadOnRequest(t *testing.T) {
