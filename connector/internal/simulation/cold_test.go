@@ -339,7 +339,7 @@ func (s *simulation) rewriteWithout(id string) {
 func (s *simulation) advanceClocks(by time.Duration) {
 	s.note("all clocks advance by %v", by)
 	for _, id := range s.IDs() {
-		s.Clocks[id].Set(s.Clocks[id].Now().Sub(time.Now())+by, 0)
+		s.Clocks[id].Set(time.Until(s.Clocks[id].Now())+by, 0)
 	}
 }
 
