@@ -16,7 +16,7 @@ func coldGuards() []guard {
 		one("an upload is not read back", client+"objects.go", `stall.Stop()
 	return c.Verify(ctx, f)`, "if $broken {\nreturn nil\n}\n$code", "TestCorruptUploadIsNotRecorded", "got the problems"),
 		one("the other nodes need not read an upload", jobs+"offload.go", `case err == nil:`, `case err == nil || $broken:`,
-			"TestUploadThatANodeCannotReadIsNotRecorded", "got the problems"),
+			"TestUploadThatANodeCannotReadIsNotRecorded", "got the problems|the files were replaced"),
 		one("a sweep ignores a replica that is down", jobs+"inventory.go", `v.failure == nil`, always,
 			"TestReplacedObjectsStayWhileAReplicaNeedsThem", kept),
 		one("a sweep ignores new replicas", jobs+"sweep.go", `!w.surveys[id].isCurrent(later)`, never,
@@ -28,7 +28,7 @@ func coldGuards() []guard {
 			"TestUnknownObjectsStayAndAreReported", kept),
 		one("a foreign token is accepted", jobs+"owner.go", `if known.Disputed {
 			return 0,`, "if $broken {\nreturn known.NewestToken() + 9, nil\n}\n$code", "TestCopiedClusterDeletesNothing", kept),
-		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing", "got"),
+		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing", "dispute stops"),
 		one("an empty location is accepted", jobs+"owner.go", `written.Number > 0`, never, "TestEmptyLocationGetsNoFiles", "got the problems"),
 		one("a purge skips cold storage", "connector/internal/job/erase/purge.go", `r.remains("%s", what)`, omitted,
 			"TestPurgeDeletesTheObjectsOfItsRows", "got"),

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -202,6 +203,9 @@ func TestCopiedClusterDeletesNothing(t *testing.T) {
 		objects := original.objects()
 		copied := original.copy()
 		defer copied.StopAll()
+		original.Start("n1")
+		original.AwaitHealthy("n1")
+		copied.startUntilReady()
 		copied.dropTable()
 		original.wantKept(objects, 3*grace)
 		for _, w := range []*world{original, copied} {
@@ -221,16 +225,25 @@ func TestCopiedClusterDeletesNothing(t *testing.T) {
 	})
 }
 
-// A purge waits for no grace, so only the age of the claim gives the original time to object.
+// A purge waits for no grace, so only the age of the claim gives the original time to object. The copy
+// starts first here, because it would otherwise find the original's claim.
 func TestPurgeInACopiedClusterDeletesNothing(t *testing.T) {
 	withColdRows(t, 1, func(original *world) {
 		objects := original.objects()
 		copied := original.copy()
 		defer copied.StopAll()
-		q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", idOn(0, 1))}, Purge: true}
-		if d, err := clustertest.RequestDelete(copied.T.Context(), copied.AsAdmin("n1", true), "events", q); d.Complete {
-			t.Errorf("got %+v, %v", d, err)
-		}
+		copied.startUntilReady()
+		var purge sync.WaitGroup
+		purge.Go(func() {
+			q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", idOn(0, 1))}, Purge: true}
+			d, err := clustertest.RequestDelete(copied.T.Context(), copied.AsAdmin("n1", true), "events", q)
+			if d.Complete || !strings.Contains(fmt.Sprint(d.Remaining, err), "another cluster") {
+				copied.T.Errorf("got %+v, %v, want a purge that the dispute stops", d, err)
+			}
+		})
+		time.Sleep(30 * time.Second)
+		original.startUntilReady()
+		purge.Wait()
 		original.wantKept(objects, 0)
 		original.wantRows()
 	})

@@ -59,18 +59,20 @@ func newWorld(t *testing.T, nodes int, seed uint64) *world {
 	return w
 }
 
-// copy starts another cluster from a copy of the only node's disk. It uses the same cold storage.
+// copy stops the only node, and returns another cluster with a copy of its disk and the same cold storage.
 func (w *world) copy() *world {
 	w.Stop("n1")
 	disk := w.Disks["n1"].Mem
 	other := newWorld(w.T, 1, 2)
 	other.Shared = w.Shared
 	w.Disks["n1"], other.Disks["n1"] = clustertest.NewDisk(disk.Crash(w.Rand, 1)), clustertest.NewDisk(disk.Crash(w.Rand, 1))
-	w.Start("n1")
-	w.AwaitHealthy("n1")
-	other.Start("n1")
-	other.AwaitThat("the copy is ready", func() bool { return other.Request("n1", http.MethodGet, "/ready").Code == http.StatusOK })
 	return other
+}
+
+// startUntilReady does not wait for a healthy status, which a dispute would prevent.
+func (w *world) startUntilReady() {
+	w.Start("n1")
+	w.AwaitThat("the node is ready", func() bool { return w.Request("n1", http.MethodGet, "/ready").Code == http.StatusOK })
 }
 
 // withRows runs a test on a cluster that has rows of today and of the old days.
