@@ -50,14 +50,15 @@ func (t *Tablet) Prefetch(entry []byte) error {
 	return nil // Apply handles the damage of a local file
 }
 
-// wantedBy returns the keys that an entry looks up, and the columns that it may read of their rows.
+// wantedBy returns the keys that an entry looks up, and the columns that it may read of their rows. A closed
+// tablet is no exception, because an Open may be in the log ahead of the entry.
 func (t *Tablet) wantedBy(entry []byte) (keys [][]byte, columns []schema.Column) {
 	t.mu.RLock()
-	s, isClosed := t.mu.schema, t.mu.closed != 0
+	s := t.mu.schema
 	t.mu.RUnlock()
 	var wanted func(position int) bool
 	switch h, body, err := batch.Open(entry); {
-	case err != nil, isClosed:
+	case err != nil:
 		return nil, nil
 	case h.Kind == batch.KindErase:
 		c, err := parseErase(body)

@@ -64,6 +64,22 @@ func TestLeaderDoesNotWaitForWhatItHasPrefetched(t *testing.T) {
 	}
 }
 
+// A late row wakes its tablet. The Open may then be in the log ahead of the row, but not applied yet.
+func TestClosedTabletPrefetches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newManyColdRows(t)
+		_, wakes := s.Closed()
+		if r := s.apply(CloseEntry(wakes), 0); r.Outcome != Applied {
+			t.Fatalf("got %+v", r)
+		}
+		s.manager.options.Cold = unsuspecting{s.bucket}
+		s.bucket.setDown(true)
+		if err := s.Prefetch(pairs(batch.Upsert, 7, 1)); codes.Of(err) != codes.ColdUnavailable {
+			t.Errorf("got %v at the start of an outage, want a rejection", err)
+		}
+	})
+}
+
 // A read proposes an Advance, and would wait for it until the outage ends.
 func TestWaitingTabletRejectsAnAdvance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
