@@ -20,8 +20,9 @@ import (
 )
 
 // diskBytes is the size of the file system for a node's tablets. Its log is on another one, because
-// that needs 300 MiB whatever the tables' size. A purge does not start with less than 64 MiB.
-const diskBytes = 80 << 20
+// that needs 300 MiB whatever the tables' size. A purge needs 64 MiB, and room for four
+// cold tablets, which have 6 MiB each.
+const diskBytes = 96 << 20
 
 // testTableLargerThanTheDisk loses a cluster together with its prefix, restores its table from a
 // backup, and purges a row of each range. The table is three times as large as the disk.
