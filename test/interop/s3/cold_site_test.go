@@ -24,6 +24,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"nyala/connector/api"
+	"nyala/internal/wait"
 	"nyala/test/foreign"
 	"nyala/test/internal/rig"
 	"nyala/test/internal/self"
@@ -354,6 +355,7 @@ func (s *coldSite) check(when string) {
 
 func (s *coldSite) checkDays(when string, newest, oldest int) {
 	s.Helper()
+	wait.Sleep(s.Context(), time.Second) // an engine reads as of the last full second
 	for name, read := range readers {
 		for _, n := range s.Nodes {
 			if err := read(s, s.Context(), n, newest, oldest); err != nil {
