@@ -17,6 +17,7 @@ import (
 	"nyala/connector/internal/status"
 	"nyala/connector/live"
 	"nyala/connector/web"
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 )
 
@@ -43,7 +44,7 @@ func (s *Routes) withQuorum(changes bool, next feature.Handler) feature.Handler 
 		err := next(q, q.request)
 		known, _ := errors.AsType[*web.Error](err)
 		if err != nil && !q.began.Load() {
-			q.lost = q.explain(known == nil || known.Status >= http.StatusInternalServerError)
+			q.lost = q.explain(mayLackQuorum(err))
 		}
 		if q.lost == nil {
 			return err
@@ -61,6 +62,13 @@ func (s *Routes) withQuorum(changes bool, next feature.Handler) feature.Handler 
 		s.fail(w, r, &out)
 		return nil
 	}
+}
+
+// mayLackQuorum reports whether a lost quorum can be the cause of a route's error. An outage of cold storage
+// has its own remedy, and may coincide with an election.
+func mayLackQuorum(err error) bool {
+	status, _ := web.Describe(err)
+	return status >= http.StatusInternalServerError && codes.Find(err, codes.ColdUnavailable) == nil
 }
 
 // quorumWatch is the response to a request that needs a quorum.

@@ -3,6 +3,7 @@ package cold_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -57,6 +59,25 @@ func TestCurrentRowsSurviveAnOutage(t *testing.T) {
 			})
 		})
 	}
+}
+
+// While a late row wakes a tablet, that tablet has no leader. A read that fails at that moment must still name
+// its own cause. Here, the node loses its leaders while the read waits for cold storage.
+func TestMissingLeaderDoesNotHideAnOutage(t *testing.T) {
+	withColdRows(t, 3, func(w *world) {
+		w.restart()
+		w.AwaitHealthy("n1")
+		w.faults.Set(func(ctx context.Context, _ clustertest.ColdRequest) error {
+			wait.Sleep(ctx, 5*time.Second)
+			return clustertest.ErrColdDown
+		})
+		defer time.AfterFunc(time.Second, func() { w.Isolate("n1", true) }).Stop()
+		key := fmt.Sprintf(`{"keys":[{"at":%d,"id":%d}]}`, clustertest.ChangeDay(dayOf(idOn(0, 1))).UnixMicro(), idOn(0, 1))
+		response := w.Serve(w.T.Context(), "n1", http.MethodPost, "/api/v1/tables/events/get", key)
+		if !strings.Contains(response.Body.String(), "cold_unavailable") {
+			w.T.Errorf("got %d %s, want cold_unavailable", response.Code, response.Body)
+		}
+	})
 }
 
 func TestFollowerWithoutColdStorageCatchesUp(t *testing.T) {
