@@ -6,11 +6,13 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -126,6 +128,26 @@ func TestOffloadOnRequest(t *testing.T) {
 		w.Apply(withRange("cold: none"))
 		err := w.CallNode("n1", http.MethodPost, fmt.Sprint("/api/v1/tablets/", w.OldestTablet("n1").ID, "/offload"), nil, nil)
 		clustertest.WantRemote(t, err, "no_cold_ranges", "set range.cold")
+	})
+}
+
+// The request closes the tablet, which goes to sleep a second later. The uploader has opened it by then, and is
+// still reading the claims.
+func TestOffloadOnRequestWhileTheTabletGoesToSleep(t *testing.T) {
+	withRows(t, 1, func(w *world) { w.SleepAfter = time.Hour }, func(w *world) {
+		var checks atomic.Int32
+		w.faults.Set(func(ctx context.Context, r clustertest.ColdRequest) error {
+			if path.Base(r.Name) == "disputed" && checks.Add(1) > 1 { // the first check precedes the upload
+				wait.Sleep(ctx, 3*time.Second)
+			}
+			return nil
+		})
+		var done api.TabletWork
+		w.Must(w.CallNode("n1", http.MethodPost, fmt.Sprint("/api/v1/tablets/", w.OldestTablet("n1").ID, "/offload"), nil, &done))
+		if done.After.ColdBytes == 0 || len(w.oldestObjects()) != 2 { // the job may be faster than the request
+			t.Errorf("got %+v and the objects %q", done, w.oldestObjects())
+		}
+		w.wantRows()
 	})
 }
 

@@ -37,7 +37,7 @@ type uploadRequest struct {
 type uploaded struct {
 	store.Offload
 	Before   api.Files `json:"before"`
-	Changing bool      `json:"changing,omitempty"` // nothing was uploaded, because the files are being rewritten
+	Changing bool      `json:"changing,omitempty"` // the upload must start over, because the files or their replica changed
 }
 
 func filesOf(t *store.Tablet) api.Files {
@@ -57,11 +57,28 @@ func (s *Service) openTablet(ctx context.Context, id catalog.TabletID) (*store.T
 }
 
 // upload uploads the files of this node's replica, including the rows that it has in memory.
-func (s *Service) upload(ctx context.Context, q uploadRequest) (out uploaded, err error) {
+func (s *Service) upload(ctx context.Context, q uploadRequest) (uploaded, error) {
 	tablet, err := s.openTablet(ctx, q.Tablet)
 	if err != nil {
-		return out, err
+		return uploaded{}, err
 	}
+	out, err := s.uploadFrom(ctx, tablet, q)
+	if errors.Is(err, store.ErrFilesChanging) || err != nil && s.wasReopened(ctx, tablet, q.Tablet) {
+		return uploaded{Changing: true}, nil
+	}
+	return out, err
+}
+
+// wasReopened reports whether a replica was closed meanwhile, as when it goes to sleep, and is usable again.
+func (s *Service) wasReopened(ctx context.Context, tablet *store.Tablet, id catalog.TabletID) bool {
+	if tablet.Err() == nil {
+		return false
+	}
+	now, err := s.openTablet(ctx, id)
+	return err == nil && now != tablet && now.Err() == nil
+}
+
+func (s *Service) uploadFrom(ctx context.Context, tablet *store.Tablet, q uploadRequest) (out uploaded, err error) {
 	if err := s.confirm(ctx, q.To); err != nil { // the job's node may see another location
 		return out, err
 	}
@@ -76,9 +93,6 @@ func (s *Service) upload(ctx context.Context, q uploadRequest) (out uploaded, er
 	out.Offload, err = tablet.Upload(q.Directory, func(f store.ColdFile, in io.Reader) error {
 		return s.Cold.Put(ctx, f, func(context.Context) (io.ReadCloser, error) { return io.NopCloser(in), nil })
 	})
-	if errors.Is(err, store.ErrFilesChanging) {
-		return uploaded{Changing: true}, nil
-	}
 	return out, err
 }
 
