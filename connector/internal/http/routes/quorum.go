@@ -68,7 +68,8 @@ func (s *Routes) withQuorum(changes bool, next feature.Handler) feature.Handler 
 // has its own remedy, and may coincide with an election.
 func mayLackQuorum(err error) bool {
 	status, _ := web.Describe(err)
-	return status >= http.StatusInternalServerError && codes.Find(err, codes.ColdUnavailable) == nil
+	outage := codes.Find(err, codes.ColdUnavailable)
+	return status >= http.StatusInternalServerError && outage == nil
 }
 
 // quorumWatch is the response to a request that needs a quorum.

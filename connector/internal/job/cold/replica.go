@@ -63,7 +63,11 @@ func (s *Service) upload(ctx context.Context, q uploadRequest) (uploaded, error)
 		return uploaded{}, err
 	}
 	out, err := s.uploadFrom(ctx, tablet, q)
-	if errors.Is(err, store.ErrFilesChanging) || err != nil && s.wasReopened(ctx, tablet, q.Tablet) {
+	if err == nil {
+		return out, nil
+	}
+	reopened := s.wasReopened(ctx, tablet, q.Tablet)
+	if reopened || errors.Is(err, store.ErrFilesChanging) {
 		return uploaded{Changing: true}, nil
 	}
 	return out, err
