@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -184,6 +185,27 @@ func (s *simulation) freeGroups() {
 	for _, id := range s.IDs()[1:] {
 		s.boot(id)
 	}
+}
+
+// expireMembers works around a bug in kfake. It starts a new member's session timer only with a response that it
+// has sent, so a node that dies while it joins stays in its group forever.
+func (s *simulation) expireMembers(dead []string) error {
+	admin := kadm.NewClient(s.producer())
+	groups, err := admin.DescribeGroups(s.T.Context())
+	if err != nil {
+		return err
+	}
+	for _, g := range groups.Sorted() {
+		for _, m := range g.Members {
+			if m.InstanceID != nil && slices.ContainsFunc(dead, func(id string) bool { return strings.HasPrefix(*m.InstanceID, id+".") }) {
+				s.note("kfake has not expired %s in %s", *m.InstanceID, g.Group)
+				if _, err := admin.LeaveGroup(s.T.Context(), kadm.LeaveGroup(g.Group).InstanceIDs(*m.InstanceID)); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // shortenRebalances works around a difference in kfake.

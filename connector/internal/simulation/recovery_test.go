@@ -108,7 +108,13 @@ func (s *simulation) recoverWithout(lost []string, left string) {
 	s.Isolate(left, false)
 	time.Sleep(5 * time.Second)
 	var report api.Recovery
-	s.await(time.Now().Add(endLimit), func() (err error) {
+	began := time.Now()
+	s.await(began.Add(endLimit), func() (err error) {
+		if time.Since(began) > groupTimeout {
+			if err := s.expireMembers(lost); err != nil {
+				return err
+			}
+		}
 		report, err = s.Recovery(left, http.MethodPost, lost...)
 		return err
 	})
