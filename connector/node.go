@@ -48,6 +48,9 @@ type Options struct {
 	// Lookup resolves the host names of nodes. The node remembers the answers, and uses them while
 	// lookups fail. If it is nil, Dial and Listen receive the names.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// Manual has the manual's pages under their paths in the repository, such as
+	// docs/operate/runbooks.md. If it is nil, the console names a page instead of showing it.
+	Manual fs.FS
 }
 
 // FlushOptions control when a tablet's MemRowSet is flushed, and how much of the files stays in
@@ -76,7 +79,7 @@ func Start(o Options) (*Node, error) {
 		Config: o.Config, Node: o.Node, FS: o.FS, Listen: o.Listen, Dial: o.Dial, Entropy: o.Entropy, Now: o.Now, Logger: o.Logger,
 		Version: o.Version, Timings: o.Timings, Segment: o.Segment, Freshness: o.Freshness,
 		Flush:   node.FlushOptions{Bytes: o.Flush.Bytes, Age: o.Flush.Age, Keys: o.Flush.Keys},
-		Machine: o.Machine, ExportFS: o.ExportFS, DroppedLines: o.DroppedLines, Lookup: o.Lookup,
+		Machine: o.Machine, ExportFS: o.ExportFS, DroppedLines: o.DroppedLines, Lookup: o.Lookup, Manual: o.Manual,
 	})
 	if err != nil {
 		return nil, err

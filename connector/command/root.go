@@ -4,6 +4,7 @@ package command
 
 import (
 	"fmt"
+	"io/fs"
 	"regexp"
 	"runtime"
 	"strings"
@@ -44,6 +45,8 @@ Flags:
 // commands, so they are passed to Main. A nil tool is omitted.
 type Tools struct {
 	Demo, Perf func() *cobra.Command
+	// Manual is the connector.Options.Manual of nyala run. Only the root package can embed it.
+	Manual fs.FS
 }
 
 // newRoot builds the command tree.

@@ -101,7 +101,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	ctx, began := c.Context(), time.Now()
 	node, err := connector.Start(connector.Options{
 		Config: config, Node: self.ID, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
-		Machine: o.machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped,
+		Machine: o.machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped, Manual: p.manual,
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},

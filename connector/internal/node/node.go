@@ -64,6 +64,7 @@ type Options struct {
 	Segment   int64
 	Freshness func(seconds float64, rows int)
 	Machine   fs.FS
+	Manual    fs.FS
 
 	DroppedLines func() (lines int64, last time.Time)
 
