@@ -10,5 +10,6 @@ import (
 )
 
 func main() {
-	os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{Demo: demo.Command, Perf: perf.Command}))
+	tools := command.Tools{Demo: demo.Command, Perf: perf.Command, Manual: manual}
+	os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, tools))
 }

@@ -91,6 +91,7 @@ var outside = map[string][]string{
 	"github.com/jedib0t/go-pretty/v6":             {"connector"},
 	"github.com/schollz/progressbar/v3":           {"connector"},
 	"github.com/mattn/go-isatty":                  {"connector"},
+	"github.com/yuin/goldmark":                    {"connector"},
 	"golang.org/x/text":                           {"connector"},
 	"golang.org/x/term":                           {"connector"},
 	"net/http":                                    {"connector"},

@@ -17,6 +17,7 @@ import (
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/connectors"
+	"nyala/connector/internal/http/manual"
 	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/rebuild"
@@ -154,6 +155,6 @@ func (n *Node) assembleRoutes(engines *live.Server, recorder *history.Recorder) 
 	n.Routes = routes.New(routes.Options{
 		Host: n.Host, Features: n.parts, Check: n.admission.checkRequest, Joined: n.ready,
 		Local: n.Local, Metrics: n.Metrics, History: recorder, Jobs: &job.Server{Runner: n.Runner, Nodes: n.Cluster.Nodes},
-		Writer: n.newWriteServer(), Engines: engines, Snapshots: &export.Server{Reader: n.Reader},
+		Writer: n.newWriteServer(), Engines: engines, Snapshots: &export.Server{Reader: n.Reader}, Manual: manual.New(n.options.Manual),
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/http/manual"
 	"nyala/connector/web"
 )
 
@@ -28,7 +29,7 @@ const reasonsMax = 100
 //go:embed *.html static
 var files embed.FS
 
-var pages = template.Must(template.New("").Funcs(template.FuncMap{"count": humanize.Comma}).ParseFS(files, "*.html"))
+var pages = template.Must(template.New("").Funcs(template.FuncMap{"count": humanize.Comma, "withLinks": withLinks}).ParseFS(files, "*.html"))
 
 // contentTypes does not rely on the machine's MIME table, because browsers reject modules of another type.
 var contentTypes = map[string]string{
@@ -36,11 +37,14 @@ var contentTypes = map[string]string{
 }
 
 // WritePage responds with the console. A client without scripts gets a summary of the cluster's health.
-func WritePage(w http.ResponseWriter, o api.Overview) error {
+func WritePage(w http.ResponseWriter, o api.Overview, m *manual.Manual) error {
 	if more := len(o.Reasons) - reasonsMax; more > 0 {
 		o.Reasons = append(o.Reasons[:reasonsMax:reasonsMax], fmt.Sprintf("and %d more", more))
 	}
-	return render(w, http.StatusOK, "page.html", o)
+	return render(w, http.StatusOK, "page.html", struct {
+		api.Overview
+		Manual *manual.Manual
+	}{o, m})
 }
 
 // WriteReaderPage responds with the console, for a client that may not see the cluster's health.

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/http/manual"
 )
 
 func TestFilesHaveATypeAndAreRevalidated(t *testing.T) {
@@ -43,7 +45,7 @@ func TestFilesHaveATypeAndAreRevalidated(t *testing.T) {
 func TestPageStatesHealthWithoutScripts(t *testing.T) {
 	w := httptest.NewRecorder()
 	status := api.Status{Cluster: "tracking", Reasons: slices.Repeat([]string{"tablet 7 has no leader"}, 5000)}
-	if err := WritePage(w, api.Overview{Status: status}); err != nil {
+	if err := WritePage(w, api.Overview{Status: status}, manual.New(nil)); err != nil {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]int{"<title>tracking: not healthy</title>": 1, "has no leader": reasonsMax, "and 4900 more": 1} {
@@ -53,5 +55,22 @@ func TestPageStatesHealthWithoutScripts(t *testing.T) {
 	}
 	if got := w.Header().Get("Content-Security-Policy"); !strings.HasPrefix(got, "default-src 'none'") || strings.Contains(got, "unsafe") {
 		t.Errorf("got the policy %q", got)
+	}
+}
+
+func TestPageWithoutScriptsLinksToTheManual(t *testing.T) {
+	const runbook, other = "docs/operate/runbooks.md#a-lost-node", "docs/operate/security.md"
+	files := fstest.MapFS{"docs/operate/runbooks.md": {Data: []byte("# Runbooks\n## A lost node\nStart it.\n")}}
+	status := api.Status{Reasons: []string{"<b> is down (" + runbook + ")"}, Warnings: []string{"see " + other + " or " + runbook}}
+	for m, shown := range map[*manual.Manual]string{manual.New(files): `<a href="/` + runbook + `">A lost node</a>`, manual.New(nil): runbook} {
+		w := httptest.NewRecorder()
+		if err := WritePage(w, api.Overview{Status: status}, m); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []string{"<li>&lt;b&gt; is down (" + shown + ")</li>", "note: see " + other + " or " + shown + "</li>"} {
+			if !strings.Contains(w.Body.String(), want) {
+				t.Errorf("got %s\nwant %s", w.Body, want)
+			}
+		}
 	}
 }

@@ -34,7 +34,7 @@ func withoutTLS(r *http.Request) { r.URL.Scheme = "http" }
 // a route that is not listed here must be for administrators only, except for GET below /connect.
 var routeRights = map[string]string{
 	"GET /health": "all", "GET /ready": "all", "GET /login": "all", "POST /login": "all", "POST /logout": "all", "/": "all",
-	"GET /console/{file...}": "all", "GET /openapi.json": "all",
+	"GET /console/{file...}": "all", "GET /console/manual": "all", "GET /docs/{page...}": "all", "GET /openapi.json": "all",
 
 	"GET /api/v1/tables": "tokens", "GET /api/v1/clock": "tokens", "GET /api/v1/session": "tokens", "/iceberg/": "tokens",
 	"GET /iceberg/v1/config": "tokens", "GET /iceberg/v1/namespaces": "tokens", "GET /iceberg/v1/namespaces/main": "tokens",

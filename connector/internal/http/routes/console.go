@@ -21,7 +21,15 @@ func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 		s.fail(w, r, err)
 		return nil
 	}
-	return console.WritePage(w, s.overview(r))
+	return console.WritePage(w, s.overview(r), s.Manual)
+}
+
+func (s *Routes) getManualPage(w http.ResponseWriter, r *http.Request) error {
+	return console.ServeManualPage(w, r, s.Manual)
+}
+
+func (s *Routes) getManualSection(w http.ResponseWriter, r *http.Request) error {
+	return console.ServeManualSection(w, r, s.Manual)
 }
 
 func (s *Routes) getSession(w http.ResponseWriter, r *http.Request) error {

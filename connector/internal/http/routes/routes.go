@@ -14,6 +14,7 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/feature"
+	"nyala/connector/internal/http/manual"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/schematag"
 	"nyala/connector/internal/status"
@@ -37,6 +38,7 @@ type Options struct {
 	Writer    *write.Server
 	Engines   *live.Server
 	Snapshots *export.Server
+	Manual    *manual.Manual
 }
 
 // Routes dispatches the requests of a node.

@@ -24,6 +24,15 @@ func (s *Routes) nodeRoutes() []feature.Route {
 			ID: "getConsoleFile", Summary: "A script or style of the console", Status: []int{200, 304},
 			Out: openapi.Content{"text/javascript": nil, "text/css": nil, "image/svg+xml": nil, "text/plain": nil},
 		}),
+		feature.UserRoute(access.Public, "GET /console/manual", s.getManualSection, openapi.Operation{
+			ID: "getManualSection", Summary: "A section of the manual, for the console", Out: openapi.Object{},
+			Query:   []openapi.Parameter{openapi.Required("name", "", "A page and its anchor, as in the `runbook` of a problem.")},
+			Details: "The form of the response may change with the console.",
+		}),
+		feature.UserRoute(access.Public, "GET /docs/{page...}", s.getManualPage, openapi.Operation{
+			ID: "getManualPage", Summary: "A page of this release's manual", Out: html, Lenient: true,
+			Details: "`/docs/README.md` lists the pages.",
+		}),
 		feature.UserRoute(access.Probe, "GET /ready", s.getReady, openapi.Operation{
 			ID: "getReady", Summary: "Readiness probe: 503 until the node participates in the cluster", Out: text,
 			Details: "It is also 503 without a quorum of the catalog. Later tables and failing connectors do not affect it. " +

@@ -1,0 +1,9 @@
+package main
+
+import "embed"
+
+// manual has the pages that the console shows. It is here, because a package can embed only the
+// files below its own folder.
+//
+//go:embed docs/*.md docs/*/*.md
+var manual embed.FS
