@@ -27,6 +27,9 @@ type inferOptions struct {
 	complete                                bool
 }
 
+// defaultKafkaPort completes a host name in --brokers.
+const defaultKafkaPort = "9092"
+
 // oneNode is the cluster section of a complete file.
 const oneNode = `cluster:
   name: local
@@ -58,7 +61,7 @@ agree in their settings. Each topic that is left out is named on stderr.`,
 	c.Flags().StringVar(&o.pattern, "topics-regex", "", "all topics whose names contain a match of this `pattern`, instead of --topic")
 	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its Kafka clusters are read; also NYALA_CONFIG")
 	c.Flags().StringVar(&o.kafka, "kafka", "", "`name` of the cluster in the file's kafka_clusters; by default its kafka section")
-	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config")
+	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
 	c.Flags().StringVar(&o.registry, "schema-registry", "", "`URL` of the schema registry, used with --brokers")
 	c.Flags().BoolVar(&o.complete, "whole", false, "print a complete configuration file for one node; needs --brokers")
 	return c
@@ -71,22 +74,37 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	} else if o.topic != "" && o.pattern != "" {
 		return usageError("got both --topic and --topics-regex, want one of them")
 	}
-	pattern, err := regexp.Compile(o.pattern)
-	if err != nil {
-		return usageError("--topics-regex: %w", err)
-	}
 	if o.complete && len(o.brokers) == 0 {
 		return usageError("--whole needs --brokers HOST:PORT; with --config, omit it and append the output to that file")
 	}
-	config, err := p.kafkaSection(o)
+	text, err := p.propose(ctx, o)
 	if err != nil {
 		return err
+	}
+	if o.kafka != "" {
+		text = infer.WithKafka(text, o.kafka)
+	}
+	if o.complete {
+		text = oneNode + o.kafkaText() + text
+	}
+	_, err = fmt.Fprint(p.stdout, text)
+	return err
+}
+
+// propose samples the topics, and returns the tables and connectors sections. It prints the warnings.
+func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ error) {
+	pattern, err := regexp.Compile(o.pattern)
+	if err != nil {
+		return "", usageError("--topics-regex: %w", err)
+	}
+	config, err := p.kafkaSection(o)
+	if err != nil {
+		return "", err
 	}
 	kafka, err := connector.KafkaOf(config, "infer")
 	if err != nil {
-		return err
+		return "", err
 	}
-	var text string
 	var warnings []string
 	if o.topic == "" {
 		text, warnings, err = infer.ProposeAll(ctx, kafka, pattern)
@@ -103,16 +121,7 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	for _, w := range warnings {
 		fmt.Fprintln(p.stderr, "warning: "+w)
 	}
-	if o.kafka != "" {
-		text = infer.WithKafka(text, o.kafka)
-	}
-	if o.complete {
-		text = oneNode + o.kafkaText() + text
-	}
-	if err == nil {
-		_, err = fmt.Fprint(p.stdout, text)
-	}
-	return err
+	return text, err
 }
 
 // kafkaSection returns a configuration that has only a kafka section, with the cluster that the
@@ -151,7 +160,11 @@ func (p *program) kafkaSection(o inferOptions) (*configs.Config, error) {
 func (o inferOptions) kafkaText() string {
 	text := "kafka:\n  brokers:\n"
 	for _, b := range o.brokers {
-		text += "    - " + configs.Written(strings.TrimSpace(b)) + "\n"
+		b = strings.TrimSpace(b)
+		if b != "" && !strings.Contains(b, ":") {
+			b += ":" + defaultKafkaPort
+		}
+		text += "    - " + configs.Written(b) + "\n"
 	}
 	if o.registry != "" {
 		text += "  schema_registry: {url: " + configs.Written(o.registry) + "}\n"

@@ -17,9 +17,11 @@ import (
 
 // The command groups on the top-level help page.
 const (
-	groupNode    = "node"
-	groupRead    = "read"
-	groupOffline = "offline"
+	groupEveryday = "everyday"
+	groupRows     = "rows"
+	groupIngest   = "ingest"
+	groupCluster  = "cluster"
+	groupRare     = "rare"
 )
 
 // usageTemplate is cobra's template, without the usage line for a command that only has
@@ -56,6 +58,9 @@ func newRoot(p *program, tools Tools) *cobra.Command {
 		Short: "Kafka topics as replicated, updatable, columnar tables",
 		Long: `Nyala ingests Kafka topics into replicated, updatable, columnar tables that are stored as Parquet.
 Each record reaches its table exactly once, and is readable within milliseconds.`,
+		Example: `  nyala demo                                          # a cluster with generated events
+  nyala run --brokers localhost:9092 --topic orders   # your own topic as a table
+  nyala scan --help                                   # the help of a command`,
 		Version:           Version(),
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -68,9 +73,11 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 	root.SetUsageTemplate(usageTemplate)
 	root.SetVersionTemplate("nyala {{.Version}}\n")
 	root.AddGroup(
-		&cobra.Group{ID: groupNode, Title: "Run:"},
-		&cobra.Group{ID: groupRead, Title: "Query and manage a cluster:"},
-		&cobra.Group{ID: groupOffline, Title: "Inspect a node's files:"},
+		&cobra.Group{ID: groupEveryday, Title: "Everyday commands:"},
+		&cobra.Group{ID: groupRows, Title: "Read and write rows:"},
+		&cobra.Group{ID: groupIngest, Title: "Check what was read from Kafka:"},
+		&cobra.Group{ID: groupCluster, Title: "Operate a cluster:"},
+		&cobra.Group{ID: groupRare, Title: "Diagnose and repair (rarely needed):"},
 	)
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
@@ -78,29 +85,26 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 			root.AddCommand(c)
 		}
 	}
-	add(groupNode, p.runCommand(), p.configCommand())
-	add(groupNode, p.accessCommand(), p.tokenCommand())
-	add(groupRead, p.statusCommand(), p.nodeCommand(), p.tableCommand(), p.tabletCommand(), p.scanCommand(), p.sqlCommand(),
-		p.getCommand(), p.exportCommand(), p.loadCommand(), p.verifyCommand(), p.traceCommand(),
-		p.offsetsCommand(), p.deadLettersCommand(), p.gapsCommand(),
-		p.clockCommand(), p.unsafeCommand())
-	add(groupRead, p.applyCommand(), p.connectorCommand(), p.deleteCommand())
-	add(groupRead, p.backupCommand(), p.restoreCommand(), p.jobCommand())
-	add(groupRead, p.debugCommand())
-	add(groupOffline, p.checkCommand(), p.dumpCommand())
+	add(groupEveryday, p.runCommand(), p.configCommand(), p.applyCommand(), p.statusCommand(), p.tableCommand(), p.scanCommand(),
+		p.sqlCommand(), p.connectorCommand(), p.deadLettersCommand())
+	add(groupRows, p.getCommand(), p.loadCommand(), p.exportCommand(), p.deleteCommand())
+	add(groupIngest, p.verifyCommand(), p.traceCommand(), p.offsetsCommand(), p.gapsCommand())
+	add(groupCluster, p.nodeCommand(), p.accessCommand(), p.tokenCommand(), p.backupCommand(), p.restoreCommand(), p.jobCommand(),
+		p.versionCommand())
+	add(groupRare, p.debugCommand(), p.tabletCommand(), p.clockCommand(), p.unsafeCommand(), p.checkCommand(), p.dumpCommand())
 	if tools.Perf != nil {
 		perf := tools.Perf()
 		perf.PersistentPreRun = func(*cobra.Command, []string) { tuneScheduler(p.env) } // as `run` does
-		add("", perf)
+		add(groupRare, perf)
 	}
-	add("", p.versionCommand())
 	untilSignal(root)
 	// Commands that handle signals themselves are added here.
 	if tools.Demo != nil {
-		add(groupNode, tools.Demo())
+		add(groupEveryday, tools.Demo())
 	}
 	p.markBegin(root)
 	decimalNumbers(root)
+	explainConflicts(root)
 	return root
 }
 

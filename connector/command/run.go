@@ -37,6 +37,7 @@ const (
 
 type runOptions struct {
 	config, node        string
+	topic               topicOptions // instead of config and node
 	logLevel, logFormat string
 	flags               map[string]*string // overrides for the node section, by name
 	machine             fs.FS              // the root directory
@@ -46,10 +47,15 @@ type runOptions struct {
 func (p *program) runCommand() *cobra.Command {
 	o := runOptions{flags: map[string]*string{}, machine: os.DirFS("/"), hostname: os.Hostname}
 	c := &cobra.Command{
-		Use:   "run --config FILE [--node ID]",
-		Short: "Run a node until SIGTERM",
-		Long: `Runs one node of a cluster. All nodes can use the same configuration file. In a container with a memory
-limit, the default of node.memory follows that limit.
+		Use:   "run (--brokers HOST --topic NAME | --config FILE [--node ID])",
+		Short: "Run a node, from a topic's name or from a configuration file",
+		Long: `With --brokers and --topic, it needs no file. It infers a table from the topic, starts one node on
+127.0.0.1, and reads the topic from its beginning. It saves the configuration as nyala.yaml in the
+directory of --data, so the same command continues later. It then logs only warnings and errors. If
+Kafka needs a login, write a file instead.
+
+With --config, it runs one node of a cluster. All nodes can use the same configuration file. In a
+container with a memory limit, the default of node.memory follows that limit.
 
 On SIGTERM or SIGINT, the node finishes its requests, saves its checkpoints, transfers its leadership,
 and exits within 30 seconds. A second signal kills it immediately. No acknowledged row is lost either
@@ -58,13 +64,15 @@ way.
 On SIGHUP, it reloads its file. If the file is invalid, the node continues with the previous one.
 If NYALA_WATCH_NODES is set, it also reloads the file whenever cluster.nodes changes. NYALA_RACK is
 the default of the node's rack.`,
-		Example: `  nyala run --config cluster.yaml --node n1
+		Example: `  nyala run --brokers localhost:9092 --topic orders
+  nyala run --config cluster.yaml --node n1
   NYALA_CONFIG=cluster.yaml NYALA_NODE=n1 nyala run --log-format json`,
 		Args: arguments(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.run(c, o) },
 	}
 	c.Flags().StringVar(&o.config, "config", "", "cluster configuration `file`; also NYALA_CONFIG")
 	c.Flags().StringVar(&o.node, "node", "", "`id` of this node in the configuration; also NYALA_NODE (default: the host name)")
+	o.topic.addFlags(c)
 	for _, f := range configs.NodeFlags() {
 		o.flags[f.Name] = c.Flags().String(f.Name, "", fmt.Sprintf("%s (default: the configured value, or %s)", f.Usage, f.Default))
 	}
@@ -78,7 +86,13 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	signal.Notify(hangup, syscall.SIGHUP) // first, because by default it ends the process
 	defer signal.Stop(hangup)
 	var level slog.LevelVar
-	setLevel := func(ofFile string) error { return level.UnmarshalText([]byte(cmp.Or(o.logLevel, ofFile, "info"))) }
+	defaultLevel := "info"
+	if hasTopicFlags(c) {
+		defaultLevel = "warn" // so that the welcome stays on the screen
+	}
+	setLevel := func(ofFile string) error {
+		return level.UnmarshalText([]byte(cmp.Or(o.logLevel, ofFile, defaultLevel)))
+	}
 	if setLevel("") != nil {
 		return usageError("--log-level %q: want debug, info, warn or error", o.logLevel)
 	}
@@ -87,6 +101,12 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		return err
 	}
 	slog.SetDefault(logger) // for code without a logger of its own, such as the file system
+	if hasTopicFlags(c) {
+		o.node = savedNode
+		if o.config, err = p.savedConfig(c.Context(), o.topic); err != nil {
+			return err
+		}
+	}
 	config, self, err := p.loadForRun(c, o, logger)
 	if err == nil {
 		err = setLevel(config.Node.LogLevel)
@@ -140,6 +160,9 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 				poll.Stop()
 				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data,
 					"took", time.Since(began).Round(time.Millisecond))
+				if hasTopicFlags(c) {
+					p.welcome(config, self, o.config)
+				}
 			}
 		case <-hangup:
 			reload()
@@ -172,7 +195,8 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 		o.node, _ = p.env("NYALA_NODE")
 	}
 	if o.config == "" {
-		return nil, none, errNoConfig
+		return nil, none, usageError("the configuration is missing: pass --config FILE, or set NYALA_CONFIG; " +
+			"to start without a file, pass --brokers HOST:PORT and --topic NAME")
 	}
 	overrides := []configs.Option{configs.MemoryLimit(status.MemoryLimit(o.machine)), configs.Doubts(func(f configs.Fault) {
 		logger.Warn("configuration may not mean what was intended", "line", f.Line, "what", f.Message, "hint", f.Hint)

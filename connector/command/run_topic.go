@@ -1,0 +1,272 @@
+package command
+
+// nyala run --brokers HOST --topic NAME, which needs no configuration file.
+//
+// The first start infers a configuration and saves it. From then on the node runs from that file like
+// any other node, and the flags are only compared with it. Inferring again at each start would be
+// simpler, but other records could yield another table.
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"nyala/configs"
+	"nyala/store/vfs"
+)
+
+const (
+	defaultData = "nyala-data"
+	savedName   = "nyala.yaml" // in the directory of --data, beside the node's own directory
+	savedNode   = "n1"
+
+	firstHTTPPort = 7481 // that of defaultServer
+	firstPeerPort = 7401
+	portsTried    = 50
+)
+
+// topicOptions are the flags of a node that has no file of the user's.
+type topicOptions struct {
+	inferOptions
+	data string
+	port int
+}
+
+var topicFlags = []string{"brokers", "topic", "schema-registry", "data", "port"}
+
+func (o *topicOptions) addFlags(c *cobra.Command) {
+	f := c.Flags()
+	f.StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
+	f.StringVar(&o.topic, "topic", "", "with --brokers: `name` of the topic to read")
+	f.StringVar(&o.registry, "schema-registry", "", "with --brokers: `URL` of the schema registry, for Avro, Protobuf or JSON Schema")
+	f.StringVar(&o.data, "data", defaultData, "with --brokers: `directory` for the rows and the saved configuration")
+	f.IntVar(&o.port, "port", 0, "with --brokers: HTTP `port` on 127.0.0.1 (default: 7481, or the next free one)")
+	for _, name := range topicFlags {
+		c.MarkFlagsMutuallyExclusive(name, "config")
+		c.MarkFlagsMutuallyExclusive(name, "node")
+	}
+}
+
+func hasTopicFlags(c *cobra.Command) bool { return slices.ContainsFunc(topicFlags, c.Flags().Changed) }
+
+// savedConfig returns the path of the configuration in the data directory, which it creates at the
+// first start.
+func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string, err error) {
+	o.topic = strings.TrimSpace(o.topic)
+	switch {
+	case strings.TrimSpace(o.data) == "":
+		return "", usageError("--data is empty, want a directory")
+	case o.port < 0 || o.port > 65535:
+		return "", usageError("--port %d: want 1 to 65535", o.port)
+	}
+	if o.data, err = (configs.ClusterNode{Data: o.data}).DataFolder(p.env); err != nil { // a shell leaves --data=~/x as it is
+		return "", usageError("--data: %w", err)
+	}
+	if o.data, err = filepath.Abs(o.data); err != nil {
+		return "", fmt.Errorf("--data: %w", err)
+	}
+	path = filepath.Join(o.data, savedName)
+	_, err = os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return path, p.saveInferred(ctx, o, path)
+	case err != nil:
+		return "", fmt.Errorf("--data: %w", err)
+	}
+	saved, err := configs.Load(path)
+	if err != nil {
+		return "", err
+	}
+	return path, o.checkAgainst(saved, path)
+}
+
+// savedHead is the start of a saved configuration. The path of the node's directory is absolute,
+// because a relative one would start an empty cluster in any other working directory.
+const savedHead = `# nyala run --brokers chose this configuration at its first start, and uses it at each further start.
+# You may edit it. It also works with: nyala run --config FILE --node n1
+cluster:
+  name: local
+  nodes:  # one node has no redundancy; list three for production
+    - {id: n1, peer: %s, http: %s, data: %s}
+`
+
+// saveInferred infers the configuration, and writes it to path. It creates nothing if that fails.
+func (p *program) saveInferred(ctx context.Context, o topicOptions, path string) error {
+	if len(o.brokers) == 0 || o.topic == "" {
+		return usageError("the first start needs both --brokers HOST:PORT and --topic NAME, because there is no %s yet", path)
+	}
+	peer, http, err := o.freeAddresses()
+	if err != nil {
+		return err
+	}
+	sections, err := p.propose(ctx, o.inferOptions)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf(savedHead, peer, http, configs.Written(filepath.Join(o.data, savedNode))) + o.kafkaText() +
+		withOwnGroups(sections, strings.ToLower(rand.Text()[:8]))
+	if _, err := configs.Parse(path, []byte(text), p.env, os.ReadFile); err != nil {
+		return err
+	}
+	if err := checkUnused(o.data); err != nil {
+		return err
+	}
+	private := vfs.PrivateOS() // the registry's URL may have a password
+	if err := vfs.MakeDir(private, o.data); err != nil {
+		return fmt.Errorf("--data: %w", err)
+	}
+	return vfs.ReplaceFile(private, path, []byte(text))
+}
+
+// checkUnused rejects a directory that has files. They may be a node's whose configuration was deleted,
+// and a new proposal need not fit its table.
+func checkUnused(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("--data: %w", err)
+	}
+	for _, e := range entries {
+		if name := e.Name(); name != "lost+found" && name != savedName+".tmp" { // the latter is left by a crash
+			return usageError("%s contains %s, but no %s: pass a new or empty directory as --data, or start an existing node with --config FILE",
+				dir, name, savedName)
+		}
+	}
+	return nil
+}
+
+var connectorNameLine = regexp.MustCompile(`(?m)^  - name: "?([^\s"]+).*\n`)
+
+// withOwnGroups gives each connector of a proposal a consumer group that ends with suffix. The default
+// group follows from the topic's name. A trial would thus join the group of a colleague's trial, or of
+// the production cluster, and take partitions away from it.
+func withOwnGroups(sections, suffix string) string {
+	const heading = "\nconnectors:\n"
+	tables, connectors, _ := strings.Cut(sections, heading)
+	group := "    consumer_group: nyala-${1}-" + suffix + "  # unique, so that it disturbs no other cluster that reads the topic\n"
+	return tables + heading + connectorNameLine.ReplaceAllString(connectors, "${0}"+group)
+}
+
+// freeAddresses chooses the node's addresses. They are saved, so they are not from the range in which
+// the kernel assigns ports to outgoing connections.
+func (o topicOptions) freeAddresses() (peer, http string, err error) {
+	if o.port == 0 {
+		http, err = firstFree(firstHTTPPort, portsTried, "")
+	} else {
+		http, err = firstFree(o.port, 1, "")
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("%w: choose another --port", err)
+	}
+	peer, err = firstFree(firstPeerPort, portsTried, http)
+	return peer, http, err
+}
+
+// firstFree returns the first loopback address, among some consecutive ports, on which nothing listens.
+func firstFree(first, ports int, except string) (address string, err error) {
+	for port := first; port < first+ports; port++ {
+		address = loopback(port)
+		if address == except {
+			continue
+		}
+		var l net.Listener
+		if l, err = net.Listen("tcp", address); err == nil {
+			return address, l.Close()
+		}
+	}
+	return "", err
+}
+
+func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
+
+// checkAgainst rejects flags that differ from the saved configuration, in which they would have no effect.
+func (o topicOptions) checkAgainst(saved *configs.Config, path string) error {
+	nodes := saved.Cluster.Nodes
+	if len(nodes) != 1 || nodes[0].ID != savedNode {
+		return usageError("%s does not describe the single node %s: start each of its nodes with --config FILE --node ID", path, savedNode)
+	}
+	if err := checkNotMoved(filepath.Join(o.data, savedNode), nodes[0].Data, path); err != nil {
+		return err
+	}
+	differs := func(flag, got, has string) error {
+		return usageError("got %s %s, but %s has %s: omit the flag, edit that file, or start another node with --data NEW_DIRECTORY",
+			flag, got, path, cmp.Or(has, "none"))
+	}
+	if o.port != 0 && nodes[0].HTTP != loopback(o.port) {
+		return differs("--port", fmt.Sprint(o.port), nodes[0].HTTP)
+	}
+	kafka := cmp.Or(saved.Kafka, &configs.Kafka{})
+	given := o.inferOptions
+	if len(given.brokers) == 0 {
+		given.brokers = kafka.Brokers
+	}
+	if len(o.brokers) > 0 || o.registry != "" {
+		flags, err := kafkaOfFlags(given) // for the same spelling
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(slices.Sorted(slices.Values(flags.Kafka.Brokers)), slices.Sorted(slices.Values(kafka.Brokers))) {
+			return differs("--brokers", strings.Join(o.brokers, ","), strings.Join(kafka.Brokers, ","))
+		}
+		if o.registry != "" && registryURL(flags.Kafka) != registryURL(kafka) {
+			return differs("--schema-registry", registryURL(flags.Kafka), registryURL(kafka))
+		}
+	}
+	var topics []string
+	for _, k := range saved.Connectors {
+		topics = append(topics, k.Topics...)
+	}
+	if o.topic != "" && !slices.Contains(topics, o.topic) {
+		return differs("--topic", o.topic, strings.Join(slices.Compact(topics), ", "))
+	}
+	return nil
+}
+
+func registryURL(k *configs.Kafka) string {
+	if k.SchemaRegistry == nil {
+		return ""
+	}
+	return k.SchemaRegistry.URL
+}
+
+// checkNotMoved rejects a directory that was moved or copied. Its configuration still has the old path,
+// where the node would start without rows, or would use the original's.
+func checkNotMoved(here, configured, path string) error {
+	rows, err := os.Stat(here)
+	if err != nil {
+		return nil // the node has never started, or the user has moved its files
+	}
+	if other, err := os.Stat(configured); err == nil && os.SameFile(rows, other) {
+		return nil
+	}
+	return usageError("the node's files are in %s, but %s has data: %s. If you have moved the directory, correct that path", here, path, configured)
+}
+
+// welcome says where the node is, and how to query its table.
+func (p *program) welcome(c *configs.Config, self configs.ClusterNode, path string) {
+	server := ""
+	if self.HTTP != defaultServer || p.getenv("NYALA_SERVER") != "" || p.getenv("NYALA_CONFIG") != "" {
+		server = " --server " + self.HTTP
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "Nyala is running until Ctrl-C. The same command continues where it stopped.\n\n")
+	fmt.Fprintf(&text, "  console        http://%s/\n  configuration  %s\n\nIn another terminal:\n\n", self.HTTP, path)
+	if len(c.Tables) > 0 {
+		table := c.Tables[0].Name
+		fmt.Fprintf(&text, "  %s scan %s --limit 5%s\n", os.Args[0], table, server)
+		// The name is quoted because it may be a keyword, such as order.
+		fmt.Fprintf(&text, "  %s sql%s 'select count(*) from \"%s\"'    # needs duckdb on the PATH\n", os.Args[0], server, table)
+	}
+	fmt.Fprintf(&text, "  %s status%s\n", os.Args[0], server)
+	fmt.Fprint(p.stdout, text.String())
+}

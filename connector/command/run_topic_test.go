@@ -1,0 +1,239 @@
+package command
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
+	"nyala/internal/wait"
+)
+
+// ordersTopic is a Kafka with the topics orders, which has records, and empty.
+type ordersTopic struct {
+	*testing.T
+	broker string
+	client *kgo.Client
+}
+
+func newOrdersTopic(t *testing.T) ordersTopic {
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "orders", "empty"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(kafka.Close)
+	k := ordersTopic{T: t, broker: kafka.ListenAddrs()[0]}
+	k.client, err = kgo.NewClient(kgo.SeedBrokers(k.broker), kgo.DefaultProduceTopic("orders"),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(k.client.Close)
+	k.produce(`{"id":1}`)
+	return k
+}
+
+// produce sends a value to each of the two partitions.
+func (k ordersTopic) produce(value string) {
+	records := []*kgo.Record{{Value: []byte(value)}, {Partition: 1, Value: []byte(value)}}
+	if err := k.client.ProduceSync(k.Context(), records...).FirstErr(); err != nil {
+		k.Fatal(err)
+	}
+}
+
+// trial is a node that nyala run has started without a file.
+type trial struct {
+	*testing.T
+	welcome string
+	scan    []string // the arguments of the first query that it suggests
+	done    chan int
+}
+
+func startTrial(t *testing.T, args ...string) *trial {
+	t.Helper()
+	n := &trial{T: t, done: make(chan int, 1)}
+	lines, stdout := io.Pipe()
+	var stderr bytes.Buffer
+	go func() {
+		noEnvironment := func(string) (string, bool) { return "", false }
+		n.done <- Main(append([]string{"run", "--memory", "256MiB"}, args...), nil, stdout, &stderr, noEnvironment, tools)
+		stdout.Close()
+	}()
+	for in := bufio.NewScanner(lines); !strings.Contains(n.welcome, " status"); {
+		if !in.Scan() {
+			t.Fatalf("it exited with the status %d: %s", <-n.done, &stderr)
+		}
+		n.welcome += in.Text() + "\n"
+		if words := strings.Fields(in.Text()); len(words) > 1 && words[1] == "scan" {
+			n.scan = words[1:]
+		}
+	}
+	return n
+}
+
+// awaitRows repeats the suggested query until it prints some rows.
+func (n *trial) awaitRows(rows int) {
+	n.Helper()
+	var r result
+	for range 1200 {
+		if r = nyala(nil, append(n.scan, "--format", "csv")...); strings.Count(r.stdout, "\n") == 1+rows {
+			return
+		}
+		wait.Sleep(n.Context(), 50*time.Millisecond)
+	}
+	n.Errorf("%s: got %+v, want %d rows", n.scan, r, rows)
+}
+
+// stopTrials stops all nodes of this process.
+func stopTrials(t *testing.T, trials ...*trial) {
+	t.Helper()
+	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range trials {
+		if status := <-n.done; status != exitDone {
+			t.Errorf("it exited with the status %d", status)
+		}
+	}
+}
+
+//nyala:slow
+func TestRunReadsATopicWithoutAFile(t *testing.T) {
+	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
+	k := newOrdersTopic(t)
+	t.Chdir(t.TempDir())
+	command := []string{"--brokers", k.broker, "--topic", "orders"}
+	first := startTrial(t, command...)
+	first.awaitRows(2)
+	path, _ := filepath.Abs("nyala-data/nyala.yaml")
+	saved, err := configs.Load(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"http://" + saved.Cluster.Nodes[0].HTTP + "/\n", path + "\n"} {
+		if !strings.Contains(first.welcome, want) {
+			t.Errorf("the welcome lacks %q:\n%s", want, first.welcome)
+		}
+	}
+	nyala(nil, append([]string{"run"}, command...)...).want(t, exitFailed, "", "in use by another process")
+
+	// A second trial finds other ports. In a shared consumer group, each would get only one partition.
+	const otherDirectory = `Ann's "${trial}", #2`
+	second := startTrial(t, append(command, "--data", otherDirectory)...)
+	k.produce(`{"id":2}`)
+	first.awaitRows(4)
+	second.awaitRows(4)
+	nyala(nil, "delete", "orders", "--where", "id = 1", "--yes", "--config", path).want(t, exitDone, "Deleted 2 rows", "Found")
+	stopTrials(t, first, second)
+	if _, err := os.Stat(filepath.Join(otherDirectory, "n1", "node.json")); err != nil {
+		t.Error(err)
+	}
+
+	// These records would yield another table. The deleted rows would return if it read the topic again.
+	k.produce(`{"id":"three"}`)
+	before, _ := os.ReadFile(path)
+	t.Chdir(t.TempDir())
+	again := startTrial(t, append(command, "--data", filepath.Dir(path))...)
+	again.awaitRows(4)
+	nyala(nil, "scan", "orders", "--where", "id = 1", "--count", "--config", path).want(t, exitDone, "0\n", "")
+	stopTrials(t, again)
+	if after, _ := os.ReadFile(path); !bytes.Equal(before, after) {
+		t.Errorf("the second start changed the configuration to\n%s", after)
+	}
+}
+
+func TestFailedFirstStartSavesNothing(t *testing.T) {
+	k := newOrdersTopic(t)
+	dir := filepath.Join(t.TempDir(), "data")
+	run := func(args ...string) result { return nyala(nil, append([]string{"run", "--data", dir}, args...)...) }
+	run("--topic", "orders").want(t, exitUsage, "", "needs both --brokers HOST:PORT and --topic NAME")
+	run("--brokers", k.broker).want(t, exitUsage, "", "needs both")
+	run("--brokers", k.broker, "--topic", "order").want(t, exitFailed, "", `has no topic "order"`)
+	run("--brokers", k.broker, "--topic", "empty").want(t, exitFailed, "", "has no records")
+	run("--brokers", k.broker, "--topic", "orders", "--port", "65536").want(t, exitUsage, "", "want 1 to 65535")
+	run("--brokers", k.broker, "--topic", "orders", "--config", "x.yaml").want(t, exitUsage, "", "cannot be used together")
+	_, taken, _ := net.SplitHostPort(k.broker)
+	run("--brokers", k.broker, "--topic", "orders", "--port", taken).want(t, exitFailed, "", "choose another --port")
+	if _, err := os.Stat(dir); err == nil {
+		t.Errorf("%s exists", dir)
+	}
+	if err := os.MkdirAll(filepath.Join(dir, "n1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	run("--brokers", k.broker, "--topic", "orders").want(t, exitUsage, "", "contains n1, but no nyala.yaml")
+}
+
+func TestFlagsMustAgreeWithTheSavedConfiguration(t *testing.T) {
+	dir, elsewhere := t.TempDir(), t.TempDir()
+	const rest = `kafka: {brokers: [a.invalid:9092, b.invalid:9093]}
+tables: [{name: orders, primary_key: [id], columns: [{name: id, type: int64}]}]
+connectors: [{name: orders, topics: [orders], table: orders}]
+`
+	save := func(data, more string) {
+		text := fmt.Sprintf(savedHead, "127.0.0.1:1", "127.0.0.1:2", configs.Written(data)) + more + rest
+		if err := os.WriteFile(filepath.Join(dir, savedName), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	run := func(args ...string) result { return nyala(nil, append([]string{"run", "--data", dir}, args...)...) }
+	save(filepath.Join(dir, "n1"), "")
+	run("--topic", "views").want(t, exitUsage, "", "nyala.yaml has orders: omit the flag")
+	run("--brokers", "a.invalid:9092").want(t, exitUsage, "", "has a.invalid:9092,b.invalid:9093")
+	run("--schema-registry", "http://r.invalid").want(t, exitUsage, "", "has none")
+	run("--port", "3").want(t, exitUsage, "", "has 127.0.0.1:2")
+
+	same := topicOptions{data: dir, port: 2, inferOptions: inferOptions{topic: " orders", brokers: []string{"b.invalid:9093", " a.invalid"}}}
+	for _, o := range []topicOptions{same, {data: dir}} {
+		if _, err := (&program{}).savedConfig(t.Context(), o); err != nil {
+			t.Errorf("%+v: %v", o, err)
+		}
+	}
+
+	save(filepath.Join(dir, "n1"), "    - {id: n2, peer: 127.0.0.1:3, http: 127.0.0.1:4, data: n2}\n")
+	run().want(t, exitUsage, "", "start each of its nodes with --config")
+	if err := os.Mkdir(filepath.Join(dir, "n1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, original := range []string{elsewhere, filepath.Join(elsewhere, "moved")} {
+		save(original, "")
+		run().want(t, exitUsage, "", "If you have moved the directory, correct that path")
+	}
+}
+
+func TestEachProposedConnectorGetsItsOwnGroup(t *testing.T) {
+	const sections = `# Inferred.
+tables:
+  - name: a
+    columns: [{name: id, type: int64}]
+    primary_key: [id]
+connectors:
+  - name: a  # a comment
+    topics: [t]
+    table: a
+  - name: "no"
+    topics: [u]
+    table: a
+`
+	text := oneNode + "kafka: {brokers: [k:9092]}\n" + withOwnGroups(sections, "x7")
+	c, err := configs.Parse("saved.yaml", []byte(text), nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if a, b := c.Connectors[0].ConsumerGroup, c.Connectors[1].ConsumerGroup; a != "nyala-a-x7" || b != "nyala-no-x7" {
+		t.Errorf("got the groups %s and %s", a, b)
+	}
+}
