@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/status"
 	"nyala/internal/codes"
 	"nyala/internal/inert"
 )
@@ -198,10 +199,9 @@ func (p *page) connectors(connectors []api.Connector) {
 			reasons = append(reasons, fmt.Sprintf("%s: skipped %s whose inner array is empty or absent; "+
 				"to keep their fields, add a connector whose rows is the outer array", c.Name, plural(c.Rowless, "enclosing element")))
 		}
-		for _, r := range c.Rescued {
-			if !r.IsWarning() { // a warning is printed at the top
-				reasons = append(reasons, c.Name+": "+r.String())
-			}
+		_, remarks := status.DescribeRescued(c.Rescued) // the warnings are printed at the top
+		for _, remark := range remarks {
+			reasons = append(reasons, c.Name+": "+remark)
 		}
 		if c.Late > 0 {
 			reasons = append(reasons, fmt.Sprintf("%s: %s records were skipped because they are older than the retention of %s",

@@ -179,11 +179,7 @@ func (m *mergedConnector) unreadFindings(because []Cause) (list []Finding) {
 
 // hints returns notes that do not affect the connector's health.
 func (m *mergedConnector) hints() (list []string) {
-	for _, r := range m.Rescued {
-		if r.IsWarning() {
-			list = append(list, r.String())
-		}
-	}
+	list, _ = DescribeRescued(m.Rescued)
 	if f := &m.filled; f.Rows >= filledRows && len(f.Empty) > 0 {
 		noun, path := "column ", "its path"
 		if len(f.Empty) > 1 {
