@@ -111,10 +111,11 @@ func TestDeadLetters(t *testing.T) {
 		w.exactlyOnce(map[int32][]int{0: want})
 		letters := strings.Join(w.rows(schema.DeadLettersTable), "\n")
 		for _, part := range []string{
-			"|0|3|app|app|", "|NULL|Z2FyYmFnZQ==|NULL|decode|bad_syntax: got no value at byte 0, want a JSON object|",
+			"|0|3|app|app|", "|NULL|Z2FyYmFnZQ==|NULL|decode|bad_syntax: got an unexpected character at byte 0, want a JSON object|",
 			"|0|7|app|app|", "|NULL|NULL|NULL|decode|no_value: ",
 			"|0|11|app|app|",
-			`|/w==|eyJ0ZW5hbnQiOjF9|[{"key":"h","value":"dg=="}]|decode|missing_value: column id: got no value at byte 0, want int64|`,
+			`|/w==|eyJ0ZW5hbnQiOjF9|[{"key":"h","value":"dg=="}]|decode|missing_value: column id: ` +
+				"got no value (the field is absent or null), want int64, because the column is in the primary key|",
 		} {
 			if !strings.Contains(letters, part) {
 				t.Errorf("no dead letter has %s:\n%s", part, letters)

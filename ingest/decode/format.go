@@ -330,7 +330,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 			k.AppendNull()
 		default:
 			row.Fault.Got = GotNothing
-			row.adviseMerge(i)
+			row.adviseMissing(i)
 			return row.Stop(MissingValue, i, 0, "")
 		}
 	}

@@ -43,9 +43,12 @@ func (row *Row) keepsAbsent(column int) bool {
 	return (c.Nullable || c.Default != nil && !slices.Contains(s.Key, column)) && !c.IsVersion && !slices.Contains(row.nulls, column)
 }
 
-// adviseMerge explains why a merge cannot keep a required column.
-func (row *Row) adviseMerge(column int) {
-	if row.Options.Op == batch.Merge && !slices.Contains(row.Options.Schema.Key, column) {
+// adviseMissing explains why a column must have a value.
+func (row *Row) adviseMissing(column int) {
+	switch {
+	case slices.Contains(row.Options.Schema.Key, column):
+		row.Fault.advice = ", because the column is in the primary key"
+	case row.Options.Op == batch.Merge:
 		row.Fault.advice = "; write: merge can keep only a column that is nullable or has a default, because the row may be new"
 	}
 }

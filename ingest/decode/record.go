@@ -84,6 +84,9 @@ func (e *BadRecord) Error() string {
 	if e.Column != "" {
 		column = "column " + e.Column + ": "
 	}
+	if e.Got == GotNothing { // what is absent has no position
+		return fmt.Sprintf("decode: %s: %sgot no value (the field is absent or null), want %s", e.Reason, column, e.Want)
+	}
 	return fmt.Sprintf("decode: %s: %sgot %s at byte %d, want %s", e.Reason, column, e.Got, e.At, e.Want)
 }
 
@@ -128,5 +131,5 @@ func DescribeJSON(s []byte, i int) string {
 	case n == 4:
 		return "null"
 	}
-	return GotNothing
+	return "an unexpected character"
 }

@@ -206,23 +206,23 @@ func TestShapes(t *testing.T) {
 		{`{"\u0069d":1,"k\u0069nd":"z"}`, `0|1|z|NULL|NULL|NULL|0.5`},
 		{`{"id":1,"extra":{"deep":[{"id":2},"]}"]},"ID":4}`, `0|1|none|NULL|NULL|NULL|0.5`},
 		{`{"id":1,"user":{}}`, `0|1|none|{}|NULL|NULL|0.5`},
-		{`{}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
-		{`{"id":null}`, `decode: missing_value: column id: got no value at byte 0, want int64`},
+		{`{}`, missingKey},
+		{`{"id":null}`, missingKey},
 		{`{"id":1,"user":5}`,
 			`decode: bad_type: column user_id: got a number of 1 characters at byte 15, want an object on the path to it`},
 		{`{"id":"secret"}`, `decode: bad_type: column id: got a string of 6 bytes at byte 6, want int64`},
-		{`{"id":1,}`, `decode: bad_syntax: got no value at byte 8, want a field name`},
+		{`{"id":1,}`, `decode: bad_syntax: got an unexpected character at byte 8, want a field name`},
 		{`{"id":1 "kind":"x"}`, `decode: bad_syntax: got a string of 4 bytes at byte 8, want , or }`},
-		{`{"id":1}x`, `decode: bad_syntax: got no value at byte 8, want nothing after the object`},
+		{`{"id":1}x`, `decode: bad_syntax: got an unexpected character at byte 8, want nothing after the object`},
 		{`{"id":1}{}`, `decode: bad_syntax: got an object at byte 8, want nothing after the object`},
 		{`{"id":1`, `decode: bad_syntax: got the end at byte 7, want , or }`},
 		{`{"id"`, `decode: bad_syntax: got the end at byte 5, want : after a field name`},
 		{`{"id":`, `decode: bad_syntax: column id: got the end at byte 6, want a value`},
-		{`{"id":1,"z":bad}`, `decode: bad_syntax: got no value at byte 12, want valid JSON`},
+		{`{"id":1,"z":bad}`, `decode: bad_syntax: got an unexpected character at byte 12, want valid JSON`},
 		{`[1]`, `decode: bad_syntax: got an array at byte 0, want a JSON object`},
 		{``, `decode: bad_syntax: got the end at byte 0, want a JSON object`},
 		{`null`, `decode: bad_syntax: got null at byte 0, want a JSON object`},
-		{"\xef\xbb\xbf{\"id\":1}", `decode: bad_syntax: got no value at byte 0, want a JSON object`},
+		{"\xef\xbb\xbf{\"id\":1}", `decode: bad_syntax: got an unexpected character at byte 0, want a JSON object`},
 		{"{\"id\":1,\"z\":\"\xff\"}", `decode: bad_utf8: got a malformed string at byte 12, want valid UTF-8`},
 		{`{"id":1,"z":"\udc00"}`, `decode: bad_utf8: got a string of 6 bytes at byte 12, want valid UTF-8`},
 	} {
@@ -307,7 +307,7 @@ func TestChanges(t *testing.T) {
 	}{
 		{two, `{"id":4,"kind":"k"}`, "2|4|k|NULL|NULL|NULL|NULL"}, {two, `{"nested":{"id":4},"kind":"k"}`, "2|4|k|NULL|NULL|NULL|NULL"},
 		{two, `{"nested":{"id":4},"kind":"k","id":5,"more":1}`, "2|5|k|NULL|NULL|NULL|NULL"},
-		{two, `{"kind":"k"}`, "decode: missing_value: column id: got no value at byte 0, want int64"},
+		{two, `{"kind":"k"}`, missingKey},
 		{two, `4`, "decode: bad_key: got a key of 1 bytes that is not an object at byte 0, want an object with the primary key's columns"},
 		{two, `{"id":"x"}`, "decode: bad_key: column id: got a string of 1 bytes at byte 6, want int64"},
 		{one, `abc`, "2|abc|00000000-0000-0000-0000-000000000000"}, {one, `"abc"`, "2|abc|00000000-0000-0000-0000-000000000000"},
@@ -385,3 +385,6 @@ func TestNoAllocation(t *testing.T) {
 		t.Errorf("%v allocations for %d records, want 0", n, len(events))
 	}
 }
+
+const missingKey = "decode: missing_value: column id: got no value (the field is absent or null), want int64, " +
+	"because the column is in the primary key"

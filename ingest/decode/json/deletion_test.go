@@ -78,7 +78,7 @@ func TestValuesThatSayDeleted(t *testing.T) {
 				"2|5|0"},
 			{`{"a":5,"v":1,"__deleted":"false"}`, "0|5|1"}, {`{"a":5,"v":1,"__deleted":false}`, "0|5|1"},
 			{`{"a":5,"v":1,"__deleted":"true","__deleted":null}`, "0|5|1"},
-			{`{"v":1,"__deleted":"true"}`, "decode: bad_key: column a: got no value at byte 0, want int64"},
+			{`{"v":1,"__deleted":"true"}`, "decode: bad_key: column a: got no value (the field is absent or null), want int64"},
 			{`{"a":5,"__deleted":"true"`, "decode: bad_syntax: got the end at byte 25, want , or }"},
 		} {
 			if got := decodeAll(t, o, &decode.Record{Value: []byte(c.value)}); got != c.want {

@@ -16,10 +16,10 @@ func TestWrappedValues(t *testing.T) {
 	for _, c := range []struct{ value, want string }{
 		{"\ufeff{\"id\":1}", row}, {"\ufeff \n{\"id\":1}\n", row}, {"{\"id\":1}\x00", row}, {"{\"id\":1}\n\x00\x00", row},
 		{header + `{"id":1}`, row}, {`"{\"id\":1}"`, row}, {` "{\u0022id\u0022: 1 }\n" ` + "\n", row},
-		{"\ufeff\ufeff{\"id\":1}", `bad_syntax: got no value at byte 3, want a JSON object`},
+		{"\ufeff\ufeff{\"id\":1}", `bad_syntax: got an unexpected character at byte 3, want a JSON object`},
 		{`"\"{\\\"id\\\":1}\""`, `bad_syntax: got a string of 18 bytes at byte 0, want a JSON object`},
 		{`"{\"id\":\"secret\"}"`, `bad_type: column id: got a string of 6 bytes in the JSON of a string at byte 0, want int64`},
-		{"{\"id\":1}\x00x", `bad_syntax: got no value at byte 8, want nothing after the object`},
+		{"{\"id\":1}\x00x", `bad_syntax: got an unexpected character at byte 8, want nothing after the object`},
 		{"\xff\xfe{\x00\"\x00i\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"{\x00\"\x00i\x00d\x00", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
 		{"\x00{\x00\"\x00i\x00d", `bad_syntax: got text in UTF-16 at byte 0, want JSON in UTF-8`},
