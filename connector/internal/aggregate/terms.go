@@ -5,6 +5,7 @@ package aggregate
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -119,12 +120,26 @@ func checkAggregate(t *term) error {
 		t.function, t.args = "count", nil
 		return nil
 	}
+	if t.asksForDistinct() {
+		return errors.New("a node cannot aggregate distinct values: use SQL, with nyala sql or the SQL gateway")
+	}
 	s, ok := aggregateFunctions[t.function]
 	if !ok {
 		return errors.New("want count, count(x), sum(x), min(x), max(x), avg(x) or last(x,time), where x is a column")
 	}
 	return s.check(t)
 }
+
+// asksForDistinct recognizes count(distinct x), and the names that other systems have for it. A column
+// that is itself named distinct is not followed by another word.
+func (t *term) asksForDistinct() bool {
+	if slices.Contains([]string{"distinct", "count_distinct", "countdistinct", "approx_count_distinct", "uniq"}, t.function) {
+		return true
+	}
+	return t.function != "" && distinctKeyword.MatchString(t.args[0])
+}
+
+var distinctKeyword = regexp.MustCompile(`(?i)^distinct\s+\S`)
 
 func (s signature) check(t *term) error {
 	if len(t.args) != s.args || slices.Contains(t.args, "") {

@@ -46,6 +46,10 @@ func TestFieldsAreNamedAsWritten(t *testing.T) {
 var badTerms = []struct{ groupBy, aggregates, want string }{
 	{"", " , ", "are empty"},
 	{"text,text", "", `have "text" twice`},
+	{"", "count(distinct text)", "use SQL, with nyala sql"},
+	{"", "SUM( DISTINCT i8 )", "use SQL, with nyala sql"},
+	{"", "count_distinct(text)", "use SQL, with nyala sql"},
+	{"", "count(distinct)", `has no column "distinct"`},
 	{"txt", "", `group_by: "txt": table t has no column "txt"`},
 	{"bucket(doc,10)", "", "want a timestamp, a date or an integer"},
 	{"sum(i8)", "", "want a column, or bucket"},
