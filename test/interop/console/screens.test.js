@@ -39,8 +39,8 @@ after(() => browser.close());
 test("rows keep their text and all their digits", async () => {
   await w.go("tables", /orders 4 /);
   await w.inspect("tables");
-  await w.go("rows/orders", "No rows match in the last hour");
-  await w.follow("Search all time");
+  await w.go("rows/orders", "The period hides all rows");
+  await w.follow("Show all time");
   await w.see("4 rows", "Rows per 60 min of placed");
   assert.deepEqual(await w.cells(".rows tbody tr"), [
     ["9223372036854775807", "2020-01-03T00:00:00Z", html, "123456789012345678901234567890123456.70", "null"],
@@ -70,7 +70,7 @@ test("rows keep their text and all their digits", async () => {
 
 test("a period selects rows, and stays in the URL", async () => {
   const ids = async () => (await w.cells(".rows tbody tr")).map((row) => row[0]);
-  await w.go("rows/orders", "No rows match in the last hour");
+  await w.go("rows/orders", "The period hides all rows");
   await w.pick("2020-01-01", "2020-01-03 00:00");
   await w.see("2 rows", /--where .* < .*2020-01-03T00:00:00Z/);
   await page.reload();
@@ -121,6 +121,83 @@ test("rows are grouped", async () => {
     .map((line) => line.split(","))
     .sort((a, b) => b[1] - a[1]);
   assert.deepEqual(await w.cells(".rows tbody tr"), largest.slice(0, 100));
+});
+
+test("an empty result says what hides the rows", async () => {
+  const hidden = "but none has its placed in the last hour. A period also hides the rows in which that column is null.";
+  await w.go("rows/orders", `The table has rows, ${hidden}`);
+  await w.inspect("rows-hidden");
+  for (const query of ["", "&group_by=note", "&aggregate=count"]) {
+    await w.go(`rows/orders?where=id = 2${query}`, `Some rows meet the condition, ${hidden}`); // its time is null
+    await w.follow("Show all time");
+    await w.see(/1 (row|group) .* --where 'id = 2' --(?!where)/);
+    assert.equal(await page.locator(".empty").count(), 0);
+    await w.go(`rows/orders?where=id = 3${query}`, "No rows match The table has rows, but none meets the condition, in any period");
+    assert.equal(await page.locator(".empty a").count(), 0);
+    await w.go(`rows/nyala.gaps?${query.replace("note", "topic")}`, "The table is empty");
+  }
+  await w.go("rows/events?to=2001-01-01", /none has its event_time in this period. Show all time/);
+  await w.go("rows/events?aggregate=count", "1 group");
+  assert.equal(await page.locator(".empty").count(), 0);
+
+  const probe = (url) => url.searchParams.get("limit") === "1" && url.searchParams.has("where");
+  await page.route(probe, (route) => route.abort());
+  await w.go("rows/orders?where=id = 1", "No rows match in the last hour", "column placed. The search outside it failed", "Show all time");
+  await page.unroute(probe);
+});
+
+test("groups by time are charted", async () => {
+  const specs = () => page.locator("nyala-chart").evaluateAll((all) => all.map(({ spec }) => ({ ...spec, format: null, zoom: null })));
+  await w.go("rows/orders?period=All time", "Rows per"); // its chart becomes the next screen's
+  await w.go("rows/orders?period=All time&group_by=note,bucket(placed,12h)&aggregate=count,max(id),max(note)", "4 groups");
+  await w.seeIn(".notes", "Only in the table: max(note).", "1 group whose time is null");
+  await w.seeIn(".legend", "2020-01-03 00:00:00", `${html} 9223372036854775807`, `"null" 0`);
+  assert.equal(await page.locator("main img, main script").count(), 0);
+  const [counts, ids] = await specs();
+  assert.deepEqual(counts.series.find((s) => s.label === '""').values, [0, 0, 1, 0, 0]);
+  assert.deepEqual(ids.series.find((s) => s.label === '""').texts, [null, null, "-9007199254740993", null, null]);
+  await w.inspect("rows-charts");
+
+  await w.go("rows/orders?from=2020-01-02 12:00&group_by=bucket(placed,1w)&aggregate=sum(amount)", "marks an incomplete bucket");
+  await w.seeIn(".legend", "2019-12-30 00:00:00 (incomplete) 123456789012345678901234567890123456.70");
+  await w.inspect("rows-chart-point");
+  await w.go("rows/orders?period=All time&group_by=placed", "count by placed");
+  await w.go("rows/orders?period=All time&group_by=note", "4 groups");
+  assert.deepEqual(await specs(), []);
+
+  await w.go("rows/events?group_by=bucket(event_time,2s),tenant", /Only 8 of \d+ series are drawn/);
+  await w.inspect("rows-chart-series");
+  await w.go("rows/events?group_by=bucket(event_time,1ms),bucket(tenant,100000)", /\d groups/);
+  const at = /as of (\S+)/.exec(await w.see())[1];
+  const total = (await specs())[0].series[0].values.reduce((a, b) => a + b);
+  assert.equal(String(total), await nyala("scan", "events", "--at", at, "--count"), "the chart has all pages of the table");
+
+  const grouped = (url) => url.searchParams.has("group_by");
+  await page.route(grouped, (route) => route.fulfill({ body: `[{"placed":"2020-01-01T00:00:00Z","count":1},` }));
+  await w.go("rows/orders?period=All time&group_by=placed", "ended its response early");
+  assert.deepEqual(await specs(), []);
+  await page.unroute(grouped);
+});
+
+test("references to the manual are links, unless the node lacks the page", async () => {
+  const guest = await Window.open(origin);
+  const problem = { cause: "test", severity: "ok", text: html, remedy: "replace the CA (docs/operate/security.md)" };
+  await guest.page.route("**/api/v1/overview", async (route) => {
+    const json = await (await route.fetch()).json();
+    await route.fulfill({ json: { ...json, problems: [{ ...problem, runbook: "docs/operate/runbooks.md#a-broken-link" }] } });
+  });
+  await guest.logIn(tokens.ops);
+  await guest.see(html, /Replace the CA \((?!docs)/, "Runbook: A broken link");
+  assert.equal(await guest.page.locator(".problems > li > div a").getAttribute("href"), "/docs/operate/security.md");
+  await guest.page.locator(".runbook summary").click();
+  await guest.inspect("overview-runbook");
+
+  await guest.page.route("**/console/manual?*", (route) => route.fulfill({ status: 404 }));
+  await guest.page.reload();
+  await guest.see("Replace the CA (docs/operate/security.md)", "Runbook: docs/operate/runbooks.md#a-broken-link");
+  assert.equal(await guest.page.locator(".problems a").count(), 0);
+  await guest.page.unrouteAll({ behavior: "ignoreErrors" });
+  await guest.close();
 });
 
 test("unknown addresses are errors, and stay text", async () => {
@@ -415,7 +492,7 @@ test("a token that may only read a table browses it, without a rejected request"
   await reader.see("Primary key id", "nyala.main");
   await reader.inspect("reader-table");
   await reader.follow("Browse rows");
-  await reader.follow("Search all time");
+  await reader.follow("Show all time");
   await reader.see("the newest 100 shown");
   await reader.go("rows/orders?period=All time&aggregate=max(id)", "9223372036854775807");
   for (const [right, ...paths] of [
@@ -445,16 +522,22 @@ test("a stopped partition", async () => {
 
 test("a node is down, and then the console's own", async () => {
   await control({ Kill: "n3" });
-  await w.go(
-    "",
-    "Node n3 is down",
-    "start it if it has stopped",
-    "docs/operate/runbooks.md#a-lost-node",
-    "2 of 3 up",
-    "16 lacking a replica",
-  );
+  await w.go("", "Node n3 is down", "start it if it has stopped", "Runbook: A lost node", "2 of 3 up", "16 lacking a replica");
   await w.see(/Gets No samples from n3 Requests – Errors 4xx ?– 5xx ?–/);
+  const runbook = page.locator(".runbook", { hasText: "A lost node" }).first();
+  await runbook.locator("summary").click();
+  await w.refreshed();
+  await w.seeIn(".runbook[open] pre", "nyala node remove n3");
   await w.inspect("overview-down");
+  const manual = await Window.open(origin); // without a token
+  for (const link of await runbook.locator("a[href^='/']").all()) {
+    const [path, anchor] = (await link.getAttribute("href")).split("#");
+    assert.equal((await manual.page.goto(origin + path)).status(), 200);
+    assert.equal(await manual.page.locator(anchor ? `[id="${anchor}"]` : "h1").count(), 1);
+  }
+  await manual.see("A lost node", "A lost quorum");
+  await manual.inspect("manual");
+  await manual.close();
   await w.go("tables/events", "Lacks a replica 12");
   await w.inspect("table-down");
   await page.locator(".grid a").first().click();
@@ -474,7 +557,7 @@ test("without a quorum", async () => {
   await page.goto("about:blank");
   const last = await Window.open(`https://${nodes.n2}`);
   await last.logIn(tokens.ops);
-  await last.see("no quorum", "1 of 3 up", "Last backup Unknown", "orders into orders No quorum");
+  await last.see("no quorum", "1 of 3 up", "Last backup Unknown", "orders into orders No quorum", "Runbook: A lost quorum");
   await last.inspect("overview-no-quorum");
   await last.go("nodes", /n1 Down/);
   await last.inspect("nodes-no-quorum");

@@ -4,11 +4,14 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { diagnose, lastBackup, split, subject } from "../../../connector/internal/http/console/static/advice.js";
-import { micros, nyala, timestamp } from "../../../connector/internal/http/console/static/format.js";
+import { anyNumber, micros, nyala, timestamp } from "../../../connector/internal/http/console/static/format.js";
 import { diskLasts, extend, recentRates, requestTimeline, timeline } from "../../../connector/internal/http/console/static/history.js";
 import { elements, members, parse } from "../../../connector/internal/http/console/static/json.js";
 import { parseTime, periodOf, rowPresets } from "../../../connector/internal/http/console/static/period.js";
+import { splitReferences } from "../../../connector/internal/http/console/static/references.js";
+import { causeOutsidePeriod } from "../../../connector/internal/http/console/static/screens/no-rows.js";
 import { agreement } from "../../../connector/internal/http/console/static/screens/tablet.js";
+import { countTerms, timeSeries } from "../../../connector/internal/http/console/static/series.js";
 import { sizeColumns, sizeStats } from "../../../connector/internal/http/console/static/sizes.js";
 
 let seed = 1;
@@ -201,4 +204,90 @@ test("cold and pending sizes appear only where there are some", () => {
   assert.deepEqual(sizeColumns([plain, due]).cells(due), ["5 B", "0 B", "4 B"]);
   assert.deepEqual(sizeStats(plain, "here"), [["Size", "1 B", "here"]]);
   assert.deepEqual(sizeStats(due, "here")[1], ["Cold", "0 B", "4 B more is due to move"]);
+});
+
+test("references to the manual are found in a sentence", () => {
+  const marked = (sentence) => splitReferences(sentence).map((part) => (part.isReference ? [part.text] : part.text));
+  const [page, section] = ["docs/operate/security.md", "docs/operate/cold.md#a-lost-object"];
+  assert.deepEqual(marked(`${page} (${section}).`), [[page], " (", [section], ")."]);
+  assert.deepEqual(marked("the bucket mydocs/a.md"), ["the bucket mydocs/a.md"]);
+});
+
+test("the period is blamed only if a row outside it meets the condition", async (t) => {
+  const responses = [new Response('[{"id":1}]'), new Response("[]"), new Response("", { status: 503 })];
+  const fetch = t.mock.method(globalThis, "fetch", async () => responses.shift());
+  const cause = (...where) => causeOutsidePeriod({ table: "users", where, at: "7" }, "id");
+  assert.deepEqual([await cause(), await cause("a"), await cause("a"), await cause("a")], ["period", "period", "condition", "unknown"]);
+  assert.equal(fetch.mock.calls[0].arguments[0], "/api/v1/tables/users/rows?where=a&at=7&columns=id&limit=1&format=json");
+});
+
+const day = (n) => new Date(n * 86400_000).toISOString().replace(".000", "");
+
+/** Returns the series of groups whose values are in the order of the fields. */
+function seriesOf(fields, groups, options = {}) {
+  const rows = groups.map((values) => new Map(fields.map((field, i) => [field, JSON.stringify(values[i])])));
+  const types = new Map(Object.entries({ t: "timestamp", d: "date", s: "string" }));
+  const groupBy = fields.filter((field) => !/^(count|sum|max)/.test(field)).join();
+  return timeSeries({ rows, groupBy, types, by: "t", period: { from: -Infinity, to: Infinity }, now: 2e9, ...options });
+}
+
+test("only numbers by time are charted", () => {
+  assert.deepEqual(["", "a", `bucket(t,1h), m['),'], "x,y"`].map(countTerms), [0, 1, 3]);
+  assert.equal(seriesOf(["s", "count"], [[day(1), 1]]), undefined);
+  assert.equal(seriesOf(["bucket(n,10)", "count"], [[10, 1]]), undefined);
+  assert.equal(seriesOf(["max(t)", "count"], [[day(1), 1]]), undefined);
+  assert.equal(seriesOf(["t", "max(s)"], [[day(1), "12"]]), undefined);
+  assert.equal(seriesOf(["t", "count"], [[null, 1]]), undefined);
+  assert.deepEqual(seriesOf(["d", "count"], [["1970-01-02", 1]]).times, [86400]);
+  assert.deepEqual([0, 1234, -0.25, 1.234e35, 1e-9].map(anyNumber), ["0", "1.23K", "-0.25", "1.23E35", "1E-9"]);
+});
+
+test("a missing bucket counts 0, and has no other value", () => {
+  const groups = [0, 1, 3, 1000].map((n) => [day(n), 2, n === 1 ? "NaN" : -1.5]);
+  for (const key of ["bucket(t,1d)", "t"]) {
+    const { times, charts, omitted } = seriesOf([key, "count", "sum(x)"], [[null, 5, 5], ...groups]);
+    assert.deepEqual(
+      times.map((t) => t / 86400),
+      [0, 1, 2, 3, 4, 999, 1000],
+    );
+    assert.deepEqual(charts[0].series[0].values, [2, 2, 0, 2, 0, 0, 2]);
+    assert.deepEqual(charts[1].series[0].values, [-1.5, null, null, -1.5, null, null, -1.5]);
+    assert.deepEqual(omitted, { series: 0, terms: [], timeless: 1, nonNumbers: true });
+  }
+  const days = (key, ...present) =>
+    seriesOf(
+      [key, "count"],
+      present.map((n) => [day(n), 1]),
+    ).times.map((t) => t / 86400);
+  assert.deepEqual(days("bucket(t,1mo)", 0, 31, 90), [0, 31, 59, 90]);
+  assert.deepEqual(days("t", 0, 31, 90), [0, 31, 59, 90]);
+  assert.deepEqual(days("t", 1, 3, 8), [1, 3, 8], "irregular times have no missing ones");
+});
+
+test("the largest series are drawn, under names that differ", () => {
+  const many = seriesOf(
+    ["s", "t", "sum(x)"],
+    Array.from({ length: 11 }, (_, i) => [`e${i}`, day(1), i % 2 ? i : -i]),
+  );
+  assert.deepEqual(
+    many.charts[0].series.map((s) => s.label),
+    ["e3", "e4", "e5", "e6", "e7", "e8", "e9", "e10"],
+  );
+  assert.equal(many.omitted.series, 3);
+  const similar = seriesOf(
+    ["t", "p.x", "count"],
+    [null, "null", "", 1, "1"].map((key) => [day(1), key, 1]),
+  );
+  assert.deepEqual(new Set(similar.charts[0].series.map((s) => s.label)), new Set(["null", '"null"', '""', "1", '"1"']));
+  const terms = ["max(s)", "count", "sum(a)", "sum(b)", "sum(c)", "sum(d)"];
+  assert.deepEqual(seriesOf(["t", ...terms], [[day(1), "a", 1, 1, 1, 1, 1]]).omitted.terms, ["max(s)", "sum(d)"]);
+});
+
+test("a bucket is incomplete if the period divides it, or it has not ended", () => {
+  const groups = [0, 1, 2].map((n) => [day(n), 1]);
+  const incomplete = (key, options) => seriesOf([key, "count"], groups, options).incomplete;
+  assert.deepEqual(incomplete("bucket(t,1d)", { period: { from: 1, to: 3 * 86400 - 1 } }), [true, false, true]);
+  assert.deepEqual(incomplete("bucket(t,1d)", { period: { from: 0, to: 3 * 86400 } }), [false, false, false]);
+  assert.deepEqual(incomplete("bucket(t,1d)", { now: 86400 }), [false, true, false]);
+  assert.deepEqual(incomplete("bucket(other,1d)", { period: { from: 1, to: Infinity } }), [false, false, false]);
 });

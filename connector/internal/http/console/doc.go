@@ -6,6 +6,9 @@
 // in static/screens that returns elements. static/dom.js merges those into the page, so that a refresh
 // keeps focus, selection and scroll position. No code parses HTML, and the page's policy forbids it.
 //
+// A problem's runbook is a section of the manual, which package manual provides. static/manual.js
+// shows it in place, and its links lead to the pages below /docs.
+//
 // The routes enforce the rights. The console only avoids requests that would be rejected, because each
 // rejection is a line in the audit log.
 //

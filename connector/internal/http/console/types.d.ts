@@ -303,18 +303,43 @@ type Row = Map<string, string>;
 interface ChartSpec {
   title: string;
   times: number[];
-  series: { label?: string; values: (number | null)[]; color?: string }[];
+  /** At the cursor, texts are shown in place of the rounded values. */
+  series: { label?: string; values: (number | null)[]; texts?: (string | null)[]; color?: string }[];
   format: (value: number) => string;
   approximate?: boolean[];
   /** The top of the axis is at least this. */
   least?: number;
   small?: boolean;
+  /** The series are named below the chart, where many fit. Approximate values are then those of incomplete buckets. */
+  legend?: boolean;
   /** The seconds that a bar spans. */
   bars?: number;
   /** The last value is not the current one, so the caption omits it. */
   past?: boolean;
   /** Called when the user has dragged over a span of time, in seconds since 1970. */
   zoom?: (from: number, to: number) => void;
+}
+
+interface ManualSection {
+  title: string;
+  body: ManualElement[];
+}
+
+/** An HTML element or, without a tag, a piece of text. */
+interface ManualElement {
+  tag?: string;
+  text?: string;
+  href?: string;
+  start?: string;
+  children?: ManualElement[];
+}
+
+interface ManualSpec {
+  /** A page and its anchor, as in the runbook of a problem. */
+  reference: string;
+  show: (section: ManualSection, reference: string) => Child;
+  /** Shown if the node cannot provide the section. */
+  fallback: Child;
 }
 
 /** A span of time in seconds since 1970, which includes from and excludes to. An open end is infinite. */

@@ -1,6 +1,6 @@
 // The element <nyala-chart>, which draws its property spec with uPlot.
 
-import { h, update } from "./dom.js";
+import { h, update, visible } from "./dom.js";
 import { clock, dateTime } from "./format.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
@@ -21,6 +21,9 @@ class Chart extends HTMLElement {
   #plot;
   #caption = h("div.caption");
   #area = h("div.plot");
+  #legend = h("div.legend");
+  /** What #plot was created for. uPlot cannot change it. */
+  #shape = "";
   #resizes = new ResizeObserver(() => this.#draw());
   #repaint = () => this.#plot?.redraw(true, true);
 
@@ -34,7 +37,7 @@ class Chart extends HTMLElement {
   }
 
   connectedCallback() {
-    this.replaceChildren(this.#caption, this.#area);
+    this.replaceChildren(this.#caption, this.#area, this.#legend);
     this.#describe();
     this.#resizes.observe(this.#area);
     dark.addEventListener("change", this.#repaint);
@@ -55,6 +58,12 @@ class Chart extends HTMLElement {
       values.map((v, i) => (approximate[i - 1] || approximate[i] || approximate[i + 1] ? v : null)),
     ]);
     const size = { width: this.#area.clientWidth, height: this.#area.clientHeight };
+    const { bars, legend, zoom } = this.#spec;
+    const shape = [!!bars, !!legend, !!zoom, ...series.map((s) => s.color)].join();
+    if (shape !== this.#shape) {
+      this.#plot?.destroy();
+      [this.#plot, this.#shape] = [undefined, shape];
+    }
     this.#plot ??= new uPlot({ ...size, ...this.#options() }, undefined, this.#area);
     if (size.width !== this.#plot.width) this.#plot.setSize(size);
     this.#plot.setData([times, ...lines]);
@@ -63,16 +72,24 @@ class Chart extends HTMLElement {
 
   /** Shows the values at the cursor, or else the latest. */
   #describe() {
-    const { title, times, series, format, bars, approximate, small, past } = this.#spec;
+    const { title, times, series, format, bars, approximate, small, past, legend } = this.#spec;
     const pointed = this.#plot?.cursor.idx ?? -1;
     const i = pointed >= 0 && pointed < times.length ? pointed : bars || past ? -1 : times.length - 1;
-    const values = series.map(({ label, values, color }) => {
+    const values = series.map(({ label, values, texts, color }) => {
       const value = values[i] ?? null;
-      const text = value === null ? "–" : (approximate?.[i] ? "≈ " : "") + format(value);
-      return h("span.value", null, label && h("small", null, h("i", { style: `background: var(--${color})` }), label), text);
+      const text = texts?.[i] ?? (value === null ? "–" : (approximate?.[i] ? "≈ " : "") + format(value));
+      const name = label && h("small", { title: legend && visible(label) }, h("i", { style: `background: var(--${color})` }), label);
+      return h("span.value", null, name, text);
     });
+    if (legend) {
+      const time = h("time", null, dateTime(times[i] * 1000), approximate?.[i] && " (incomplete)");
+      update(this.#caption, h("span.title", null, title));
+      update(this.#legend, time, h("span.values", null, values));
+      return;
+    }
     const time = i === pointed && i >= 0 && (bars ? dateTime : clock)(times[i] * 1000);
     update(this.#caption, h("span.title", null, title, time && !small && h("time", null, time)), h("span.values", null, i >= 0 && values));
+    update(this.#legend);
   }
 
   /** @param {import("uplot")} plot */
@@ -84,9 +101,8 @@ class Chart extends HTMLElement {
 
   /** @returns {Omit<import("uplot").Options, "width" | "height">} */
   #options() {
-    const { series, small, bars } = this.#spec;
+    const { series, small, bars, legend } = this.#spec;
     const axis = { show: !small, stroke: () => color("soft"), font: `12px ${getComputedStyle(this).fontFamily}`, ticks: { show: false } };
-    const half = () => (this.#spec.bars ?? 0) / 2;
     return {
       legend: { show: false },
       padding: small ? [3, 2, 2, 2] : [8, 28, 0, 0],
@@ -94,8 +110,8 @@ class Chart extends HTMLElement {
       cursor: { y: false, drag: { x: !!this.#spec.zoom, y: false, setScale: false, dist: 8 }, points: { show: false }, sync },
       hooks: { setCursor: [() => this.#describe()], setSelect: [(plot) => this.#zoom(plot)] },
       scales: {
-        x: { range: () => [(this.#spec.times[0] ?? 0) - half(), (this.#spec.times.at(-1) ?? 1) + half()] },
-        y: { range: (_, __, max) => [0, Math.max((max ?? 0) * 1.1, this.#spec.least ?? 1)] },
+        x: { range: () => timeRange(this.#spec) },
+        y: { range: (_, min, max) => valueRange(min ?? 0, max ?? 0, this.#spec.least ?? 1) },
       },
       axes: [
         { ...axis, size: 26, space: 84, grid: { show: false }, values: (_, splits, _i, _space, step) => splits.map((s) => tick(s, step)) },
@@ -104,14 +120,36 @@ class Chart extends HTMLElement {
       series: [
         {},
         ...series.flatMap(({ color: name = "accent" }) => {
-          const line = { stroke: () => color(name), width: 1.5, points: { show: false, size: 4, fill: () => color(name), filter: alone } };
+          const points = { show: false, size: legend ? 7 : 4, fill: () => color(name), filter: alone };
+          const hollow = { ...points, width: 1.5, fill: () => color("card") };
+          const line = { stroke: () => color(name), width: 1.5, points };
           const fill = series.length === 1 ? () => `${color(name)}1c` : undefined;
           const bar = { paths: uPlot.paths.bars?.({ size: [0.85, 48] }), fill: () => color(name), width: 0, points: { show: false } };
-          return [bars ? bar : { ...line, fill }, { ...line, dash: [3, 3] }];
+          return [bars ? bar : { ...line, fill }, { ...line, dash: [3, 3], points: legend ? hollow : points }];
         }),
       ],
     };
   }
+}
+
+/**
+ * Leaves space for the outer bars, and around a single point.
+ * @param {ChartSpec} spec
+ * @returns {[number, number]}
+ */
+function timeRange({ times, bars = 0 }) {
+  const margin = bars / 2 || (times.length === 1 ? 2 * 86400 : 0);
+  return [(times[0] ?? 0) - margin, (times.at(-1) ?? 1) + margin];
+}
+
+/**
+ * Always includes 0.
+ * @param {number} min @param {number} max @param {number} least
+ * @returns {[number, number]}
+ */
+function valueRange(min, max, least) {
+  const [low, high] = [Math.min(min * 1.1, 0), Math.max(max * 1.1, least)];
+  return [low, high > low ? high : 1];
 }
 
 /** @param {number} seconds @param {number} step */

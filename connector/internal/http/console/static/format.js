@@ -11,6 +11,17 @@ const compactFormat = new Intl.NumberFormat("en-US", { notation: "compact", maxi
 /** @param {number} n */
 export const compact = (n) => compactFormat.format(n);
 
+const scientificFormat = new Intl.NumberFormat("en-US", { notation: "scientific", maximumSignificantDigits: 3 });
+
+/**
+ * Is compact, but stays short for numbers of any size.
+ * @param {number} n
+ */
+export function anyNumber(n) {
+  const extreme = n !== 0 && (Math.abs(n) >= 1e15 || Math.abs(n) < 0.001);
+  return extreme ? scientificFormat.format(n) : compact(n);
+}
+
 /** @param {number} n */
 export const rate = (n) => `${compact(n)}/s`;
 

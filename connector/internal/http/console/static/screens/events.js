@@ -2,6 +2,7 @@
 
 import { get } from "../api.js";
 import { ago, capital, dateTime } from "../format.js";
+import { withLinks } from "../manual.js";
 import { badge, empty, notice, paged, soft, table, tabs } from "../ui.js";
 
 /**
@@ -14,7 +15,13 @@ export async function events(c) {
   const kinds = ["node", "connector", "table", "export", "failure", "recovery", ...(c.overview.admin ? ["definition", "request"] : [])];
   const chosen = all.filter((e) => !c.query.get("kind") || e.kind === c.query.get("kind"));
   /** @param {(typeof all)[0]} e */
-  const row = (e) => [capital(e.text), badge("plain", capital(e.kind)), e.who, dateTime(e.time), soft(ago(e.time, c.overview.time))];
+  const row = (e) => [
+    withLinks(capital(e.text)),
+    badge("plain", capital(e.kind)),
+    e.who,
+    dateTime(e.time),
+    soft(ago(e.time, c.overview.time)),
+  ];
   const list = paged(c, chosen, 50, (some) => table(["*Event", "Kind", "Who", "Time (UTC)", "#Age"], some.map(row)));
   return {
     title: "Events",

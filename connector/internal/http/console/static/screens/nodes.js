@@ -4,6 +4,7 @@ import { actionButton } from "../action.js";
 import { path, post } from "../api.js";
 import { h } from "../dom.js";
 import { bytes, capital, count, duration, nyala, plural } from "../format.js";
+import { withLinks } from "../manual.js";
 import { badge, card, facts, meter, notice, section, soft, state } from "../ui.js";
 
 /**
@@ -61,7 +62,9 @@ function nodeCard(c, n) {
   const answers = n.state !== "down";
   const used = n.disk_total_bytes - n.disk_free_bytes;
   const syncs = c.history.samples.slice(-12).flatMap((s) => s.nodes[n.id]?.sync_seconds ?? []);
-  const reasons = [n.reason, n.memory, n.disk, n.disk_fault, n.reads].flatMap((text) => (text ? h("p", null, capital(text)) : []));
+  const reasons = [n.reason, n.memory, n.disk, n.disk_fault, n.reads].flatMap((text) =>
+    text ? h("p", null, withLinks(capital(text))) : [],
+  );
   const details = facts(
     ["Address", n.http],
     ["Rack", n.rack],

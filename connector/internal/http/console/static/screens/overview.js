@@ -5,6 +5,7 @@ import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { bytes, capital, clock, compact, count, duration, plural, rate } from "../format.js";
 import { diskLasts, requestTimeline, timeline } from "../history.js";
+import { runbook, withLinks } from "../manual.js";
 import { periodParams, zoom } from "../period.js";
 import { totalBytes } from "../sizes.js";
 import { badge, href, link, section, severityTone, soft, stats } from "../ui.js";
@@ -50,13 +51,18 @@ function item(p) {
   const [screen, effects] = [subject(p), p.effects ?? []];
   const also = [...effects.slice(0, effectsShown).map((e) => split(e).text), ...(effects.length > effectsShown ? ["and more"] : [])];
   const lines = [
-    h("p.problem", null, text),
-    detail && h("p.soft", null, detail),
-    p.remedy && h("p", null, capital(p.remedy)),
-    p.runbook && h("p", null, `Runbook: ${p.runbook}`),
-    also.length > 0 && h("p.soft", null, `Also: ${also.join("; ")}`),
+    h("p.problem", null, withLinks(text)),
+    detail && h("p.soft", null, withLinks(detail)),
+    p.remedy && h("p", null, withLinks(capital(p.remedy))),
+    also.length > 0 && h("p.soft", null, withLinks(`Also: ${also.join("; ")}`)),
   ];
-  return h("li", null, h("div", null, lines), screen && h("a.button", { href: href(screen[1], screen[2]) }, screen[0]));
+  return h(
+    "li",
+    { "data-key": [p.cause, p.code, p.subject?.kind, p.subject?.name].join() }, // an open runbook stays with its problem
+    h("div", null, lines),
+    screen && h("a.button", { href: href(screen[1], screen[2]) }, screen[0]),
+    p.runbook && runbook(p.runbook),
+  );
 }
 
 /** @param {Problem[]} list @param {Tone} tone */

@@ -6,8 +6,11 @@ import { h } from "../dom.js";
 import { compact, count, duration, nyala, plural, timestamp } from "../format.js";
 import { cell } from "../json.js";
 import { barsOf, histogram, newest } from "../newest.js";
-import { periodLabel, periodOf, picker, rowPresets, zoom } from "../period.js";
-import { empty, field, href, link, message, needsRight, notice, paged, section, tabs, valuesOf, varied, visit } from "../ui.js";
+import { periodOf, picker, rowPresets, zoom } from "../period.js";
+import { timeSeries } from "../series.js";
+import { field, href, message, needsRight, notice, paged, section, tabs, valuesOf, varied, visit } from "../ui.js";
+import { groupCharts } from "./group-charts.js";
+import { anyMatch, causeOutsidePeriod, noRows } from "./no-rows.js";
 
 const shown = 100;
 /** Characters of a value. A download has all of it. */
@@ -43,7 +46,7 @@ export async function rows(c) {
   if (follow && performance.now() >= due) round++;
   const form = queryForm(c, detail, follow);
   const period = by && picker(c, rowPresets, `The period applies to the column ${by}. All its rows are scanned.`);
-  const result = await c.memo("result", follow && round, () => read(c, by).catch((error) => ({ error })));
+  const result = await c.memo("result", follow && round, () => read(c, detail, by).catch((error) => ({ error })));
   if ("error" in result) return { ...view, actions: period, body: [form, notice("bad", message(result.error))] };
 
   const { where, columns, group_by, at } = result;
@@ -99,9 +102,9 @@ function queryForm(c, detail, follow) {
 
 /**
  * All requests read the same instant.
- * @param {Context} c @param {string | undefined} by
+ * @param {Context} c @param {TableDetail} detail @param {string | undefined} by
  */
-async function read(c, by) {
+async function read(c, detail, by) {
   const { name: table, signal, query } = c;
   const began = performance.now();
   const text = (/** @type {string} */ name) => query.get(name) ?? "";
@@ -115,20 +118,41 @@ async function read(c, by) {
     at,
     rows: [any],
   } = await readRows(table, signal, { at: text("at"), columns, limit: 1 });
-  const where = [text("where")].filter(Boolean);
-  if (by) {
-    const { from, to } = periodOf(query, rowPresets, Number(BigInt(at) / 1000000n));
-    const bound = (/** @type {string} */ op, /** @type {number} */ t) =>
-      `${identifier(by)} ${op} ${literal(timestamp(BigInt(t) * 1000000n))}`;
-    if (Number.isFinite(from)) where.push(bound(">=", from));
-    if (Number.isFinite(to)) where.push(bound("<", to));
-  }
+  const now = Number(BigInt(at) / 1000000n);
+  const period = by ? periodOf(query, rowPresets, now) : { from: -Infinity, to: Infinity };
+  const condition = [text("where")].filter(Boolean);
+  const bounds = by ? boundsOf(by, period) : [];
+  const where = [...condition, ...bounds];
   const selection = { table, signal, where, at };
   const found = await (terms.aggregate ? readGroups(selection, terms) : readNewest(selection, by, [...(any?.keys() ?? [])]));
+
+  // Aggregates without groups are one row even if nothing matches, such as a count of 0 that only the period causes.
+  const probed = detail.schema.primary_key[0];
+  const ungrouped = !!terms.aggregate && !terms.group_by;
+  const matches = ungrouped && bounds.length ? await anyMatch(selection, probed) : found.total > 0;
+  /** @type {import("./no-rows.js").Cause | undefined} */
+  let noRowsCause;
+  if (!matches && !any) noRowsCause = "table";
+  else if (!matches) noRowsCause = bounds.length ? await causeOutsidePeriod({ ...selection, where: condition }, probed) : "condition";
+
   const took = performance.now() - began;
   due = performance.now() + 9 * took;
-  return { ...found, ...terms, where, columns, at, took, isEmpty: !any };
+  const series = timeSeries({ rows: found.rows, groupBy: terms.group_by, types: typesOf(detail), by, period, now });
+  return { ...found, ...terms, where, columns, at, took, noRowsCause, series, boundedBy: bounds.length ? by : undefined };
 }
+
+/**
+ * Returns the conditions that select a period.
+ * @param {string} by @param {Period} period
+ */
+function boundsOf(by, { from, to }) {
+  const bound = (/** @type {string} */ op, /** @type {number} */ t) =>
+    Number.isFinite(t) ? [`${identifier(by)} ${op} ${literal(timestamp(BigInt(t) * 1000000n))}`] : [];
+  return [...bound(">=", from), ...bound("<", to)];
+}
+
+/** @param {TableDetail} detail */
+const typesOf = (detail) => new Map(detail.schema.columns.map((k) => [k.name, k.type]));
 
 /**
  * @typedef {Omit<import("../newest.js").Selection, "by">} Selection
@@ -153,7 +177,8 @@ async function readNewest(s, by, names) {
 }
 
 /**
- * Reads all groups, because the node sorts them only by their keys. It rejects more than 100,000.
+ * Reads all groups, because the node sorts them only by their keys. It rejects more than 100,000. The request has no
+ * limit, and a truncated response is an error, so the charts never show a part of the result.
  * @param {Selection} s @param {Params} terms
  * @returns {Promise<Found>}
  */
@@ -164,18 +189,14 @@ async function readGroups({ table, signal, where, at }, terms) {
 
 /** @param {Context} c @param {TableDetail} detail @param {string | undefined} by @param {Result} r */
 function results(c, detail, by, r) {
-  if (!r.total) {
-    if (r.isEmpty) return empty("The table is empty", "Rows appear here as soon as a connector or a direct write adds them.");
-    const period = by ? periodLabel(c.query, rowPresets) : "All time";
-    if (period === "All time") return empty("No rows match", "Change the condition.");
-    const wider = link(varied(c, { period: "All time", from: "", to: "" }), "Search all time");
-    return empty(`No rows match in ${rowPresets.has(period) ? `the ${period.toLowerCase()}` : "this period"}`, wider);
-  }
-  const types = new Map(detail.schema.columns.map((k) => [k.name, k.type]));
+  const periodColumn = detail.schema.columns.find((k) => k.name === by);
+  const explanation = r.noRowsCause && noRows(c, r.noRowsCause, periodColumn);
+  if (!r.total) return explanation;
+  const types = typesOf(detail);
   const part = r.total > r.rows.length && `${by ? "the newest" : "any"} ${count(r.rows.length)} shown · `;
   const total = h("strong", null, plural(r.total, r.aggregate ? "group" : "row"));
   const summary = h("span", null, total, " · ", part, `${duration(r.took / 1000)} · as of ${timestamp(BigInt(r.at))}`);
-  if (r.aggregate) return groups(c, r, types, summary);
+  if (r.aggregate) return [explanation, r.series && groupCharts(c, r.series, r.boundedBy), groups(c, r, types, summary)];
   const title = `Rows per ${duration(r.bars?.width ?? 0)} of ${by}`;
   return [
     !!r.bars?.bars.length && chart({ ...barsOf(r.bars), title, format: compact, zoom: zoom(c) }),
