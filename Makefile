@@ -92,7 +92,7 @@ dist: nfpm ## all files of a release, in bin/dist; needs python3 with venv, a JD
 	@rm -rf $(BIN)/dist
 	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/dist wheel jar chart $(PLATFORMS)
 
-test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, file, dpkg-deb, rpm and systemd
+test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, git, psql, file, dpkg-deb, rpm and systemd
 	packaging/test $(VERSION) $(BIN)/dist $(PLATFORMS)
 
 .PHONY: image-context image image-sql test-containers test-monitoring
@@ -255,7 +255,7 @@ test-clients: ## the conformance suite, and the clients' pages through restarts;
 	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
 .PHONY: test-application
-test-application: ## the worked application and the tutorial, with DuckDB; needs curl and python3 with venv
+test-application: ## the worked application and the tutorial, with DuckDB; needs curl, psql and python3 with venv
 	$(GOTEST) -tags invariants -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi

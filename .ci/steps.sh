@@ -101,6 +101,7 @@ need() {
 		mkfs.ext4) packages+=(e2fsprogs) ;;
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
+		psql) packages+=(postgresql-client) ;;
 		python3) packages+=(python3 python3-venv) ;;
 		systemd-analyze) packages+=(systemd) ;;
 		fsfreeze | nsenter | setpriv | unshare) packages+=(util-linux) ;;

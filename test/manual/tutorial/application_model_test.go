@@ -17,6 +17,8 @@ type event struct {
 	ID     string    `json:"event_id"`
 	Action string    `json:"action"`
 	Amount money     `json:"amount,omitempty"`
+
+	Properties map[string]string `json:"properties"`
 }
 
 // money is a number of cents. Its text has two decimals.
@@ -75,6 +77,25 @@ func hourlyCSV(topic []event) string {
 		csv = fmt.Appendf(csv, "%s,%d,%s\n", key, events[key], revenue[key])
 	}
 	return string(csv)
+}
+
+// panelsCSV is the result of the dashboard's two queries. The first counts repeated records too.
+func panelsCSV(topic, kept []event, since time.Time) string {
+	revenue := map[string]money{}
+	for _, e := range topic {
+		if hour := e.Time.UTC().Truncate(time.Hour); e.Action == "buy" && !hour.Before(since) {
+			revenue[hour.Format("2006-01-02 15:04:05-07")] += e.Amount
+		}
+	}
+	csv := "time,revenue\n"
+	for _, hour := range slices.Sorted(maps.Keys(revenue)) {
+		csv += fmt.Sprintf("%s,%s\n", hour, revenue[hour])
+	}
+	users := map[string]map[int]bool{"free": {}, "pro": {}}
+	for _, e := range kept {
+		users[e.Properties["plan"]][e.User] = true
+	}
+	return csv + fmt.Sprintf("plan,users\nfree,%d\npro,%d\n", len(users["free"]), len(users["pro"]))
 }
 
 func newestIDs(kept []event, user, limit int) (ids []string) {

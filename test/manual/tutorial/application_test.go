@@ -22,11 +22,12 @@ const (
 	pageRecords = 5 * 1060 // what the page produces
 	startNode   = "nyala run --config nyala.yaml --node n1\n"
 	startBroker = "nyala demo broker\n"
+	runPanels   = "psql postgresql://shop@" + gatewayAddress + "/nyala --csv --file panels.sql"
 )
 
 // TestApplication follows the page. Its traffic is too regular to reveal a wrong query, so the test
 // then sends random events through crashes and restarts. After each, it compares the page's tables,
-// service and funnel with a model of the topic.
+// service, funnel and dashboard with a model of the topic. Some of the events belong to a cold range.
 func TestApplication(t *testing.T) {
 	if *python == "" && !*install {
 		t.Skip("needs Python and DuckDB: run make test-application")
@@ -40,6 +41,9 @@ func TestApplication(t *testing.T) {
 	ports := rig.FreePorts(t, len(addresses))
 	s := &shop{reader: newReader(t, ports, 3*pageTimeout), today: time.Now().UTC().Truncate(day), random: rand.New(rand.NewPCG(1, 2))}
 	s.follow(s.read("start/application"))
+	if objects, _ := filepath.Glob(s.dir + "/cold/*/*/*/*.parquet"); len(objects) == 0 {
+		t.Error("the page has moved no file to cold storage")
+	}
 	s.consume(pageRecords)
 	s.compare()
 	s.expectStatus("/users/999999", "404")
@@ -59,6 +63,7 @@ func TestApplication(t *testing.T) {
 
 	s.stopAll()
 	s.enter(startBroker + startNode + "python3 service.py\n")
+	s.enter("until nyala status; do sleep 1; done\nnyala sql --listen " + gatewayAddress + "\n")
 	s.produce(1000)
 	s.compare()
 	s.enter("until nyala status; do sleep 1; done\nnyala verify profiles\nnyala verify hourly\n")
@@ -102,6 +107,7 @@ func (s *shop) generate(n int) []byte {
 			ID:     fmt.Sprintf("%08x-0000-4000-8000-%012x", s.random.Uint32(), len(s.topic)),
 			Action: funnelSteps[s.random.IntN(len(funnelSteps))],
 		}
+		e.Properties = map[string]string{"plan": []string{"free", "pro"}[s.random.IntN(2)]}
 		if e.Action == "buy" {
 			e.Amount = money(s.random.IntN(10_000))
 		}
@@ -151,6 +157,8 @@ func (s *shop) compare() {
 	s.expect("nyala scan hourly --order key --format csv", hourlyCSV(s.topic))
 	s.expect("nyala scan events --count", fmt.Sprintln(len(kept)))
 	s.expect("nyala sql --format csv <funnel.sql", funnelCSV(kept))
+	// The oldest events within a week are at noon six days ago, and those before them are weeks old.
+	s.expect(s.local.Replace(runPanels), panelsCSV(s.topic, kept, s.today.Add(-7*day)))
 	for _, user := range []int{1, 10, s.topic[len(s.topic)-1].User} {
 		var response struct {
 			Newest []struct {

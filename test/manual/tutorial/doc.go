@@ -3,9 +3,9 @@
 //
 // A page's fenced blocks are its steps:
 //
-//	sh    Commands, which must succeed. A node, the broker and the application's service run in
-//	      the background. The comment "# Stop ID with Ctrl-C." or "# Stop all nodes ..." stops
-//	      nodes. $PID is the process id of n1.
+//	sh    Commands, which must succeed. A node, the broker, the SQL gateway and the application's
+//	      service run in the background. The comment "# Stop ID with Ctrl-C." or "# Stop all nodes ..."
+//	      stops nodes. $PID is the process id of n1.
 //	text  Lines that the preceding commands must print, in this order. Spacing and comments are
 //	      ignored, and "..." stands for any text.
 //	diff  An edit of the file that its first line names, as "--- FILE". A line "@@" separates hunks.

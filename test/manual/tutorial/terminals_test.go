@@ -14,14 +14,17 @@ import (
 
 var (
 	// opensTerminal matches a command that runs until it is stopped. One group has its name.
-	opensTerminal = regexp.MustCompile(`^(?:nyala run .*--node (\w+)|nyala demo (broker).*|python3 (service)\.py)\n`)
+	opensTerminal = regexp.MustCompile(`^(?:nyala run .*--node (\w+)|nyala demo (broker).*|python3 (service)\.py|nyala (sql) --listen .*)\n`)
 	stopsNode     = regexp.MustCompile(`^# Stop (\w+) .*Ctrl-C`)
 
 	// listeners are the addresses of the programs that are not nodes.
-	listeners = map[string]string{"broker": brokerAddress, "service": serviceAddress}
+	listeners = map[string]string{"broker": brokerAddress, "service": serviceAddress, "sql": gatewayAddress}
 )
 
-const killsNode = "kill -KILL $PID\n"
+const (
+	killsNode   = "kill -KILL $PID\n"
+	withoutFile = "nyala run --brokers " // starts the node n1
+)
 
 // terminalAction returns what to do for a line that starts or stops a background program, or nil.
 func (r *reader) terminalAction(line string) func() {
@@ -29,6 +32,8 @@ func (r *reader) terminalAction(line string) func() {
 		return func() { r.start(strings.Join(m[1:], ""), line) }
 	}
 	switch m := stopsNode.FindStringSubmatch(line); {
+	case strings.HasPrefix(line, withoutFile):
+		return func() { r.start("n1", line) }
 	case line == killsNode:
 		return func() { r.kill("n1") }
 	case m == nil:

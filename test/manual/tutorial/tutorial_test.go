@@ -26,6 +26,7 @@ const (
 
 	brokerAddress  = "127.0.0.1:9092"
 	serviceAddress = "127.0.0.1:8000"
+	gatewayAddress = "127.0.0.1:5432"
 )
 
 var (
@@ -36,13 +37,13 @@ var (
 	// addresses are those that the pages use. The first is the default of --server.
 	addresses = []string{
 		"127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483", "127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403",
-		brokerAddress, serviceAddress,
+		brokerAddress, serviceAddress, gatewayAddress,
 	}
 
 	// onlyReads matches a single command that may be repeated until records have reached the table.
-	onlyReads = regexp.MustCompile(`^nyala (scan|sql|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
+	onlyReads = regexp.MustCompile(`^nyala (scan|sql --format|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
 	// leavesNoState matches the tutorial's steps that a sequel does not depend on.
-	leavesNoState = regexp.MustCompile(`^nyala (config infer|sql|scan .*created_at).*\n$`)
+	leavesNoState = regexp.MustCompile(`^nyala (run --brokers|sql|scan .*created_at).*\n$`)
 )
 
 // Each page gets its own broker and directory, and starts where the tutorial ends. Without
@@ -56,7 +57,7 @@ func TestPagesPrintWhatTheyShow(t *testing.T) {
 			t.Run(page, func(t *testing.T) {
 				r := newReader(t, ports[i*len(addresses):], pageTimeout)
 				if page != tutorial {
-					r.follow(slices.DeleteFunc(r.read(tutorial), func(s step) bool { return leavesNoState.MatchString(s.script) }))
+					r.follow(lastingSteps(r.read(tutorial)))
 				}
 				r.follow(r.read(page))
 			})
@@ -65,13 +66,24 @@ func TestPagesPrintWhatTheyShow(t *testing.T) {
 	pages.Wait()
 }
 
+// lastingSteps shortens the tutorial for a sequel. It omits the first node, so there is none to stop.
+func lastingSteps(all []step) (steps []step) {
+	for _, s := range all {
+		if !leavesNoState.MatchString(s.script) {
+			s.script = strings.TrimPrefix(s.script, "# Stop n1 with Ctrl-C.\n")
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
 // reader follows pages in one directory.
 type reader struct {
 	*testing.T
 	ctx       context.Context
 	dir       string
 	local     *strings.Replacer         // from the addresses of the pages to free ones
-	terminals map[string]*child.Process // the programs in the background: "broker", "service", and nodes by id
+	terminals map[string]*child.Process // the programs in the background: those of listeners, and nodes by id
 }
 
 func newReader(t *testing.T, ports []int, timeout time.Duration) *reader {
@@ -88,6 +100,7 @@ func onPorts(ports []int) *strings.Replacer {
 	pairs := []string{
 		"nyala demo broker", fmt.Sprint("nyala demo broker --port ", broker),
 		"nyala demo produce", fmt.Sprint("nyala demo produce --brokers 127.0.0.1:", broker),
+		"--topic orders\n", fmt.Sprintf("--topic orders --port %d\n", ports[0]),
 		`"127.0.0.1", 8000`, fmt.Sprint(`"127.0.0.1", `, service),
 	}
 	for i, address := range addresses {
@@ -167,6 +180,12 @@ func (r *reader) runBlock(s step) (out string) {
 		action()
 	}
 	out += r.run(pending)
+	if strings.HasPrefix(s.script, withoutFile) {
+		r.await(func() bool {
+			out = child.Tail(r.log("n1"), 100)
+			return hasLines(out, s.want)
+		})
+	}
 	if strings.Contains(s.script, "kill -HUP") {
 		r.await(func() bool { return strings.Contains(child.Tail(r.log("n1"), 100), "configuration reloaded") })
 	}
