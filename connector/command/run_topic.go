@@ -138,8 +138,8 @@ func checkUnused(dir string) error {
 	}
 	for _, e := range entries {
 		if name := e.Name(); name != "lost+found" && name != savedName+".tmp" { // the latter is left by a crash
-			return usageError("%s contains %s, but no %s: pass a new or empty directory as --data, or start an existing node with --config FILE",
-				dir, name, savedName)
+			return usageError("%s contains %s, but no %s: pass a new or empty directory as --data, "+
+				"or start an existing node with --config FILE", dir, name, savedName)
 		}
 	}
 	return nil
@@ -249,7 +249,8 @@ func checkNotMoved(here, configured, path string) error {
 	if other, err := os.Stat(configured); err == nil && os.SameFile(rows, other) {
 		return nil
 	}
-	return usageError("the node's files are in %s, but %s has data: %s. If you have moved the directory, correct that path", here, path, configured)
+	return usageError("the node's files are in %s, but %s has data: %s. If you have moved the directory, correct that path",
+		here, path, configured)
 }
 
 // welcome says where the node is, and how to query its table.

@@ -89,7 +89,8 @@ func (n *trial) awaitRows(rows int) {
 	n.Helper()
 	var r result
 	for range 1200 {
-		if r = nyala(nil, append(n.scan, "--format", "csv")...); strings.Count(r.stdout, "\n") == 1+rows {
+		r = nyala(nil, append(n.scan, "--format", "csv")...)
+		if strings.Count(r.stdout, "\n") == 1+rows {
 			return
 		}
 		wait.Sleep(n.Context(), 50*time.Millisecond)
@@ -196,7 +197,8 @@ connectors: [{name: orders, topics: [orders], table: orders}]
 	run("--schema-registry", "http://r.invalid").want(t, exitUsage, "", "has none")
 	run("--port", "3").want(t, exitUsage, "", "has 127.0.0.1:2")
 
-	same := topicOptions{data: dir, port: 2, inferOptions: inferOptions{topic: " orders", brokers: []string{"b.invalid:9093", " a.invalid"}}}
+	same := topicOptions{data: dir, port: 2}
+	same.topic, same.brokers = " orders", []string{"b.invalid:9093", " a.invalid"}
 	for _, o := range []topicOptions{same, {data: dir}} {
 		if _, err := (&program{}).savedConfig(t.Context(), o); err != nil {
 			t.Errorf("%+v: %v", o, err)
