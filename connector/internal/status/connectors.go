@@ -109,6 +109,7 @@ func (s *Builder) mergeConnectors() {
 		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, Kafka: c.Kafka, State: api.ConnectorUnassigned,
 			Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
 		m.letterReader = definition.DeadLetterReader(c.Name, s.Config.Connectors, s.View)
+		m.rejectsSource = s.rejectsSource(c.Name)
 		worst := -1
 		for _, node := range s.Reports.Names {
 			if local, ok := s.Reports.Said[node].Connectors[c.Name]; ok {
@@ -192,7 +193,8 @@ type mergedConnector struct {
 	recent api.Recent
 	filled api.Filled
 
-	letterReader string // the connector that writes its dead letters to the same table, or ""
+	letterReader  string // the connector that writes its dead letters to the same table, or ""
+	rejectsSource bool   // a change of the source table turns its events into dead letters
 }
 
 func (m *mergedConnector) add(node string, f api.NodeConnector) {

@@ -225,6 +225,10 @@ func (m *mergedConnector) rejectedFinding(severity string) Finding {
 		remedy = "fix the producer, the column's type or the connector's settings. Connector " + m.letterReader + " reads these dead " +
 			"letters from the dead_letter_topic, so replay only those that it rejects too"
 	}
+	if m.rejectsSource {
+		remedy = "follow the remedy for the change of its source table, and do not replay these dead letters, " +
+			"because that would change the order of the events"
+	}
 	return Finding{Cause: Cause{CauseBadRecord, m.Name}, Severity: severity, Because: []Cause{{CauseWork, ingest.WorkDeadLetter}},
 		Code: codes.DeadLetters, Text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()), Remedy: remedy}
 }

@@ -30,6 +30,14 @@ func (s *Builder) reportSources() {
 	}
 }
 
+// rejectsSource reports whether a connector rejects events because of their source table's name or key.
+func (s *Builder) rejectsSource(connector string) bool {
+	k, ok := s.View.Connector(connector)
+	return ok && slices.ContainsFunc(k.Mirror.Open(), func(c mirror.Change) bool {
+		return c.Kind == mirror.OtherKey || c.Kind == mirror.OtherTable
+	})
+}
+
 func sourceFinding(k *catalog.Connector, c mirror.Change) Finding {
 	what, remedy := k.Mirror.Earliest(c).Explain() // one seek must cover all partitions
 	f := Finding{

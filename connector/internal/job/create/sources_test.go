@@ -100,6 +100,8 @@ func TestRemedyOfANewKey(t *testing.T) {
 			w.restart("n1")
 			w.AwaitStatusText(false, "the key of its source table shop.t has changed to (id, n)")
 		}
+		w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, 2, "id", "n"))
+		w.AwaitStatusText(false, "do not replay these dead letters")
 		w.WantColumn("events", "n", "0")
 		w.wantUnfollowed("events")
 
