@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -62,6 +63,6 @@ func rebuildCost(c *catalog.BeginRebuild, view *catalog.Snapshot, nodes control.
 		atOnce = max(1, min(len(nodes.Names)/c.Spec.Replicas, len(t.Partitions)*len(t.Partitions[0].Tablets)))
 	}
 	seconds := 1 + max(rows/copyRowsPerSecond, bytes/copyBytesPerSecond)/int64(atOnce)
-	return []string{space, fmt.Sprintf("copying its %s rows takes roughly %s on idle nodes: nyala job list shows the measured time left",
-		humanize.Comma(rows), progress.Time(seconds))}, err
+	return []string{space, fmt.Sprintf("copying its %s %s takes roughly %s on idle nodes: nyala job list shows the measured time left",
+		humanize.Comma(rows), english.PluralWord(int(rows), "row", ""), progress.Time(seconds))}, err
 }
