@@ -41,7 +41,7 @@ func (p *program) deadLettersCommand() *cobra.Command {
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "List the records that could not be stored as rows, with the reasons",
-		Long: `Lists the records that could not be stored as rows, with their source, the reason they were
+		Long: `Lists the records that could not be stored as rows, with their offset, the reason they were
 rejected, and their state:
 
   new        not replayed yet

@@ -296,9 +296,10 @@ func whyIgnored(l *load.Loader) string {
 func (p *program) deleteSourceCommand() *cobra.Command {
 	var yes, dryRun bool
 	c := &cobra.Command{
-		Use:     "delete-source TABLE SOURCE",
-		Short:   "Delete an abandoned source of direct writes",
-		Long:    "Deletes a source's sequence numbers, and frees its place among the table's sources. Its rows stay.",
+		Use:   "delete-source TABLE SOURCE",
+		Short: "Delete a named writer that is no longer used, but not its rows",
+		Long: `A table remembers the sequence numbers of each named writer, whose name the API calls source, and it
+has a limit of such writers. This command deletes the numbers of one writer. Its rows stay.`,
 		Example: "  nyala table delete-source events fixes",
 		Args:    arguments("TABLE", "SOURCE"),
 	}

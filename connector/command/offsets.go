@@ -30,7 +30,7 @@ func (p *program) offsetsCommand() *cobra.Command {
 
 func (p *program) printOffsets(offsets []api.Offset) error {
 	if len(offsets) == 0 {
-		fmt.Fprintln(p.stderr, "no source has a checkpoint yet: see nyala status for the state of the connectors")
+		fmt.Fprintln(p.stderr, "no partition has a checkpoint yet: see nyala status for the state of the connectors")
 		return nil
 	}
 	g := newGrid("CONNECTOR", "TOPIC", ">PARTITION", ">CHECKPOINT", ">WATERMARK", ">POSITION", ">END", ">LAG", "NODE", "STATE", "")

@@ -101,7 +101,7 @@ tables:
 	nyala(nil, "scan", "nosuch", "--server", addresses[1]).want(t, exitFailed, "", `nyala: there is no table "nosuch"`)
 	nyala(nil, "export", "events", "--to", t.TempDir(), "--server", addresses[1]).want(t, exitDone, "rows   0", "")
 	nyala(nil, "dead-letters", "list", "--server", addresses[1]).want(t, exitDone, "", "no dead letters")
-	nyala(nil, "offsets", "--server", addresses[1]).want(t, exitDone, "", "no source has a checkpoint yet")
+	nyala(nil, "offsets", "--server", addresses[1]).want(t, exitDone, "", "no partition has a checkpoint yet")
 	nyala(nil, "check", data).want(t, exitFailed, "", "in use by a running node")
 	nyala(nil, "run", "--config", config, "--node", "n1").want(t, exitFailed, "", "in use by another process")
 	// set by the second run

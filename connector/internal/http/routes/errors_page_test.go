@@ -50,7 +50,7 @@ var errorSections = []struct {
 		{"table_not_found", "no", "There is no such table."},
 		{"system_table", "no", "A system table cannot be written, dropped or verified."},
 		{"too_large", "no", "The request or its response exceeds a limit. Nothing was written. Split the request."},
-		{"busy", "yes", "The node is at a [limit](http.md#limits), or another request of the same source was in progress."},
+		{"busy", "yes", "The node is at a [limit](http.md#limits), or another request of the same named writer was in progress."},
 		{"not_ready", "yes", "The node is starting, stopping or finishing a purge, or the cluster is still being created or upgraded."},
 		{"stopping", "yes", "The node is stopping."},
 		{"no_quorum", "yes", "The node reaches no quorum of the catalog, or of a tablet that the request needs."},
@@ -80,7 +80,7 @@ var errorSections = []struct {
 		{"schema_changed", "no", "The `schema` of a get or a write is outdated, and nothing was written. Fetch it, and encode again."},
 		{"bad_row", "no", "A row does not fit the table. The message says which one. Nothing was written."},
 		{"unsupported_format", "no", "The body is Parquet, Feather or gzip, which only `nyala load` reads."},
-		{"not_written", "yes", "A write without a source has failed, and nothing of it was written."},
+		{"not_written", "yes", "A write without a `source` has failed, and nothing of it was written."},
 		{"write_unfinished", "yes", "Some or all of the rows may be in the table."},
 		{"table_rebuilding", "later", "A rebuild blocks this write, replay or change. Send it again after the rebuild."},
 		{"condition_failed", "no", "The condition `if` does not hold, and nothing was written. `row` has the stored row."},
@@ -88,11 +88,11 @@ var errorSections = []struct {
 			"A merge has written **all but the listed `rows`**: widen the column, and send only those."},
 		{"sequence_reused", "no", "The sequence number was used with another body or other options. Nothing was written."},
 		{"sequence_out_of_order", "no", "The number is too old to be remembered, or is not `contiguous`. Nothing was written."},
-		{"sequence_unfinished", "later", "Nothing was written, because the source's previous request is incomplete. " +
+		{"sequence_unfinished", "later", "Nothing was written, because the writer's previous request is incomplete. " +
 			"Send that one again, or cancel its job."},
-		{"sequence_cancelled", "no", "It was cancelled, or its source or column was deleted. It may be partly written. " +
+		{"sequence_cancelled", "no", "It was cancelled, or its named writer or column was deleted. It may be partly written. " +
 			"Use a higher number."},
-		{"too_many_sources", "no", "The table has its limit of sources. Delete one. Nothing was written."},
+		{"too_many_sources", "no", "The table has its limit of named writers. Delete one. Nothing was written."},
 	}},
 	{"Definition and connectors", "", []errorRow{
 		{"definition_rejected", "no", "The definition is invalid, or the cluster cannot change to it. Nothing was changed."},

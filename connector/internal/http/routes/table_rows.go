@@ -86,7 +86,7 @@ func (s *Routes) rowRoutes() []feature.Route {
 			Query: []openapi.Parameter{
 				openapi.OrEmpty("op", openapi.Enum{"upsert", "insert", "update", "delete", "merge"}, "The default is upsert."),
 				openapi.Optional("source", "", "A name for the writer. With `sequence`, it makes the request idempotent."),
-				openapi.Optional("sequence", openapi.Count, "Higher for each new request of the source."),
+				openapi.Optional("sequence", openapi.Count, "Higher for each new request of the named writer."),
 				openapi.DryRun,
 				openapi.Optional("contiguous", false,
 					"Reject a gap: `sequence` may be at most the last one plus its number of rows, and at first 0."),
@@ -100,7 +100,7 @@ func (s *Routes) rowRoutes() []feature.Route {
 					"A condition on the stored row, for a request with one row. If it does not hold, the status is 412."),
 				openapi.Optional("returning", false, "Respond with the rows that result from a merge or an update."),
 				openapi.Optional("nonce", "",
-					"Any text. A retry must have the same, so equal rows of two writers with one source are not a retry."),
+					"Any text. A retry must have the same, so equal rows of two writers with one name are not a retry."),
 				openapi.Optional("keep_nulls", false, "In JSON, null stays null in a nullable column, instead of taking its default."),
 			},
 			Headers: []openapi.Parameter{
@@ -109,10 +109,10 @@ func (s *Routes) rowRoutes() []feature.Route {
 			},
 		}),
 		feature.UserRoute(access.Write, "GET /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeSource, openapi.Operation{
-			ID: "getSource", Summary: "The recent writes of a source", Out: api.WriteSource{}, Lenient: true,
+			ID: "getSource", Summary: "The recent writes of a named writer", Out: api.WriteSource{}, Lenient: true,
 		}),
 		feature.UserRoute(access.Write, "DELETE /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeForget, openapi.Operation{
-			ID: "deleteSource", Summary: "Delete a source, but not its rows", Out: api.WriteSource{},
+			ID: "deleteSource", Summary: "Delete a named writer, but not its rows", Out: api.WriteSource{},
 		}),
 		{At: feature.Users, Need: access.User, Pattern: live.CatalogPath + "/", Serve: plain(s.Engines.Admitted(s.Engines.Catalog()))},
 		{At: feature.Users, Need: access.Keys, Pattern: objects, Serve: plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))},
