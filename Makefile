@@ -255,8 +255,8 @@ test-clients: ## the conformance suite, and the clients' pages through restarts;
 	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
 .PHONY: test-application
-test-application: ## the worked application and the tutorial, with DuckDB; needs curl, psql and python3 with venv
-	$(GOTEST) -tags invariants -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
+test-application: ## the worked application and the tutorial, with DuckDB and Apache Kafka; needs curl, psql, python3 with venv, a JDK and mvn
+	$(GOTEST) -tags invariants,kafka -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"

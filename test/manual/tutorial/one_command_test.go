@@ -21,9 +21,7 @@ var welcome = regexp.MustCompile(`(?s)console +http://(\S+)/\n.*In another termi
 // TestOneCommandReadsApacheKafka starts a node without a file, and runs the commands that it suggests.
 // The same command must then continue after a kill. packaging/test runs it with installed binaries.
 func TestOneCommandReadsApacheKafka(t *testing.T) {
-	server, err := kafka.Start(t.Context(), kafka.Options{})
-	rig.Check(t, err)
-	t.Cleanup(func() { rig.Check(t, server.Close()) })
+	server := rig.Kafka(t, kafka.Options{})
 	rig.Check(t, kafka.CreateTopic(t.Context(), server.Addr(), "shop.orders", 3))
 	installPrograms(t)
 	r := newReader(t, rig.FreePorts(t, len(addresses)), pageTimeout)
