@@ -1,5 +1,7 @@
 package main
 
+// The manual, as a part of the binary.
+
 import "embed"
 
 // manual has the pages that the console shows. It is here, because a package can embed only the

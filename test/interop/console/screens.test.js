@@ -124,7 +124,7 @@ test("rows are grouped", async () => {
 });
 
 test("an empty result says what hides the rows", async () => {
-  const hidden = "but none has its placed in the last hour. A period also hides the rows in which that column is null.";
+  const hidden = "but none in the last hour. The period applies to the column placed, and also hides the rows in which that is null.";
   await w.go("rows/orders", `The table has rows, ${hidden}`);
   await w.inspect("rows-hidden");
   for (const query of ["", "&group_by=note", "&aggregate=count"]) {
@@ -136,13 +136,13 @@ test("an empty result says what hides the rows", async () => {
     assert.equal(await page.locator(".empty a").count(), 0);
     await w.go(`rows/nyala.gaps?${query.replace("note", "topic")}`, "The table is empty");
   }
-  await w.go("rows/events?to=2001-01-01", /none has its event_time in this period. Show all time/);
+  await w.go("rows/events?to=2001-01-01", "none in this period. The period applies to the column event_time. Show all time");
   await w.go("rows/events?aggregate=count", "1 group");
   assert.equal(await page.locator(".empty").count(), 0);
 
   const probe = (url) => url.searchParams.get("limit") === "1" && url.searchParams.has("where");
   await page.route(probe, (route) => route.abort());
-  await w.go("rows/orders?where=id = 1", "No rows match in the last hour", "column placed. The search outside it failed", "Show all time");
+  await w.go("rows/orders?where=id = 1", "No rows match in the last hour", "column placed", "outside it failed", "Show all time");
   await page.unroute(probe);
 });
 

@@ -260,6 +260,7 @@ test("a missing bucket counts 0, and has no other value", () => {
       present.map((n) => [day(n), 1]),
     ).times.map((t) => t / 86400);
   assert.deepEqual(days("bucket(t,1mo)", 0, 31, 90), [0, 31, 59, 90]);
+  assert.deepEqual(days("bucket(t, 11h60m)", 0, 2), [0, 0.5, 1.5, 2]);
   assert.deepEqual(days("t", 0, 31, 90), [0, 31, 59, 90]);
   assert.deepEqual(days("t", 1, 3, 8), [1, 3, 8], "irregular times have no missing ones");
 });

@@ -25,7 +25,11 @@ func ServeManualPage(w http.ResponseWriter, r *http.Request, m *manual.Manual) e
 
 // ServeManualSection responds with the section that the parameter name refers to.
 func ServeManualSection(w http.ResponseWriter, r *http.Request, m *manual.Manual) error {
-	section, err := m.Section(r.URL.Query().Get("name"))
+	query, err := web.Parameters(r, "name")
+	if err != nil {
+		return err
+	}
+	section, err := m.Section(query.Get("name"))
 	if err != nil {
 		return manualError(err)
 	}

@@ -29,7 +29,9 @@ const reasonsMax = 100
 //go:embed *.html static
 var files embed.FS
 
-var pages = template.Must(template.New("").Funcs(template.FuncMap{"count": humanize.Comma, "withLinks": withLinks}).ParseFS(files, "*.html"))
+var functions = template.FuncMap{"count": humanize.Comma, "withLinks": withLinks}
+
+var pages = template.Must(template.New("").Funcs(functions).ParseFS(files, "*.html"))
 
 // contentTypes does not rely on the machine's MIME table, because browsers reject modules of another type.
 var contentTypes = map[string]string{

@@ -1,5 +1,7 @@
 package manual
 
+// The tree of elements in which the console's scripts get a section.
+
 import (
 	"encoding/xml"
 	"errors"
@@ -51,7 +53,8 @@ func decodeChildren(d *xml.Decoder) (children []Element, err error) {
 		case xml.CharData:
 			children = append(children, Element{Text: string(token)})
 		case xml.StartElement:
-			e := Element{Tag: token.Name.Local, Href: attribute(token, "href"), Start: attribute(token, "start"), id: attribute(token, "id")}
+			e := Element{Tag: token.Name.Local, Href: attribute(token, "href"), Start: attribute(token, "start")}
+			e.id = attribute(token, "id")
 			if e.Children, err = decodeChildren(d); err != nil {
 				return nil, err
 			}

@@ -1,5 +1,7 @@
 package manual
 
+// Finds the pages and sections that references name.
+
 import (
 	"errors"
 	"fmt"

@@ -3,20 +3,24 @@
 /** @typedef {{ seconds: number } | { months: number }} Width */
 
 /** @type {Record<string, number>} */
-const secondsIn = { ms: 0.001, s: 1, m: 60, h: 3600, d: 86400, w: 7 * 86400 };
+const secondsIn = { us: 1e-6, ms: 0.001, s: 1, m: 60, h: 3600, d: 86400, w: 7 * 86400 };
 /** @type {Record<string, number>} */
 const monthsIn = { mo: 1, y: 12 };
 
 /**
- * Parses a term such as bucket(event_time,5m). A bucket of integers has no unit, and is not one of time.
+ * Parses a term such as bucket(event_time,1h30m). A bucket of integers has no unit, and is not one of time.
  * @param {string} term
  * @returns {{ column: string, width: Width } | undefined}
  */
 export function timeBucket(term) {
-  const [, column, number, unit] = /^bucket\s*\(\s*(.+?)\s*,\s*(\d+)(ms|mo|[smhdwy])\s*\)$/i.exec(term) ?? [];
+  const [, column, interval] = /^bucket\s*\(\s*(.+?)\s*,\s*((?:[\d.]+(?:us|ms|mo|[smhdwy]))+)\s*\)$/i.exec(term) ?? [];
   if (!column) return undefined;
-  const [n, name] = [Number(number), unit.toLowerCase()];
-  return { column, width: name in monthsIn ? { months: n * monthsIn[name] } : { seconds: n * secondsIn[name] } };
+  let [months, seconds] = [0, 0];
+  for (const [, number, unit] of interval.matchAll(/([\d.]+)([a-z]+)/g)) {
+    months += Number(number) * (monthsIn[unit] ?? 0);
+    seconds += Number(number) * (secondsIn[unit] ?? 0);
+  }
+  return { column, width: months ? { months } : { seconds } };
 }
 
 /**
@@ -39,7 +43,7 @@ export function regularWidth(times) {
  * @param {number} start @param {Width} width @param {number} buckets
  */
 export function shift(start, width, buckets) {
-  if ("seconds" in width) return Math.round((start + buckets * width.seconds) * 1000) / 1000;
+  if ("seconds" in width) return Math.round((start + buckets * width.seconds) * 1e6) / 1e6;
   const date = new Date(start * 1000);
   return date.setUTCMonth(date.getUTCMonth() + buckets * width.months) / 1000;
 }

@@ -8,6 +8,9 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 /** Charts share the cursor, but not a drag. */
 const sync = { key: "charts", filters: { pub: (/** @type {string} */ type) => type !== "mousedown" && type !== "mouseup" } };
 
+/** uPlot's own steps end at 1e32, and it hides an axis for which it has none. A decimal may have 38 digits, and a float more. */
+const anySteps = Array.from({ length: 320 }, (_, i) => [1, 2, 5].map((digit) => Number(`${digit}e${i - 12}`))).flat();
+
 /** @param {string} name */
 const color = (name) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 
@@ -105,7 +108,7 @@ class Chart extends HTMLElement {
     const axis = { show: !small, stroke: () => color("soft"), font: `12px ${getComputedStyle(this).fontFamily}`, ticks: { show: false } };
     return {
       legend: { show: false },
-      padding: small ? [3, 2, 2, 2] : [8, 28, 0, 0],
+      padding: small ? [3, 2, 2, 2] : [8, legend ? 40 : 28, 0, 0],
       tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
       cursor: { y: false, drag: { x: !!this.#spec.zoom, y: false, setScale: false, dist: 8 }, points: { show: false }, sync },
       hooks: { setCursor: [() => this.#describe()], setSelect: [(plot) => this.#zoom(plot)] },
@@ -115,7 +118,14 @@ class Chart extends HTMLElement {
       },
       axes: [
         { ...axis, size: 26, space: 84, grid: { show: false }, values: (_, splits, _i, _space, step) => splits.map((s) => tick(s, step)) },
-        { ...axis, size: 56, space: 36, grid: { stroke: () => color("line"), width: 1 }, values: (_, s) => s.map(this.#spec.format) },
+        {
+          ...axis,
+          ...(legend && { incrs: anySteps }),
+          size: 56,
+          space: 36,
+          grid: { stroke: () => color("line"), width: 1 },
+          values: (_, splits) => splits.map(this.#spec.format),
+        },
       ],
       series: [
         {},

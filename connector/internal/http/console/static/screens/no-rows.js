@@ -42,13 +42,12 @@ export function noRows(c, cause, column) {
   }
   const label = periodLabel(c.query, rowPresets);
   const period = rowPresets.has(label) ? `the ${label.toLowerCase()}` : "this period";
-  const name = h("code", null, column.name);
+  const nulls = column.nullable && ", and also hides the rows in which that is null";
+  const scope = ["The period applies to the column ", h("code", null, column.name), nulls, "."];
   const allTime = h("a.button.primary", { href: varied(c, { period: "All time", from: "", to: "", page: "" }) }, "Show all time");
-  if (cause === "unknown") {
-    return empty(`No rows match in ${period}`, "The period applies to the column ", name, ". The search outside it failed.", allTime);
+  if (cause === "unknown") return empty(`No rows match in ${period}`, scope, " The search for rows outside it failed.", allTime);
+  if (c.query.get("where")) {
+    return empty("The period hides all matching rows", `Some rows meet the condition, but none in ${period}. `, scope, allTime);
   }
-  const subject = c.query.get("where") ? "Some rows meet the condition" : "The table has rows";
-  const nulls = column.nullable && " A period also hides the rows in which that column is null.";
-  const title = c.query.get("where") ? "The period hides all matching rows" : "The period hides all rows";
-  return empty(title, `${subject}, but none has its `, name, ` in ${period}.`, nulls, allTime);
+  return empty("The period hides all rows", `The table has rows, but none in ${period}. `, scope, allTime);
 }
