@@ -58,7 +58,7 @@ const ColdRunbook = "docs/operate/cold.md"
 
 var runbooks = map[string]string{
 	CauseNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", CauseNodeDown: "docs/operate/runbooks.md#a-lost-node",
-	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-instead",
+	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-at-a-bad-record",
 	CauseClock: "docs/operate/runbooks.md#a-wrong-clock", CauseRetention: "docs/operate/troubleshooting.md#overdue-retention",
 	CauseExpiry:       "docs/operate/expiry.md#when-expiry-is-overdue",
 	CauseScrub:        OverdueRunbook,
