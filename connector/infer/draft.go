@@ -69,6 +69,7 @@ type draft struct {
 	buckets         int
 	bucketsWhy      string
 	every, everyWhy string // range width; "" means no ranges
+	past            string // the range's bound for plausible times; "" means the default
 	source
 }
 
@@ -198,7 +199,11 @@ func (d *draft) table(p *page, name string) {
 	hashed := d.key
 	if d.every != "" {
 		hashed = d.key[1:]
-		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(cmp.Or(d.rangeBy, d.key[0]).Name), d.every), d.everyWhy)
+		settings := fmt.Sprintf("column: %s, every: %s", configs.Written(cmp.Or(d.rangeBy, d.key[0]).Name), d.every)
+		if d.past != "" {
+			settings += ", past: " + d.past
+		}
+		p.line("    range: {"+settings+"}", d.everyWhy)
 	}
 	if d.hashed != nil {
 		hashed = d.hashed

@@ -20,6 +20,9 @@ const (
 	eventLag = 7 * day
 	// dailyRecords is the number of records per day that justifies daily ranges.
 	dailyRecords = 1_000_000
+	// plausiblePast replaces the default of 1,024 ranges. With ranges of 30 days, that reaches back beyond
+	// 1970, so a time of 0 or in seconds would count as plausible.
+	plausiblePast = "3650d"
 )
 
 func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
@@ -34,6 +37,9 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 		by = d.newColumn(own.Type, "event_time")
 		by.add = configs.Add{From: configs.AddTime, Header: own.Name}.String()
 		by.why = own.Name + ", or the Kafka timestamp if that is missing or implausible"
+		if in.given == nil { // a given connector does not add this column
+			d.past = plausiblePast
+		}
 		d.everyWhy = own.Name + " is the time closest to the records' Kafka timestamps"
 		if d.time != "" {
 			d.everyWhy = own.Name + " is the time of each row"
