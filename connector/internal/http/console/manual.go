@@ -3,6 +3,7 @@ package console
 // The manual's pages, and its sections for the scripts.
 
 import (
+	"cmp"
 	"errors"
 	"html/template"
 	"net/http"
@@ -11,9 +12,9 @@ import (
 	"nyala/connector/web"
 )
 
-// ServeManualPage responds with the page {page} of the manual.
+// ServeManualPage responds with the page {page} of the manual, or with its contents.
 func ServeManualPage(w http.ResponseWriter, r *http.Request, m *manual.Manual) error {
-	page, err := m.Page("docs/" + r.PathValue("page"))
+	page, err := m.Page("docs/" + cmp.Or(r.PathValue("page"), "README.md"))
 	if err != nil {
 		return manualError(err)
 	}
