@@ -39,7 +39,11 @@ func TestConflictingFlagsAreNamed(t *testing.T) {
 }
 
 func TestMainHelpStartsWithTenEverydayCommands(t *testing.T) {
-	_, rest, _ := strings.Cut(nyala(nil, "--help").stdout, "\n\nEveryday commands:\n")
+	help := nyala(nil, "--help").stdout
+	if strings.Contains(help, ":\n\n") {
+		t.Errorf("a heading is empty:\n%s", help)
+	}
+	_, rest, _ := strings.Cut(help, "\n\nEveryday commands:\n")
 	group, _, _ := strings.Cut(rest, "\n\n")
 	var names []string
 	for line := range strings.Lines(group) {

@@ -79,6 +79,7 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 		&cobra.Group{ID: groupCluster, Title: "Operate a cluster:"},
 		&cobra.Group{ID: groupRare, Title: "Diagnose and repair (rarely needed):"},
 	)
+	root.SetHelpCommandGroupID(groupRare) // it is not listed, but without a group it would get an empty heading
 	add := func(group string, commands ...*cobra.Command) {
 		for _, c := range commands {
 			c.GroupID = group

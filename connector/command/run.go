@@ -52,7 +52,7 @@ func (p *program) runCommand() *cobra.Command {
 		Long: `With --brokers and --topic, it needs no file. It infers a table from the topic, starts one node on
 127.0.0.1, and reads the topic from its beginning. It saves the configuration as nyala.yaml in the
 directory of --data, so the same command continues later. It then logs only warnings and errors. If
-Kafka needs a login, write a file instead.
+Kafka or the registry needs a login, write a file instead.
 
 With --config, it runs one node of a cluster. All nodes can use the same configuration file. In a
 container with a memory limit, the default of node.memory follows that limit.
@@ -130,7 +130,9 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 		},
 	})
-	if err != nil {
+	if err != nil && hasTopicFlags(c) {
+		return withPortAdvice(err, o.config)
+	} else if err != nil {
 		return err
 	}
 	load := func() (*configs.Config, error) {

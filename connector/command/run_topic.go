@@ -19,6 +19,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -39,8 +40,9 @@ const (
 // topicOptions are the flags of a node that has no file of the user's.
 type topicOptions struct {
 	inferOptions
-	data string
-	port int
+	topics []string // each --topic; savedConfig accepts only one
+	data   string
+	port   int
 }
 
 var topicFlags = []string{"brokers", "topic", "schema-registry", "data", "port"}
@@ -48,7 +50,7 @@ var topicFlags = []string{"brokers", "topic", "schema-registry", "data", "port"}
 func (o *topicOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
-	f.StringVar(&o.topic, "topic", "", "with --brokers: `name` of the topic to read")
+	f.StringSliceVar(&o.topics, "topic", nil, "with --brokers: `name` of the topic to read")
 	f.StringVar(&o.registry, "schema-registry", "", "with --brokers: `URL` of the schema registry, for Avro, Protobuf or JSON Schema")
 	f.StringVar(&o.data, "data", defaultData, "with --brokers: `directory` for the rows and the saved configuration")
 	f.IntVar(&o.port, "port", 0, "with --brokers: HTTP `port` on 127.0.0.1 (default: 7481, or the next free one)")
@@ -63,8 +65,11 @@ func hasTopicFlags(c *cobra.Command) bool { return slices.ContainsFunc(topicFlag
 // savedConfig returns the path of the configuration in the data directory, which it creates at the
 // first start.
 func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string, err error) {
-	o.topic = strings.TrimSpace(o.topic)
+	o.topic = strings.TrimSpace(strings.Join(o.topics, ","))
 	switch {
+	case len(o.topics) > 1:
+		return "", usageError("got the topics %s, want one: add the others to the running node with nyala config infer and nyala apply --add",
+			o.topic)
 	case strings.TrimSpace(o.data) == "":
 		return "", usageError("--data is empty, want a directory")
 	case o.port < 0 || o.port > 65535:
@@ -94,7 +99,9 @@ func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string,
 // savedHead is the start of a saved configuration. The path of the node's directory is absolute,
 // because a relative one would start an empty cluster in any other working directory.
 const savedHead = `# nyala run --brokers chose this configuration at its first start, and uses it at each further start.
-# You may edit it. It also works with: nyala run --config FILE --node n1
+# You may edit it, and also start the node with: nyala run --config FILE --node n1
+# After you have changed a table's key or types, delete the directory n1 beside this file while the node is stopped.
+# That deletes all its rows, and the node then reads the topic again, as far as Kafka still has it.
 cluster:
   name: local
   nodes:  # one node has no redundancy; list three for production
@@ -115,14 +122,14 @@ func (p *program) saveInferred(ctx context.Context, o topicOptions, path string)
 		return err
 	}
 	text := fmt.Sprintf(savedHead, peer, http, configs.Written(filepath.Join(o.data, savedNode))) + o.kafkaText() +
-		withOwnGroups(sections, strings.ToLower(rand.Text()[:8]))
+		withUniqueNames(sections, strings.ToLower(rand.Text()[:5]))
 	if _, err := configs.Parse(path, []byte(text), p.env, os.ReadFile); err != nil {
 		return err
 	}
 	if err := checkUnused(o.data); err != nil {
 		return err
 	}
-	private := vfs.PrivateOS() // the registry's URL may have a password
+	private := vfs.PrivateOS() // as for the node's own files
 	if err := vfs.MakeDir(private, o.data); err != nil {
 		return fmt.Errorf("--data: %w", err)
 	}
@@ -145,16 +152,20 @@ func checkUnused(dir string) error {
 	return nil
 }
 
-var connectorNameLine = regexp.MustCompile(`(?m)^  - name: "?([^\s"]+).*\n`)
+// connectorNameLine captures at most 100 characters of a name, so that a longer name has space for a suffix.
+var connectorNameLine = regexp.MustCompile(`(?m)^  - name: "?([^\s"]{1,100}).*`)
 
-// withOwnGroups gives each connector of a proposal a consumer group that ends with suffix. The default
-// group follows from the topic's name. A trial would thus join the group of a colleague's trial, or of
-// the production cluster, and take partitions away from it.
-func withOwnGroups(sections, suffix string) string {
+// withUniqueNames appends a suffix to the name of each connector in a proposal. A connector's consumer group
+// follows from its name. With the topic's name alone, a trial would join the group of a colleague's trial,
+// or of the production cluster, and take partitions away from it.
+//
+// Setting consumer_group would leave the name short. But a user who renames the table and the connector
+// would keep that group, and the new connector would skip all records before the group's commits.
+func withUniqueNames(sections, suffix string) string {
 	const heading = "\nconnectors:\n"
 	tables, connectors, _ := strings.Cut(sections, heading)
-	group := "    consumer_group: nyala-${1}-" + suffix + "  # unique, so that it disturbs no other cluster that reads the topic\n"
-	return tables + heading + connectorNameLine.ReplaceAllString(connectors, "${0}"+group)
+	line := "  - name: ${1}-" + suffix + "  # unique, so that no other cluster shares its consumer group"
+	return tables + heading + connectorNameLine.ReplaceAllString(connectors, line)
 }
 
 // freeAddresses chooses the node's addresses. They are saved, so they are not from the range in which
@@ -195,11 +206,15 @@ func (o topicOptions) checkAgainst(saved *configs.Config, path string) error {
 	if len(nodes) != 1 || nodes[0].ID != savedNode {
 		return usageError("%s does not describe the single node %s: start each of its nodes with --config FILE --node ID", path, savedNode)
 	}
-	if err := checkNotMoved(filepath.Join(o.data, savedNode), nodes[0].Data, path); err != nil {
+	if saved.Access != nil {
+		return usageError("%s has an access section: start the node with --config FILE --node %s", path, savedNode)
+	}
+	if err := checkNotMoved(o.data, nodes[0].Data, path); err != nil {
 		return err
 	}
 	differs := func(flag, got, has string) error {
-		return usageError("got %s %s, but %s has %s: omit the flag, edit that file, or start another node with --data NEW_DIRECTORY",
+		// It does not suggest editing the file, because the records of another topic would join the table's rows.
+		return usageError("got %s %s, but %s has %s: add --data NEW_DIRECTORY to start another node, or omit %[1]s to continue this one",
 			flag, got, path, cmp.Or(has, "none"))
 	}
 	if o.port != 0 && nodes[0].HTTP != loopback(o.port) {
@@ -240,17 +255,26 @@ func registryURL(k *configs.Kafka) string {
 }
 
 // checkNotMoved rejects a directory that was moved or copied. Its configuration still has the old path,
-// where the node would start without rows, or would use the original's.
-func checkNotMoved(here, configured, path string) error {
-	rows, err := os.Stat(here)
+// where the node would start without rows, or would use those of the original.
+func checkNotMoved(dir, configured, path string) error {
+	here, err := os.Stat(dir)
 	if err != nil {
-		return nil // the node has never started, or the user has moved its files
+		return fmt.Errorf("--data: %w", err)
 	}
-	if other, err := os.Stat(configured); err == nil && os.SameFile(rows, other) {
+	there, err := os.Stat(filepath.Dir(configured))
+	if err == nil && os.SameFile(here, there) {
 		return nil
 	}
-	return usageError("the node's files are in %s, but %s has data: %s. If you have moved the directory, correct that path",
-		here, path, configured)
+	return usageError("%s has data: %s, which is not in %s. If you have moved the directory, correct that path. If it is a copy, "+
+		"start with a new directory instead, because two nodes with this file would share a consumer group", path, configured, dir)
+}
+
+// withPortAdvice explains why a node cannot listen at the addresses that its first start has saved.
+func withPortAdvice(err error, path string) error {
+	if !errors.Is(err, syscall.EADDRINUSE) {
+		return err
+	}
+	return fmt.Errorf("%w: stop the program that uses this port, or give peer and http other ports in %s", err, path)
 }
 
 // welcome says where the node is, and how to query its table.
@@ -259,15 +283,19 @@ func (p *program) welcome(c *configs.Config, self configs.ClusterNode, path stri
 	if self.HTTP != defaultServer || p.getenv("NYALA_SERVER") != "" || p.getenv("NYALA_CONFIG") != "" {
 		server = " --server " + self.HTTP
 	}
+	nyala := os.Args[0]
+	if strings.Contains(nyala, " ") {
+		nyala = "'" + strings.ReplaceAll(nyala, "'", `'\''`) + "'"
+	}
 	var text strings.Builder
 	fmt.Fprintf(&text, "Nyala is running until Ctrl-C. The same command continues where it stopped.\n\n")
 	fmt.Fprintf(&text, "  console        http://%s/\n  configuration  %s\n\nIn another terminal:\n\n", self.HTTP, path)
 	if len(c.Tables) > 0 {
 		table := c.Tables[0].Name
-		fmt.Fprintf(&text, "  %s scan %s --limit 5%s\n", os.Args[0], table, server)
+		fmt.Fprintf(&text, "  %s scan %s --limit 5%s\n", nyala, table, server)
 		// The name is quoted because it may be a keyword, such as order.
-		fmt.Fprintf(&text, "  %s sql%s 'select count(*) from \"%s\"'    # needs duckdb on the PATH\n", os.Args[0], server, table)
+		fmt.Fprintf(&text, "  %s sql%s 'select count(*) from \"%s\"'    # needs duckdb on the PATH\n", nyala, server, table)
 	}
-	fmt.Fprintf(&text, "  %s status%s\n", os.Args[0], server)
+	fmt.Fprintf(&text, "  %s status%s\n", nyala, server)
 	fmt.Fprint(p.stdout, text.String())
 }

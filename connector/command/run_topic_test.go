@@ -155,6 +155,22 @@ func TestRunReadsATopicWithoutAFile(t *testing.T) {
 	if after, _ := os.ReadFile(path); !bytes.Equal(before, after) {
 		t.Errorf("the second start changed the configuration to\n%s", after)
 	}
+
+	// A renamed connector must not continue at the commits of the former one.
+	renamed := strings.NewReplacer("name: orders", "name: sales", "table: orders", "table: sales").Replace(string(before))
+	if err := os.WriteFile(path, []byte(renamed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	taken, err := net.Listen("tcp", saved.Cluster.Nodes[0].Peer)
+	if err != nil {
+		t.Fatal(err)
+	}
+	nyala(nil, "run", "--data", filepath.Dir(path)).want(t, exitFailed, "", "other ports in "+path)
+	taken.Close()
+	sales := startTrial(t, "--data", filepath.Dir(path))
+	sales.scan = append(sales.scan, "--limit", "0")
+	sales.awaitRows(6)
+	stopTrials(t, sales)
 }
 
 func TestFailedFirstStartSavesNothing(t *testing.T) {
@@ -163,6 +179,7 @@ func TestFailedFirstStartSavesNothing(t *testing.T) {
 	run := func(args ...string) result { return nyala(nil, append([]string{"run", "--data", dir}, args...)...) }
 	run("--topic", "orders").want(t, exitUsage, "", "needs both --brokers HOST:PORT and --topic NAME")
 	run("--brokers", k.broker).want(t, exitUsage, "", "needs both")
+	run("--brokers", k.broker, "--topic", "empty", "--topic", "orders").want(t, exitUsage, "", "got the topics empty,orders, want one")
 	run("--brokers", k.broker, "--topic", "order").want(t, exitFailed, "", `has no topic "order"`)
 	run("--brokers", k.broker, "--topic", "empty").want(t, exitFailed, "", "has no records")
 	run("--brokers", k.broker, "--topic", "orders", "--port", "65536").want(t, exitUsage, "", "want 1 to 65535")
@@ -192,13 +209,13 @@ connectors: [{name: orders, topics: [orders], table: orders}]
 	}
 	run := func(args ...string) result { return nyala(nil, append([]string{"run", "--data", dir}, args...)...) }
 	save(filepath.Join(dir, "n1"), "")
-	run("--topic", "views").want(t, exitUsage, "", "nyala.yaml has orders: omit the flag")
+	run("--topic", "views").want(t, exitUsage, "", "nyala.yaml has orders: add --data NEW_DIRECTORY")
 	run("--brokers", "a.invalid:9092").want(t, exitUsage, "", "has a.invalid:9092,b.invalid:9093")
 	run("--schema-registry", "http://r.invalid").want(t, exitUsage, "", "has none")
 	run("--port", "3").want(t, exitUsage, "", "has 127.0.0.1:2")
 
 	same := topicOptions{data: dir, port: 2}
-	same.topic, same.brokers = " orders", []string{"b.invalid:9093", " a.invalid"}
+	same.topics, same.brokers = []string{" orders"}, []string{"b.invalid:9093", " a.invalid"}
 	for _, o := range []topicOptions{same, {data: dir}} {
 		if _, err := (&program{}).savedConfig(t.Context(), o); err != nil {
 			t.Errorf("%+v: %v", o, err)
@@ -207,11 +224,10 @@ connectors: [{name: orders, topics: [orders], table: orders}]
 
 	save(filepath.Join(dir, "n1"), "    - {id: n2, peer: 127.0.0.1:3, http: 127.0.0.1:4, data: n2}\n")
 	run().want(t, exitUsage, "", "start each of its nodes with --config")
-	if err := os.Mkdir(filepath.Join(dir, "n1"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	save(filepath.Join(dir, "n1"), "access: {ca_file: a, cert_file: b, key_file: c, secret_file: d, tokens_file: e}\n")
+	run().want(t, exitUsage, "", "has an access section")
 	for _, original := range []string{elsewhere, filepath.Join(elsewhere, "moved")} {
-		save(original, "")
+		save(filepath.Join(original, "n1"), "")
 		run().want(t, exitUsage, "", "If you have moved the directory, correct that path")
 	}
 }
@@ -230,7 +246,7 @@ connectors:
     topics: [u]
     table: a
 `
-	text := oneNode + "kafka: {brokers: [k:9092]}\n" + withOwnGroups(sections, "x7")
+	text := oneNode + "kafka: {brokers: [k:9092]}\n" + withUniqueNames(sections, "x7")
 	c, err := configs.Parse("saved.yaml", []byte(text), nil, nil)
 	if err != nil {
 		t.Fatal(err)
