@@ -68,8 +68,8 @@ func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string,
 	o.topic = strings.TrimSpace(strings.Join(o.topics, ","))
 	switch {
 	case len(o.topics) > 1:
-		return "", usageError("got the topics %s, want one: add the others to the running node with nyala config infer and nyala apply --add",
-			o.topic)
+		return "", usageError("got the topics %s, want one: add the others to the running node "+
+			"with nyala config infer and nyala apply --add", o.topic)
 	case strings.TrimSpace(o.data) == "":
 		return "", usageError("--data is empty, want a directory")
 	case o.port < 0 || o.port > 65535:

@@ -78,7 +78,8 @@ func TestPageWithoutScriptsLinksToTheManual(t *testing.T) {
 func TestManualStartsWithItsContents(t *testing.T) {
 	w := httptest.NewRecorder()
 	m := manual.New(fstest.MapFS{"docs/README.md": {Data: []byte("# All pages\n")}})
-	if err := ServeManualPage(w, httptest.NewRequest("GET", "/docs/", nil), m); err != nil || !strings.Contains(w.Body.String(), "All pages") {
+	err := ServeManualPage(w, httptest.NewRequest("GET", "/docs/", nil), m)
+	if err != nil || !strings.Contains(w.Body.String(), "All pages") {
 		t.Errorf("got %v, %s", err, w.Body)
 	}
 }

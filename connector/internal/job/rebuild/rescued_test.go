@@ -23,7 +23,8 @@ func TestRebuildMovesRescuedValues(t *testing.T) {
 		c.Send(0, `{"id":1,"n":0.25,"user":{"age":"7","mail":"m","card":1,"more":2}}`, `{"id":2,"n":1,"n":"text"}`,
 			`{"id":3,"n":3,"user":{"age":8},"card":4}`)
 		c.AwaitDecided("n1", 3)
-		c.WantWarning("n1", "rescued values that do not fit column n: 1; change its type to float64")
+		c.WantWarning("n1", "rescued values that do not fit column n: 2; for 1 of them (bad_type), change its type to string "+
+			"with nyala apply --rebuild; the rest (inexact) may still not fit")
 		if got := c.Metric("n1", "nyala_rescued_values_total"); got != 6 {
 			c.T.Errorf("the metric counts %v values, want 6", got)
 		}
