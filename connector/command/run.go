@@ -1,12 +1,11 @@
 package command
 
-// The nyala run command, with its runtime settings and signal handling.
+// The nyala run command: its flags, the start of the node, and the settings of Go's runtime.
 
 import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -28,11 +27,6 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/internal/status"
 	"nyala/store/vfs"
-)
-
-const (
-	stopLimit = 30 * time.Second       // timeout for a node to drain and close
-	readyPoll = 200 * time.Millisecond // interval between readiness checks
 )
 
 type runOptions struct {
@@ -85,9 +79,10 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP) // first, because by default it ends the process
 	defer signal.Stop(hangup)
+	fromTopic := hasTopicFlags(c)
 	var level slog.LevelVar
 	defaultLevel := "info"
-	if hasTopicFlags(c) {
+	if fromTopic {
 		defaultLevel = "warn" // so that the welcome stays on the screen
 	}
 	setLevel := func(ofFile string) error {
@@ -101,7 +96,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		return err
 	}
 	slog.SetDefault(logger) // for code without a logger of its own, such as the file system
-	if hasTopicFlags(c) {
+	if fromTopic {
 		o.node = savedNode
 		if o.config, err = p.savedConfig(c.Context(), o.topic); err != nil {
 			return err
@@ -115,13 +110,33 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		return err
 	}
 	o.node = self.ID // a reload must not follow a new host name
+	s := supervisor{self: self, logger: logger, began: time.Now(), hangup: hangup, setLevel: setLevel}
+	s.load = func() (*configs.Config, error) {
+		file, _, err := p.loadForRun(c, o, logger)
+		return file, err
+	}
+	if p.getenv("NYALA_WATCH_NODES") != "" {
+		s.watcher = &nodesWatcher{path: cmp.Or(o.config, p.getenv("NYALA_CONFIG")), load: s.load, nodes: config.Cluster.Nodes}
+	}
+	s.node, err = p.startNode(config, self.ID, o.machine, logger)
+	if fromTopic {
+		err = withPortAdvice(err, o.config)
+		s.onReady = func() { p.welcome(config, self, o.config) }
+	}
+	if err != nil {
+		return err
+	}
+	return s.run(c.Context())
+}
+
+// startNode starts a node on this machine's disks and network.
+func (p *program) startNode(config *configs.Config, id string, machine fs.FS, logger *slog.Logger) (*connector.Node, error) {
 	tuneRuntime(config.Node.MemoryBytes, p.env)
-	logger.Info("node starting", "node", self.ID, "version", Version(), "durability", config.Node.Durability,
+	logger.Info("node starting", "node", id, "version", Version(), "durability", config.Node.Durability,
 		"memory", config.Node.MemoryBytes, "memory_limit", debug.SetMemoryLimit(-1), "gomaxprocs", runtime.GOMAXPROCS(0))
-	ctx, began := c.Context(), time.Now()
-	node, err := connector.Start(connector.Options{
-		Config: config, Node: self.ID, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
-		Machine: o.machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped, Manual: p.manual,
+	return connector.Start(connector.Options{
+		Config: config, Node: id, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
+		Machine: machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped, Manual: p.manual,
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
@@ -130,61 +145,6 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 		},
 	})
-	if err != nil && hasTopicFlags(c) {
-		return withPortAdvice(err, o.config)
-	} else if err != nil {
-		return err
-	}
-	load := func() (*configs.Config, error) {
-		file, _, err := p.loadForRun(c, o, logger)
-		return file, err
-	}
-	reload := func() {
-		_ = node.Reload(func() (*configs.Config, error) { // it reports an error in the log and the status
-			file, err := load()
-			if err != nil {
-				return nil, err
-			}
-			return file, setLevel(file.Node.LogLevel)
-		})
-	}
-	watcher := nodesWatcher{path: cmp.Or(o.config, p.getenv("NYALA_CONFIG")), load: load, nodes: config.Cluster.Nodes}
-	var watch <-chan time.Time
-	if p.getenv("NYALA_WATCH_NODES") != "" {
-		watch = time.Tick(watchInterval)
-	}
-	poll := time.NewTicker(readyPoll)
-	defer poll.Stop()
-	for {
-		select {
-		case <-poll.C:
-			if node.Ready() {
-				poll.Stop()
-				logger.Info("node ready", "node", self.ID, "http", self.HTTP, "peer", self.Peer, "data", self.Data,
-					"took", time.Since(began).Round(time.Millisecond))
-				if hasTopicFlags(c) {
-					p.welcome(config, self, o.config)
-				}
-			}
-		case <-hangup:
-			reload()
-		case <-watch:
-			if changed, err := watcher.changed(); err != nil {
-				logger.Error("configuration not reloaded", "error", err)
-			} else if changed {
-				reload()
-			}
-		case <-node.Done():
-			if errors.Is(node.Err(), connector.ErrRemoved) { // requested by a user, so not a failure
-				logger.Warn("node was removed from the cluster", "node", self.ID, "next", "remove it from the configuration file")
-				return node.Close()
-			}
-			return fmt.Errorf("node %s failed: %w", self.ID, cmp.Or(node.Close(), node.Err()))
-		case <-ctx.Done():
-			logger.Info("node stopping", "node", self.ID, "within", stopLimit)
-			return stop(node, self.ID, logger)
-		}
-	}
 }
 
 // loadForRun loads the configuration, applies the flags as overrides, and looks up this node.
@@ -249,26 +209,6 @@ func (o runOptions) findNode(nodes []configs.ClusterNode) (int, error) {
 	}
 	return 0, usageError("the node id is missing: pass --node ID, or set NYALA_NODE; the host name %q is not one of %s",
 		host, strings.Join(ids, ", "))
-}
-
-// stop drains and closes the node. If a component hangs, for example on a failed disk, the process
-// exits after stopLimit. Acknowledged rows are already durable.
-func stop(node *connector.Node, id string, logger *slog.Logger) error {
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- node.Stop(ctx) }()
-	select {
-	case err := <-done:
-		if err != nil {
-			return fmt.Errorf("node %s stopped with an error: %w", id, err)
-		}
-		logger.Info("node stopped", "node", id, "took", time.Since(began).Round(time.Millisecond))
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("node %s did not stop within %s and was terminated: no acknowledged row is lost", id, stopLimit)
-	}
 }
 
 // On a machine with at most smallCores cores, GOMAXPROCS is twice the number of cores, and at least

@@ -100,7 +100,8 @@ func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string,
 // because a relative one would start an empty cluster in any other working directory.
 const savedHead = `# nyala run --brokers chose this configuration at its first start, and uses it at each further start.
 # You may edit it, and also start the node with: nyala run --config FILE --node n1
-# After you have changed a table's key or types, delete the directory n1 beside this file while the node is stopped.
+# Adding or widening a column keeps the rows. For other changes, see "Change a table" in the manual.
+# To start over instead, delete the directory n1 beside this file while the node is stopped.
 # That deletes all its rows, and the node then reads the topic again, as far as Kafka still has it.
 cluster:
   name: local
