@@ -40,6 +40,7 @@ type Client struct {
 	current   atomic.Int64 // the index of the node in use
 	schemas   sync.Map     // a table's path to its *schema
 	unflushed sync.Map     // the set of each *batcher that has rows
+	warnings  sync.Map     // a warningSource to the warning that was logged last
 }
 
 // New creates a client. It does not connect yet.

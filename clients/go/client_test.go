@@ -247,3 +247,28 @@ func TestInvalidArguments(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningsOfTheNodeAreLoggedOnce(t *testing.T) {
+	logged := captureLog(t)
+	written := func(warning string) http.HandlerFunc {
+		return reply(`{"rows":1,"timestamp":1,"warning":"` + warning + `"}`)
+	}
+	scanned := reply(`{"head":{"columns":[],"warning":"of a scan"},"resume":"a"}` + "\n" + `{"end":{"rows":0}}` + "\n")
+	table, _ := start(t, written("of a put"), ok, written("of a put"), scanned, written("of a writer"), ok)
+	for range 3 {
+		_, err := table.Put(t.Context(), row{1})
+		must(t, err)
+	}
+	for _, err := range table.Scan(t.Context(), Query{}) {
+		must(t, err)
+	}
+	w, err := table.NewWriter(t.Context(), WriterOptions{})
+	must(t, err)
+	must(t, w.Write(t.Context(), row{1}))
+	must(t, w.Close(t.Context()))
+	want := []string{"of a put table=t", "of a scan table=t", "of a writer table=t"}
+	lines := strings.Split(strings.TrimSpace(logged.String()), "\n")
+	if !slices.EqualFunc(lines, want, strings.HasSuffix) {
+		t.Errorf("got %q, want %q", lines, want)
+	}
+}

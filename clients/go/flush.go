@@ -56,7 +56,11 @@ func (b *batcher) sendPart(ctx context.Context) error {
 	b.part = cmp.Or(b.part, b.batch.count())
 	n, now := min(b.part, b.batch.count()), time.Now().Round(0) // the monotonic clock stops while a machine is suspended
 	o := WriteOptions{Op: b.options.Op, Source: b.source.name, Sequence: b.position.Load()}
-	r := b.writeRequest(o, b.schema, b.batch.first(n), new(Written))
+	var out struct {
+		Written // unused, but a response with invalid numbers must fail
+		Warning string
+	}
+	r := b.writeRequest(o, b.schema, b.batch.first(n), &out)
 	if b.options.Replay {
 		r.query.Set("contiguous", "true")
 	} else if !b.source.temporary && b.schema.addsWith(o.Op) {
@@ -70,6 +74,9 @@ func (b *batcher) sendPart(ctx context.Context) error {
 		}
 	}
 	err := b.client.do(ctx, r)
+	if out.Warning != "" {
+		b.reports = append(b.reports, func() { b.logWarning("rows", out.Warning) })
+	}
 	if r.uncertain {
 		b.source.uncertain, b.unknown = true, cmp.Or(b.unknown, now)
 	}

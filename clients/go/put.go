@@ -154,6 +154,7 @@ func (p *put) sendPart(ctx context.Context, body []byte) (Written, error) {
 	var out struct {
 		Written
 		Returned []json.RawMessage
+		Warning  string
 	}
 	r := p.writeRequest(p.options, p.schema, body, &out)
 	r.strictlyOnce = p.strictlyOnce
@@ -165,6 +166,7 @@ func (p *put) sendPart(ctx context.Context, body []byte) (Written, error) {
 	}
 	err := p.client.do(ctx, r)
 	p.uncertain = p.uncertain || r.uncertain
+	p.logWarning("rows", out.Warning)
 	p.returned, p.details = out.Returned, r.details
 	return out.Written, err
 }

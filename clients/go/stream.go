@@ -24,6 +24,7 @@ var errAbandoned = errors.New("nyala: the consumer has left the scan")
 // stream reads a scan. With yield, each attempt continues after the last one. Without, it collects the
 // rows, and each attempt starts again.
 type stream[R any] struct {
+	table endpoint
 	query Query
 	body  scanBody
 	yield func(R, error) bool
@@ -35,6 +36,7 @@ type stream[R any] struct {
 }
 
 func (s *stream[R]) run(ctx context.Context, t endpoint) error {
+	s.table = t
 	body, err := s.body.encode(s.query)
 	if err != nil {
 		return err
@@ -92,10 +94,12 @@ func (s *stream[R]) head(res *response, message map[string][]byte) (err error) {
 	var head struct {
 		Timestamp Timestamp
 		Columns   []*column
+		Warning   string
 	}
 	if s.row != nil || json.Unmarshal(message["head"], &head) != nil {
 		return errNotNyala
 	}
+	s.table.logWarning("scan", head.Warning)
 	s.page.At = head.Timestamp
 	if s.row, err = rowOf(head.Columns); err != nil || message["resume"] == nil || s.yield == nil {
 		return err

@@ -122,7 +122,7 @@ final class Batch {
     options.expired = () -> expired(start);
     Call call = routes.write(schema, body, options, deadline);
     try {
-      call.run(response -> Written.of(response.readObject()));
+      call.run(response -> routes.written(response.readObject()));
     } catch (ServerException e) {
       if (!e.code().equals("overflow")) {
         throw e;

@@ -14,7 +14,7 @@ final class Messages {
   private long rowCount;
 
   /** Reads the head. */
-  Messages(Exchange response) {
+  Messages(Exchange response, Warnings warnings) {
     this.response = response;
     Row message = read();
     while (message.isEmpty()) {
@@ -23,6 +23,7 @@ final class Messages {
     Row head = Json.field(message, "head", Row.class);
     timestamp = Json.integer(head, "timestamp");
     type = Column.rowOf(head);
+    warnings.log(head);
     resume = Json.optionalText(message, "resume");
   }
 

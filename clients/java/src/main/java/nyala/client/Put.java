@@ -108,7 +108,7 @@ final class Put extends Parts {
 
   private Written read(Exchange exchange) {
     response = exchange.readObject();
-    return Written.of(response);
+    return routes.written(response);
   }
 
   private void forbidRepeats(String risk) {

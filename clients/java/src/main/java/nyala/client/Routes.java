@@ -11,13 +11,17 @@ final class Routes {
   final Cluster cluster;
   final String table;
   final Combiner gets = new Combiner();
+  final Warnings scanWarnings;
 
+  private final Warnings writeWarnings;
   private final String path;
   private volatile Schema schema;
 
   Routes(Cluster cluster, String table) {
     this.cluster = cluster;
     this.table = table;
+    scanWarnings = new Warnings(table);
+    writeWarnings = new Warnings(table);
     path = "/api/v1/tables/" + segment(table);
   }
 
@@ -82,6 +86,12 @@ final class Routes {
     request.body = Parts.join("", lines, "", "");
     request.write = options;
     return new Call(cluster, request, deadline);
+  }
+
+  /** Reads the response to a write, and logs its warning. */
+  Written written(Row response) {
+    writeWarnings.log(response);
+    return Written.of(response);
   }
 
   Call source(String method, String source, Deadline deadline) {

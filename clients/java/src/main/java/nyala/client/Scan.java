@@ -93,7 +93,7 @@ public final class Scan implements Iterable<Row>, AutoCloseable {
       if (messages != null && messages.resume == null) {
         throw new NyalaException("the scan's response is incomplete, and cannot be resumed", null);
       }
-      messages = new Messages(response);
+      messages = new Messages(response, routes.scanWarnings);
       recordToken();
     }
     while (true) {

@@ -163,7 +163,7 @@ public final class Table {
 
   private Page collect(Row fields) {
     return new Call(routes.cluster, routes.scan(fields), start()).run(response -> {
-      var messages = new Messages(response);
+      var messages = new Messages(response, routes.scanWarnings);
       List<Row> rows = new ArrayList<>();
       while (!messages.ended) {
         rows.addAll(messages.next());
