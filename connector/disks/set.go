@@ -153,8 +153,8 @@ func (s *Set) Fault() string {
 	var faults []string
 	for _, d := range s.disks {
 		if d.failed != nil {
-			faults = append(faults, fmt.Sprintf("the disk of %s is not used, and its tablets are copied from other nodes: repair it or "+
-				"remove it from `disks`, then restart the node (%v)", d.dir, d.failed))
+			faults = append(faults, fmt.Sprintf("the disk of %s is not used, and its tablets are copied from their other replicas, "+
+				"if they have any: repair it or remove it from `disks`, then restart the node (%v)", d.dir, d.failed))
 		} else if d.hangs() {
 			faults = append(faults,
 				fmt.Sprintf("the disk of %s is not responding: if this persists, remove it from `disks` and restart the node", d.dir))

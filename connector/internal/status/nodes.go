@@ -63,14 +63,29 @@ func (s *Builder) reportNode(node *api.Node) {
 	report(disk[0], node.Disk)
 	report(disk[1], node.DiskFault)
 	if node.Missing > 0 {
-		s.Report(Finding{Cause: disk[1], Of: OfNode(id),
-			Text: fmt.Sprintf("node %s lacks the files of %d of its replicas, and is copying them from other nodes", id, node.Missing)})
+		s.reportMissingFiles(node)
 	}
 	for _, what := range s.Reports.Said[id].Failing {
 		c, because := causeOfWork(id, s.Reports.Said[id].FailingWork[what], what)
 		s.Report(Finding{Cause: c, Of: OfNode(id), Text: fmt.Sprintf("node %s: %s", id, what), Because: because,
 			Kafka: s.Reports.Said[id].FailingKafka[what]})
 	}
+}
+
+// reportMissingFiles reports the replicas whose files a node has lost. Its report does not say which they are.
+func (s *Builder) reportMissingFiles(node *api.Node) {
+	f := Finding{Cause: Cause{CauseDisk, node.ID}, Of: OfNode(node.ID)}
+	f.Text = fmt.Sprintf("node %s lacks the files of %d of its replicas", node.ID, node.Missing)
+	onlyHere := func(t *catalog.Tablet) bool {
+		return !slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Node != node.ID })
+	}
+	if slices.ContainsFunc(s.View.Tablets, onlyHere) {
+		f.Text += ", and no other node has those of a table with one replica"
+		f.Remedy = "if this persists, restore that table from a backup"
+	} else {
+		f.Text += ", and is copying them from other nodes"
+	}
+	s.Report(f)
 }
 
 // versionOf returns the version of the node that sent a report, or "" if it is unknown.
