@@ -69,7 +69,7 @@ type draft struct {
 	buckets         int
 	bucketsWhy      string
 	every, everyWhy string // range width; "" means no ranges
-	past            string // the range's bound for plausible times; "" means the default
+	bounds          string // the range's past and future, as YAML; "" means the defaults
 	source
 }
 
@@ -200,8 +200,8 @@ func (d *draft) table(p *page, name string) {
 	if d.every != "" {
 		hashed = d.key[1:]
 		settings := fmt.Sprintf("column: %s, every: %s", configs.Written(cmp.Or(d.rangeBy, d.key[0]).Name), d.every)
-		if d.past != "" {
-			settings += ", past: " + d.past
+		if d.bounds != "" {
+			settings += ", " + d.bounds
 		}
 		p.line("    range: {"+settings+"}", d.everyWhy)
 	}

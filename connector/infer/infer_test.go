@@ -90,7 +90,7 @@ func TestTypesFromValues(t *testing.T) {
 		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64",
 		`"on", type: date`,
 		"local, type: string", "time_zone", "x, type: string", "tags, type: json", `Field "never"`, "createdAt: {path: createdAt, unit: s}",
-		"event_time: time.createdAt", "range: {column: event_time, every: 30d, past: 3650d}", "All 2 records differ in id",
+		"event_time: time.createdAt", "range: {column: event_time, every: 30d, past: 3650d, future: 365d}", "All 2 records differ in id",
 		"primary_key: [event_time, kafka_partition, kafka_offset]", "rescue: rescued", "{name: rescued, type: json, nullable: true}")
 	wantWords(t, sampleOf("a,b", "c,d"), nil, "accepts 2 of", "format: raw", "value, type: string")
 	wantWords(t, sampleOf("\xff\x01"), nil, "accepts 1 of", "value, type: binary")

@@ -20,9 +20,9 @@ const (
 	eventLag = 7 * day
 	// dailyRecords is the number of records per day that justifies daily ranges.
 	dailyRecords = 1_000_000
-	// plausiblePast replaces the default of 1,024 ranges. With ranges of 30 days, that reaches back beyond
-	// 1970, so a time of 0 or in seconds would count as plausible.
-	plausiblePast = "3650d"
+	// plausibleTimes replaces the default bounds, which count ranges. With ranges of 30 days, they reach back
+	// beyond 1970 and decades ahead, so a time of 0, in seconds or in 2050 would count as plausible.
+	plausibleTimes = "past: 3650d, future: 365d"
 )
 
 func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
@@ -38,7 +38,7 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 		by.add = configs.Add{From: configs.AddTime, Header: own.Name}.String()
 		by.why = own.Name + ", or the Kafka timestamp if that is missing or implausible"
 		if in.given == nil { // a given connector does not add this column
-			d.past = plausiblePast
+			d.bounds = plausibleTimes
 		}
 		d.everyWhy = own.Name + " is the time closest to the records' Kafka timestamps"
 		if d.time != "" {
