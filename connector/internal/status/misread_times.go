@@ -75,11 +75,20 @@ func (m *MisreadTimes) notes(view *catalog.Snapshot) (notes []string) {
 			continue
 		}
 		if i := t.Schema.PositionOf(at.column); i >= 0 && !catalog.IsHidden(t.Name) {
-			notes = append(notes, fmt.Sprintf("column %s of %s has received times in early 1970, probably from numbers in seconds that "+
-				"were read as a finer unit: correct the producer, or set timestamp_unit or the column's unit in fields; then write "+
-				"the rows again whose time is before 1970-03-01", t.Schema.Columns[i].Name, t.Name))
+			notes = append(notes, misreadTimesNote(t, t.Schema.Columns[i].Name))
 		}
 	}
 	slices.Sort(notes)
 	return notes
+}
+
+func misreadTimesNote(t *catalog.Table, column string) string {
+	note := fmt.Sprintf("column %s of %s has received times in early 1970, probably from numbers in seconds that "+
+		"were read as a finer unit: correct the producer, or set timestamp_unit or the column's unit in fields; then write "+
+		"the rows again whose time is before 1970-03-01", column, t.Name)
+	isTime := func(i int) bool { return t.Schema.Columns[i].Type.Kind == schema.Timestamp }
+	if slices.ContainsFunc(t.Schema.Key, isTime) { // it may be this column, or a copy of it
+		note += ". The primary key has a time, so that may store a row twice: then delete the old row"
+	}
+	return note
 }

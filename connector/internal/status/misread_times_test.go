@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,4 +28,17 @@ func TestNoteAboutMisreadTimesEndsAfterADay(t *testing.T) {
 			t.Errorf("after 25 hours: got %q", got)
 		}
 	})
+}
+
+func TestNoteAboutMisreadTimesWarnsOfAChangedKey(t *testing.T) {
+	seen := schema.Column{ID: 4, Name: "seen", Type: schema.Type{Kind: schema.Timestamp}}
+	for kind, warns := range map[schema.Kind]bool{schema.Timestamp: true, schema.Int64: false} {
+		s := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "key", Type: schema.Type{Kind: kind}}, seen}, Key: []int{0}}
+		view := &catalog.Snapshot{Tables: []*catalog.Table{{ID: 7, TableSpec: catalog.TableSpec{Name: "events", Schema: s}}}}
+		var m MisreadTimes
+		m.record(tableColumn{7, seen.ID})
+		if note := m.notes(view)[0]; strings.Contains(note, "delete the old row") != warns {
+			t.Errorf("with a key of %v: got %q", kind, note)
+		}
+	}
 }
