@@ -109,6 +109,10 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	if err != nil {
 		return err
 	}
+	path := cmp.Or(o.config, p.getenv("NYALA_CONFIG"))
+	if err := checkSavedNotMoved(path, self); err != nil {
+		return err
+	}
 	o.node = self.ID // a reload must not follow a new host name
 	s := supervisor{self: self, logger: logger, began: time.Now(), hangup: hangup, setLevel: setLevel}
 	s.load = func() (*configs.Config, error) {
@@ -116,12 +120,12 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 		return file, err
 	}
 	if p.getenv("NYALA_WATCH_NODES") != "" {
-		s.watcher = &nodesWatcher{path: cmp.Or(o.config, p.getenv("NYALA_CONFIG")), load: s.load, nodes: config.Cluster.Nodes}
+		s.watcher = &nodesWatcher{path: path, load: s.load, nodes: config.Cluster.Nodes}
 	}
 	s.node, err = p.startNode(config, self.ID, o.machine, logger)
 	if fromTopic {
-		err = withPortAdvice(err, o.config)
-		s.onReady = func() { p.welcome(config, self, o.config) }
+		err = withPortAdvice(err, path)
+		s.onReady = func() { p.welcome(config, self, path) }
 	}
 	if err != nil {
 		return err

@@ -96,12 +96,16 @@ func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string,
 	return path, o.checkAgainst(saved, path)
 }
 
+// savedMark tells a saved configuration from one that a user has written.
+const savedMark = "# nyala run --brokers chose this configuration"
+
 // savedHead is the start of a saved configuration. The path of the node's directory is absolute,
 // because a relative one would start an empty cluster in any other working directory.
-const savedHead = `# nyala run --brokers chose this configuration at its first start, and uses it at each further start.
+const savedHead = savedMark + ` at its first start, and uses it at each further start.
 # You may edit it, and also start the node with: nyala run --config FILE --node n1
-# Adding or widening a column keeps the rows. For other changes, see "Change a table" in the manual.
-# To start over instead, delete the directory n1 beside this file while the node is stopped.
+# Adding a column at the end keeps the rows. For other changes, see "Change a table" in the manual.
+# Once you have used nyala apply, this file's tables and connectors are out of date: nyala config pull prints the current ones.
+# To start over with this file's tables, delete the directory n1 beside it while the node is stopped.
 # That deletes all its rows, and the node then reads the topic again, as far as Kafka still has it.
 cluster:
   name: local
@@ -267,7 +271,23 @@ func checkNotMoved(dir, configured, path string) error {
 		return nil
 	}
 	return usageError("%s has data: %s, which is not in %s. If you have moved the directory, correct that path. If it is a copy, "+
-		"start with a new directory instead, because two nodes with this file would share a consumer group", path, configured, dir)
+		"start with a new directory instead, because two nodes with this file would share a consumer group. "+
+		"To keep the rows apart from the file, move the node's directory to that path, and pass --config", path, configured, dir)
+}
+
+// checkSavedNotMoved applies checkNotMoved to a saved configuration that is passed as --config. The file
+// alone may be anywhere, so it only does that if the node's directory is beside the file.
+func checkSavedNotMoved(path string, self configs.ClusterNode) error {
+	dir := filepath.Dir(path)
+	beside, err := os.Stat(filepath.Join(dir, self.ID))
+	if err != nil || !beside.IsDir() {
+		return nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil || !strings.HasPrefix(string(text), savedMark) {
+		return err
+	}
+	return checkNotMoved(dir, self.Data, path)
 }
 
 // withPortAdvice explains why a node cannot listen at the addresses that its first start has saved.

@@ -232,6 +232,29 @@ connectors: [{name: orders, topics: [orders], table: orders}]
 	}
 }
 
+func TestMovedDirectoryIsRejectedWithConfigToo(t *testing.T) {
+	dir, original := t.TempDir(), t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "n1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	path, taken := filepath.Join(dir, savedName), newOrdersTopic(t).broker // so that a node that starts fails at once
+	runWith := func(data string, edit func(string) string) result {
+		text := fmt.Sprintf(savedHead, taken, "127.0.0.1:2", configs.Written(data))
+		if err := os.WriteFile(path, []byte(edit(text)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return nyala(nil, "run", "--config", path, "--node", "n1")
+	}
+	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
+	for _, data := range []string{original, filepath.Join(original, "n1")} { // a copy, and a moved directory
+		runWith(data, strings.Clone).want(t, exitUsage, "", "If you have moved the directory, correct that path")
+	}
+	runWith(filepath.Join(dir, "n1"), strings.Clone).want(t, exitFailed, "", "address already in use")
+	handwritten := func(text string) string { return text[strings.Index(text, "\ncluster:"):] }
+	runWith(original, handwritten).want(t, exitFailed, "", "address already in use")
+}
+
 func TestEachProposedConnectorGetsItsOwnGroup(t *testing.T) {
 	const sections = `# Inferred.
 tables:
