@@ -28,6 +28,7 @@ PATH = {
     "name": ["spare"],
     "profile": ["heap", "goroutine", "profile"],
     "file": ["style.css", "main.js"],
+    "page": ["README.md", "operate/runbooks.md"],
     "task": ["0", "1"],
     "plugin": ["NyalaSink"],
 }
@@ -134,6 +135,8 @@ def before_call(ctx, case, kwargs):
     for name in query:
         if name in QUERY and often():
             query[name] = pick(QUERY[name])
+    if operation == "getManualSection" and often():
+        query["name"] = "docs/operate/runbooks.md#a-lost-disk"
     if "cursor" in query and often():
         query |= {"order": pick(QUERY["order"]), "limit": "1", "cursor": pick(cursors)}
     if "sequence" in query and often():

@@ -56,8 +56,12 @@ tables:
     primary_key: [tenant, id]
     hash: {columns: [id], buckets: 2}
   - {name: orders, columns: [{name: id, type: int64}], primary_key: [id], hash: {columns: [id], buckets: 1}}
+  - name: events
+    columns: [{name: at, type: timestamp}]
+    primary_key: [at]
+    range: {column: at, every: 1d, cold: {after: 7d, to: '%[1]s/cold'}}
 connectors: [{name: orders, topics: [orders], table: orders}]
-exports: [{table: wide, to: '%s/exports', every: 1d}]
+exports: [{table: wide, to: '%[1]s/exports', every: 1d}]
 `
 
 const row = `{"tenant": 1, "id": 1, "flag": true, "tiny": -8, "small": 16, "ratio": 0.5, "score": 1e300, "amount": "12.34", ` +
@@ -99,7 +103,8 @@ func start(t *testing.T, dir string) *site {
 	rig.Must(producer.ProduceSync(t.Context(), kgo.StringRecord(`{"id": 1}`), kgo.StringRecord(`{"id": "x"}`)).First())
 
 	c := rig.NewCluster(t, rig.Options{Dir: dir, Timeout: 2 * time.Minute, Nodes: 3, Memory: "1GiB", Kafka: kafka,
-		Destinations: []string{strconv.Quote(dir + "/backups"), strconv.Quote(dir + "/exports")}, Definition: fmt.Sprintf(definition, dir)})
+		Destinations: []string{strconv.Quote(dir + "/backups"), strconv.Quote(dir + "/exports"), strconv.Quote(dir + "/cold")},
+		Definition:   fmt.Sprintf(definition, dir)})
 	c.Secure(t)
 	c.NewToken(t, "spare", "monitor")
 	c.Token = c.NewToken(t, "tester", "admin")
@@ -147,7 +152,10 @@ func TestResponsesFollowTheDocument(t *testing.T) {
 	python, dir := rig.Must(foreign.Python("requirements.txt")), t.TempDir()
 	s := start(t, dir)
 	var tablets []api.TabletSummary
-	rig.Must(0, json.Unmarshal(s.awaitResponse("GET", "/api/v1/tablets", "", ""), &tablets))
+	rig.Must(0, json.Unmarshal(s.awaitResponse("GET", "/api/v1/tablets", "", `"events"`), &tablets))
+	// An operation's first request names the first tablet, and offloadTablet needs one with cold ranges.
+	first := slices.IndexFunc(tablets, func(t api.TabletSummary) bool { return t.Table == "events" })
+	tablets[0], tablets[first] = tablets[first], tablets[0]
 	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*",
 		"OPENAPI_ADDRESSES="+s.cluster.Nodes[0].Peer+" "+s.cluster.Nodes[0].HTTP, "OPENAPI_TABLETS=")
 	for _, tablet := range tablets {
