@@ -284,6 +284,7 @@ func checkSavedNotMoved(path string, self configs.ClusterNode) error {
 		return nil
 	}
 	text, err := os.ReadFile(path)
+	//nyala:allow prose it is the file's mark, and its writer uses the same constant
 	if err != nil || !strings.HasPrefix(string(text), savedMark) {
 		return err
 	}
