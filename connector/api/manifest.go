@@ -157,6 +157,12 @@ type ExportRun struct {
 	Files     int64  `json:"files"`     // data files, including those of earlier exports
 	Bytes     int64  `json:"bytes"`     // of these files
 
+	// CompleteThrough is the time through which the destination is complete, and TableThrough the time
+	// through which the table was complete when the run read it. They differ only for an export that
+	// publishes whole periods. Whether an export is behind is judged by TableThrough.
+	CompleteThrough Instant `json:"complete_through,omitempty"`
+	TableThrough    Instant `json:"table_through,omitempty"`
+
 	WrittenRows     int64 `json:"written_rows"`
 	WrittenBytes    int64 `json:"written_bytes"`
 	RepairedTablets int   `json:"repaired_tablets,omitempty"` // rewritten in full, because their earlier files were unusable

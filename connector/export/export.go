@@ -44,6 +44,11 @@ type Snapshot struct {
 	KeptFrom  string             `json:"kept_from,omitempty"` // see api.ExportManifest
 	Tablets   []Tablet           `json:"tablets"`
 	Sources   []api.ExportSource `json:"sources"`
+
+	// CompleteThrough is a time in microseconds since 1970, or 0 if none is known. The snapshot has the
+	// outcome of every record that the table's topics had at that time, and of every direct write that
+	// was acknowledged before it. It is never later than Timestamp.
+	CompleteThrough int64 `json:"complete_through,omitempty"`
 }
 
 // Tablet is a tablet of a snapshot. Low is the lower bound of its range.
