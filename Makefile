@@ -1,4 +1,4 @@
-# Everything a developer does here. build, demo, test, bench, lint and cross need only Go; make help-all
+# Everything a developer does here. build, demo, fmt, test, bench, lint and cross need only Go; make help-all
 # says what the other targets need.
 
 export CGO_ENABLED = 0
@@ -53,7 +53,7 @@ ARCHS    ?= amd64 arm64
 .PHONY: race-seed race-long pairs
 
 .PHONY: help-all nightly
-HELP = build demo test lint docs gate test-changed release-check nightly soak bench api kafka install package image clean help-all
+HELP = build demo fmt test lint docs gate test-changed release-check nightly soak bench api kafka install package image clean help-all
 help: ## the most common targets
 	@for target in $(HELP); do \
 		awk -F ':.*## ' -v target=$$target '$$1 == target { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST); \
@@ -139,8 +139,9 @@ compile: ## downloads the libraries, and compiles the packages and their tests
 SHORT = GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m
 # The Go client is a module of its own.
 GO_CLIENT = cd clients/go && $(GOTEST) -count 1 -timeout 2m .
-test: ## the quick tests of each package, which need only Go; with PACKAGES=./store/... or ARGS, also the slow ones
+test: ## the style rules and the quick tests, which need only Go; with PACKAGES=./store/... or ARGS, also the slow tests
 ifeq ($(origin PACKAGES)$(ARGS),file)
+	@$(MAKE) --no-print-directory style
 	@mkdir -p bin && sh .ci/quick --overlay >bin/quick.json
 	$(SHORT) -overlay bin/quick.json -exec 'sh "$(CURDIR)/.ci/quick"' $(PACKAGES)
 	$(GO_CLIENT)
@@ -402,16 +403,30 @@ bench: ## benchmarks, compared with docs/internals/bench.txt; BENCH=Scan COUNT=5
 bench-store: bench ## the same, and writes docs/internals/bench.txt anew
 	cp $(BIN)/bench.txt docs/internals/bench.txt
 
-lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
-	@unformatted="$$(gofmt -s -l .)"; \
-	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
+.PHONY: fmt style lint-go
+GOFMT = "$$($(GO) env GOROOT)/bin/gofmt" -s
+# ruff and Biome run if make lint-python and make lint-console have installed them.
+fmt: ## formats the code, wraps long comments, and lists what is left of the style rules
+	@find . -path ./bin -prune -o -name '*.go' -exec $(GO) run ./tools/internal/wrap -- {} +
+	@$(GOFMT) -l -w .
+	@[ ! -x $(BIN)/ruff/bin/ruff ] || $(BIN)/ruff/bin/ruff format --quiet --no-cache $(PYTHON_CLIENT)
+	@[ ! -x $(CONSOLE)/.bin/biome ] || $(CONSOLE)/.bin/biome format --write connector/internal/http/console test/interop/console
+	@$(MAKE) --no-print-directory style
+
+style: ## gofmt, and the rules of docs/internals/style.md that need no types; takes seconds
+	@unformatted="$$($(GOFMT) -l .)" || exit 1; \
+	if [ -n "$$unformatted" ]; then echo "make fmt is needed for:"; echo "$$unformatted"; exit 1; fi
+	$(GOTEST) -tags invariants -count 1 -run '^TestStyle' ./test/repo
+
+lint: style lint-go ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
+
+lint-go: ## make lint without make style
 	$(GO) vet -tags $(TAGS) ./...
 	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
 	for module in clients/go test/clients/drivers/go test/clients/testdata; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
 	$(GO) run ./tools/internal/lint
-	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 
 PYTHON_CLIENT = --config clients/python/pyproject.toml clients/python test/clients/python test/clients/drivers/python
 lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv

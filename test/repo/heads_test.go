@@ -5,12 +5,11 @@ import (
 	"testing"
 )
 
-// TestFilesSayWhatTheyAreFor: the first comment of every file says what the file is for. It is the
-// package's comment, or stands between the package clause and the first declaration, with an empty
-// line behind it.
+// The first comment of every file says what the file is for. It is the package's comment, or stands
+// between the package clause and the first declaration, with an empty line after it.
 //
 //nyala:slow
-func TestFilesSayWhatTheyAreFor(t *testing.T) {
+func TestStyleOfFirstComments(t *testing.T) {
 	files, _ := sourceFiles(t)
 	for _, f := range files {
 		if !f.test && head(f) == "" {

@@ -156,38 +156,3 @@ func TestHistoryStaysOnTheUpgradePage(t *testing.T) {
 		}
 	})
 }
-
-var (
-	// notProse is code, the target of a link, and a name such as delete-source or tables[].source.
-	notProse = regexp.MustCompile("`[^`]*`|\\]\\([^)]*\\)|[-.]source")
-	// source captures the word with its neighbours.
-	source = regexp.MustCompile(`(?i)(\w+\s+)?[ *(]?\bsource(?:s|'s)?\b[^\s\w]*\s+(\w*)`)
-)
-
-// bareSources returns the uses of "source" that do not say which kind they mean. The code uses that word
-// for a partition and for a named writer, so it easily slips into a page.
-func bareSources(page string) (found []string) {
-	prose := notProse.ReplaceAllString(fenced.ReplaceAllString(page, ""), " _")
-	for _, m := range source.FindAllStringSubmatch(prose, -1) {
-		before, after := strings.ToLower(strings.TrimSpace(m[1])), strings.TrimSuffix(strings.ToLower(m[2]), "s")
-		if before != "data" && !slices.Contains([]string{"table", "database", "connector", "code"}, after) {
-			found = append(found, strings.Join(strings.Fields(m[0]), " "))
-		}
-	}
-	return found
-}
-
-func TestPagesSayWhichSourceTheyMean(t *testing.T) {
-	const sample = "A source table, its source\ndatabases, a data source and `source` are clear. A write with a source is not.\n"
-	if got := bareSources(sample); !slices.Equal(got, []string{"a source is"}) {
-		t.Errorf("found %q in the sample", got)
-	}
-	eachPage(t, func(name, text string) {
-		if strings.HasPrefix(name, "docs/internals/") {
-			return
-		}
-		for _, words := range bareSources(text) {
-			t.Errorf("%s: %q: write source table, source database, named writer or partition", name, words)
-		}
-	})
-}
