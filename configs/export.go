@@ -26,18 +26,22 @@ const (
 	maxExportFileBytes     = 4 << 30
 )
 
-// Export keeps an up-to-date copy of a table as an Iceberg table.
+// Export keeps an up-to-date copy of a table as an Iceberg table, or as folders of Parquet files.
 type Export struct {
 	Table     string
 	To        string // s3://BUCKET/PREFIX, or a directory relative to the node's working directory
 	Every     time.Duration
 	FileBytes int64
-	Keep      time.Duration // how long a snapshot is kept after it is superseded
+	Keep      time.Duration // how long a snapshot is kept after it is superseded, or a full copy after it is taken
 	Node      string        // the node that writes it; "" means the catalog leader
 	S3        S3
 
 	KeepDropped bool // keep the ranges that retention drops from the table
 	Catalog     Catalog
+
+	Format   string // FormatParquet, or "" for Iceberg
+	TextUUID bool   // write UUIDs as text
+	Folders         // zero for Iceberg
 }
 
 // S3 describes how to connect to a bucket. Empty fields are taken from the environment.
@@ -50,9 +54,9 @@ type S3 struct {
 }
 
 // Location returns the directory of the Iceberg table: To/Table, or To if it ends with the table's
-// name.
+// name. Parquet folders are directly in To, because existing jobs dictate their paths.
 func (e Export) Location() string {
-	if path.Base(e.To) == e.Table {
+	if e.Format == FormatParquet || path.Base(e.To) == e.Table {
 		return e.To
 	}
 	return strings.TrimSuffix(e.To, "/") + "/" + e.Table
@@ -83,6 +87,7 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables, define
 			S3:        s.readS3(),
 			Catalog:   s.readCatalog(),
 		}
+		s.readFormat(&e, known.byName[e.Table])
 		archive := yamldoc.Optional(s.Section, "keep_dropped", false, parseBool)
 		e.KeepDropped = archive.Value
 		if e.KeepDropped && (strings.HasPrefix(e.Table, "nyala.") ||
@@ -94,6 +99,9 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables, define
 		case !table.OK || !to.OK:
 		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
 			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "another export already writes to " + yamldoc.Quote(e.Location())})
+		case slices.ContainsFunc(read, e.overlaps):
+			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "this export and another one would be inside each other",
+				Hint: "give an export with format: parquet a directory of its own"})
 		case folder && e.S3 != S3{}:
 			s.Report(to.At, s.Object("to"), s3OfDirectory)
 		case folder && s.Node("node") == nil && len(nodes) > 1:
@@ -240,7 +248,11 @@ func (p *printer) exports(exports []Export) {
 	}
 	for _, e := range exports {
 		pairs := []string{"table", scalarText(e.Table), "to", scalarText(e.To), "every", formatDuration(e.Every),
-			"file_size", formatSize(e.FileBytes), "keep", formatDuration(e.Keep)}
+			"file_size", formatSize(e.FileBytes)}
+		if e.By == "" {
+			pairs = append(pairs, "keep", formatDuration(e.Keep))
+		}
+		pairs = append(pairs, e.formatPairs()...)
 		pairs = append(pairs, textPairs("node", e.Node)...)
 		if e.KeepDropped {
 			pairs = append(pairs, "keep_dropped", "true")

@@ -36,7 +36,8 @@ var keys = map[string][]string{
 	"tables[].expire": {"column", "after", "past", "future", "hold_row", "hold_table"},
 
 	"exports[]": {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key",
-		"keep_dropped", "catalog"},
+		"keep_dropped", "catalog", "format", "by", "path", "time_zone", "wait", "start", "changes", "columns", "uuid", "timestamps",
+		"compression"},
 	"exports[].catalog": catalogKeys,
 	"dead_letters":      {"retain"},
 
@@ -97,6 +98,7 @@ var wants = map[string]string{
 	"tables":                   "a list of tables",
 	"connectors":               "a list of connectors",
 	"exports":                  "a list of exports",
+	"exports[].columns":        "a list of columns such as [event_time, country]",
 	"backups":                  "a list of backups",
 	"tables[].columns":         "a list of columns",
 	"tables[].dropped_columns": "a list of columns such as [referrer]",
@@ -144,7 +146,8 @@ func owner(key string) string {
 	name := ""
 	for section, known := range keys {
 		// usually intended for another section
-		if !slices.Contains(known, key) || section == "exports[]" && slices.Contains([]string{"table", "every", "node"}, key) {
+		common := []string{"table", "every", "node", "format", "by", "path", "time_zone", "columns"}
+		if !slices.Contains(known, key) || (section == "exports[]" && slices.Contains(common, key)) {
 			continue
 		}
 		if section == "node.destinations[]" || section == "backups[]" { // their keys are those of an export

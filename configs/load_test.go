@@ -161,7 +161,8 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 				break // the logins exclude each other; test/interop/kafkalogin loads and prints them
 			}
 			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
-				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka + withColumnRules
+				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka + withColumnRules +
+				withFolderKeys
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", yamldoc.JoinPath(section, key))
 			}

@@ -107,6 +107,9 @@ const FeatureTypedJSON Feature = "conditions on the values in JSON"
 // manifests.
 const FeatureCombinedDeletes Feature = "combined Iceberg delete files"
 
+// FeatureExportFormats: an export of the definition may have format: parquet, or uuid: text.
+const FeatureExportFormats Feature = "exports as Parquet folders, and with UUIDs as text"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -181,6 +184,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureColumnRules:     9,
 	FeatureCombinedDeletes: 9,
 	FeatureColdRanges:      9,
+
+	FeatureExportFormats: 10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -21,6 +21,10 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 	for _, k := range slices.Concat(next.Connectors, next.Creators) {
 		check(k.Kafka != "", "a connector's kafka", catalog.FeatureKafkaClusters)
 	}
+	for _, e := range next.Exports {
+		check(e.Format != "", "an export's format: parquet", catalog.FeatureExportFormats)
+		check(e.TextUUID, "an export's uuid: text", catalog.FeatureExportFormats)
+	}
 	for _, t := range next.Tables {
 		for _, c := range t.Columns {
 			check(c.By != "", "a column's by", catalog.FeatureColumnRules)
