@@ -47,7 +47,7 @@ func (b *bloomWriter) begin(c *schema.Column, rows int) {
 	kind, wide := physicalOf(c.Type), physicalOf(c.Type.Widest())
 	b.short, b.widens = 0, kind.width() == 4 && wide != kind
 	if c.Type.IsDecimal128() {
-		b.short = (int(c.Type.Precision)*3322/1000 + 2 + 7) / 8 // log2(10) bits per digit, and a sign
+		b.short = int(decimalBytes(c.Type.Precision))
 	}
 	if b.short > 0 || b.widens {
 		rows *= 2

@@ -101,8 +101,11 @@ type writtenChunk struct {
 // writeChunk writes rows [0, n) of w.take as a column chunk.
 func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	c := &writtenChunk{plan: p, ascending: true, descending: true}
-	c.meta = format.ColumnMetaData{Type: physTypes[p.kind], PathInSchema: p.leaf.pathInSchema(), Codec: w.codec()}
+	c.meta = format.ColumnMetaData{Type: p.leaf.storedType(), PathInSchema: p.leaf.pathInSchema(), Codec: w.codec()}
 	w.bloom.begin(p.leaf.Column, n)
+	if p.leaf.legacyWidth > 0 {
+		w.bloom.begin(&schema.Column{}, n) // no filter, because readers would hash the legacy form
+	}
 	at := 0
 	if p.dict {
 		at = w.dictPages(c, n)
@@ -119,11 +122,19 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 		rows, bytes := w.nextPage(c, at)
 		s := w.take(at, min(rows, n-at), bytes)
 		w.bloom.add(p.kind, &s)
-		w.plainPage(c, &s)
+		if w.portable {
+			w.portablePage(c, &s)
+		} else {
+			w.plainPage(c, &s)
+		}
 		at += s.rows
 	}
 	w.putBloom(c)
-	c.finish()
+	if w.portable {
+		c.finishPortable()
+	} else {
+		c.finish()
+	}
 	return c
 }
 
@@ -194,7 +205,11 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 		}
 		if s.rows > 0 {
 			w.body = appendIDRuns(w.body[:0], w.ids)
-			w.putPage(c, format.RLEDictionary, s, w.body)
+			if w.portable {
+				w.putPortablePage(c, format.PlainDictionary, s, w.body)
+			} else {
+				w.putPage(c, format.RLEDictionary, s, w.body)
+			}
 			seen := w.dict.pageSpan(page)
 			lo, hi, ok := bounds(c.plan.kind, &seen)
 			c.index(s.levels(), s.nulls, lo, hi, ok)
@@ -266,14 +281,22 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 // putDictionary writes the dictionary page, followed by the buffered pages. A dictionary page is
 // always compressed, because it has no flag to say otherwise.
 func (w *parquetWriter) putDictionary(c *writtenChunk) {
-	w.body = w.dict.appendPlain(w.body[:0], c.plan.kind)
+	if leaf := c.plan.leaf; leaf.legacyWidth > 0 {
+		w.body = leaf.appendLegacy(w.body[:0], w.dict.data)
+	} else {
+		w.body = w.dict.appendPlain(w.body[:0], c.plan.kind)
+	}
+	enc := format.Plain
+	if w.portable {
+		enc = format.PlainDictionary
+	}
 	body := w.body
 	if w.level != levelNone {
 		body = w.compress(body, false)
 	}
 	h := format.PageHeader{Type: format.DictionaryPage, UncompressedPageSize: int32(len(w.body)), CompressedPageSize: int32(len(body)),
 		CRC:                  int32(crc32.ChecksumIEEE(body)),
-		DictionaryPageHeader: thrift.New(format.DictionaryPageHeader{NumValues: int32(w.dict.n), Encoding: format.Plain})}
+		DictionaryPageHeader: thrift.New(format.DictionaryPageHeader{NumValues: int32(w.dict.n), Encoding: enc})}
 	header := w.marshal(&h)
 	c.meta.DictionaryPageOffset = w.out.size()
 	w.out.put(header)
@@ -281,8 +304,7 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	c.sums = append([]uint32{crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, body)}, c.sums...)
 	c.meta.TotalUncompressedSize += int64(len(header) + len(w.body))
 	c.meta.TotalCompressedSize += int64(len(header) + len(body))
-	c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DictionaryPage, Encoding: format.Plain,
-		Count: 1})
+	c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DictionaryPage, Encoding: enc, Count: 1})
 	c.meta.DataPageOffset = w.out.size()
 	for i := range c.oix.PageLocations {
 		c.oix.PageLocations[i].Offset += c.meta.DataPageOffset
@@ -308,26 +330,32 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, b
 		size: size, stored: len(w.levels) + len(body), crc: crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body),
 		values: s.levels(), nulls: nulls, rows: rows, encoding: enc,
 		repBytes: repBytes, defBytes: len(w.levels) - repBytes, isCompressed: compressed})
-	header := w.dataHeader
-	total = len(header) + len(w.levels) + len(body)
+	total = w.storePage(c, enc, s, w.dataHeader, w.levels, body, size)
+	c.sums = append(c.sums, crc32.Update(crc32.Update(crc32.Checksum(w.dataHeader, castagnoli), castagnoli, w.levels), castagnoli, body))
+	return total, compressed
+}
+
+// storePage adds the parts of a data page to the chunk, and returns their size. size is that of the
+// levels and the body before compression.
+func (w *parquetWriter) storePage(c *writtenChunk, enc format.Encoding, s *span, header, levels, body []byte, size int) int {
+	total := len(header) + len(levels) + len(body)
 	place := format.PageLocation{Offset: w.out.size(), CompressedPageSize: int32(total), FirstRowIndex: c.rows}
 	if c.hold {
 		place.Offset = int64(len(w.held))
-		w.held = append(append(append(w.held, header...), w.levels...), body...)
+		w.held = append(append(append(w.held, header...), levels...), body...)
 	} else {
 		w.out.put(header)
-		w.out.put(w.levels)
+		w.out.put(levels)
 		w.out.put(body)
 	}
-	c.sums = append(c.sums, crc32.Update(crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, w.levels), castagnoli, body))
 	c.oix.PageLocations = append(c.oix.PageLocations, place)
-	c.rows += int64(rows)
+	c.rows += int64(s.rows)
 	c.counts[enc]++
 	c.meta.NumValues += int64(s.levels())
 	c.meta.TotalUncompressedSize += int64(len(header) + size)
 	c.meta.TotalCompressedSize += int64(total)
-	c.meta.Statistics.NullCount += int64(nulls)
-	return total, compressed
+	c.meta.Statistics.NullCount += int64(s.nulls)
+	return total
 }
 
 // index adds a page's bounds to the column index and the chunk's statistics. An empty bound must be
@@ -359,7 +387,8 @@ func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 	x.MinValues, x.MaxValues = append(x.MinValues, lo), append(x.MaxValues, hi)
 }
 
-func (c *writtenChunk) finish() {
+// finishBounds completes the column index and the statistics.
+func (c *writtenChunk) finishBounds() {
 	switch {
 	case c.noIndex:
 		c.cix = format.ColumnIndex{}
@@ -371,6 +400,10 @@ func (c *writtenChunk) finish() {
 	if !c.noIndex {
 		c.meta.Statistics.MinValue, c.meta.Statistics.MaxValue = c.lo, c.hi
 	}
+}
+
+func (c *writtenChunk) finish() {
+	c.finishBounds()
 	if c.plan.leaf.def > 0 {
 		c.meta.Encoding = append(c.meta.Encoding, format.RLE)
 	}

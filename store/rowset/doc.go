@@ -11,9 +11,9 @@
 // batching or the processor. Replicas with the same rows therefore write identical files.
 //
 // A Writer creates both files from rows in memory, or compacts several DiskRowSets. A Stream writes
-// only a Parquet file of the same form, from batches that arrive in order; exports use it. A Handle
-// reads a DiskRowSet: Find, Lookup and Locate for keys, AppendInsertTimes, and Load for a RowSet,
-// which scans columns. Verify is a full integrity check.
+// only a Parquet file, from batches that arrive in order; exports use it. A Handle reads a DiskRowSet:
+// Find, Lookup and Locate for keys, AppendInsertTimes, and Load for a RowSet, which scans columns.
+// Verify is a full integrity check.
 //
 // The package has no goroutines, and holds no lock across I/O. A Handle, a RowSet and a Cache are
 // safe for concurrent use. A Writer, a Stream and a Scan are not.
@@ -71,6 +71,14 @@
 // Small integers are INT32, decimals INT64 with DECIMAL, uuids and decimals of more than 18 digits
 // FIXED_LEN_BYTE_ARRAY(16), dates DATE, and timestamps TIMESTAMP in UTC microseconds.
 // Options.Int32Decimals stores small decimals as INT32. A row group has at most 500,000 rows.
+//
+// # Portable files
+//
+// With Options.Portable, a Stream writes for old readers. Its data pages have version 1, and are all
+// compressed, with ZSTD or SNAPPY. Values are PLAIN, or ids in PLAIN_DICTIONARY, and levels are RLE.
+// Chunks of numbers also have the deprecated statistics. Timestamps may be INT96, and decimals
+// FIXED_LEN_BYTE_ARRAY of the fewest bytes; such a leaf has no column index and no Bloom filter. The
+// footer has nyala.format 2, and its schema needs no key. A File reads both kinds.
 //
 // # Bloom filters
 //

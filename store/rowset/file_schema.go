@@ -21,10 +21,13 @@ type fileSchema struct {
 // wideSchemas has a weak pointer to the fileSchema of each loaded wide file, by the hash of its text.
 var wideSchemas sync.Map
 
-func parseSchema(text string) (*fileSchema, error) {
+// parseSchema parses and checks a nyala.schema. A portable file may have any columns of a table.
+func parseSchema(text string, portable bool) (*fileSchema, error) {
 	s := new(schema.Schema)
 	err := json.Unmarshal([]byte(text), s)
-	if err == nil {
+	if err == nil && portable {
+		err = schema.ValidateTypes(s.Columns)
+	} else if err == nil {
 		err = s.ValidateColumns()
 	}
 	if err != nil {
@@ -37,7 +40,7 @@ func parseSchema(text string) (*fileSchema, error) {
 // is several times as large as the chunkRefs of a row group.
 func (p *parquetFile) bindSchema(text string) (err error) {
 	if !p.wide {
-		p.fileSchema, err = parseSchema(text)
+		p.fileSchema, err = parseSchema(text, p.portable)
 		return err
 	}
 	key := sha256.Sum256([]byte(text))
@@ -48,7 +51,7 @@ func (p *parquetFile) bindSchema(text string) (err error) {
 		p.borrowsSchema = true
 		return nil
 	}
-	if p.fileSchema, err = parseSchema(text); err != nil {
+	if p.fileSchema, err = parseSchema(text, false); err != nil {
 		return err
 	}
 	pointer := weak.Make(p.fileSchema)

@@ -23,6 +23,7 @@ type node struct {
 	first, next int   // its leaves
 	def         uint8 // the lowest definition level at which it is not null
 	rep         uint8 // the number of lists and maps around it
+	legacyWidth uint8 // the size of a value in a portable file that has it in a legacy form, or 0
 }
 
 func layoutOf(columns []schema.Column) (l layout) {

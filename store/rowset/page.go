@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/encoding/delta"
@@ -139,6 +140,11 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	h, body, err := splitPage(b, sum)
 	if err != nil {
 		return err
+	}
+	if h.kind == format.DataPage {
+		if body, err = d.fromVersion1(&h, body, codec); err != nil {
+			return err
+		}
 	}
 	repBytes, defBytes, repeated := h.repBytes, h.defBytes, d.column.rep > 0
 	rowsValid := 0 <= h.rows && h.rows <= bitPageRows && h.rows <= h.values
@@ -292,7 +298,14 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		return nil
 	case e == format.DeltaLengthByteArray && d.kind == physBytes:
 		return d.texts(body, n, p)
-	case e == format.Plain && d.kind != physBytes:
+	case e == format.Plain && d.kind == physBytes:
+		return d.plainTexts(body, n, p)
+	case e == format.Plain && d.column.legacyWidth > 0:
+		d.values, err = d.column.appendFromLegacy(d.values[:0], body, n)
+		d.values = slices.Grow(d.values, slack)
+		p.col.Values = d.values
+		return err
+	case e == format.Plain:
 		return d.plain(body, n, p)
 	}
 	return corrupt("got encoding %s, want one that nyala writes for type %s", e, d.column.Type)
@@ -360,17 +373,23 @@ func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.Compression
 	if err != nil {
 		return nil, err
 	}
-	if h.kind != format.DictionaryPage || h.encoding != format.Plain || h.values < 0 {
+	isPlain := h.encoding == format.Plain || h.encoding == format.PlainDictionary
+	if h.kind != format.DictionaryPage || !isPlain || h.values < 0 {
 		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s",
 			h.kind, h.encoding, h.values, format.DictionaryPage, format.Plain)
 	}
-	if body, err = d.decompress(&d.body, body, h.size, codec == format.Zstd); err != nil {
+	if body, err = d.decompressAll(body, h.size, codec); err != nil {
 		return nil, err
 	}
 	n := h.values
 	col = &batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: n}
 	if d.kind == physBytes {
 		return col, dictionaryBytes(col, body)
+	}
+	if d.column.legacyWidth > 0 {
+		if body, err = d.column.appendFromLegacy(nil, body, n); err != nil {
+			return nil, err
+		}
 	}
 	if len(body) != n*d.kind.width() || d.kind == physBool {
 		return nil, corrupt("got %d bytes, want %d values of type %s", len(body), n, d.column.Type)

@@ -16,7 +16,7 @@ type pageHeader struct {
 	crc          uint32
 	encoding     format.Encoding
 	values       int
-	nulls, rows  int // this and the rest only in a data page
+	nulls, rows  int // this and the rest only in a data page of version 2
 	defBytes     int
 	repBytes     int
 	isCompressed bool
@@ -65,6 +65,10 @@ func parsePageHeader(b []byte) (h pageHeader, rest []byte, ok bool) {
 	if h.kind == format.DictionaryPage {
 		h.encoding = format.Encoding(inner[2])
 		return h, rest, ok && outer[7] == thriftStruct
+	}
+	if h.kind == format.DataPage {
+		h.encoding = format.Encoding(inner[2])
+		return h, rest, ok && outer[5] == thriftStruct
 	}
 	h.nulls, h.rows, h.encoding = inner[2], inner[3], format.Encoding(inner[4])
 	h.defBytes, h.repBytes, h.isCompressed = inner[5], inner[6], inner[7] != thriftFalse

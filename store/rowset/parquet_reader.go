@@ -35,6 +35,7 @@ type parquetFile struct {
 
 	wide          bool // its row groups have refs instead of chunks. Before load, it means that they may.
 	borrowsSchema bool // another file was charged for the fileSchema
+	portable      bool // see Options.Portable
 }
 
 type rowGroup struct {
@@ -164,7 +165,8 @@ func (p *parquetFile) bind(m *format.FileMetaData, groups int, bindGroup func(i 
 	for _, kv := range m.KeyValueMetadata {
 		switch kv.Key {
 		case "nyala.format":
-			if kv.Value != formatVersion {
+			p.portable = kv.Value == portableVersion && p.sums == nil // a DiskRowSet is never portable
+			if kv.Value != formatVersion && !p.portable {
 				return fmt.Errorf("got format %q, want %q: %w", kv.Value, formatVersion, vfs.ErrNewerFormat)
 			}
 		case "nyala.schema":
@@ -175,6 +177,9 @@ func (p *parquetFile) bind(m *format.FileMetaData, groups int, bindGroup func(i 
 	}
 	if p.fileSchema == nil {
 		return errors.New("footer: got no nyala.schema, want a file that nyala wrote")
+	}
+	if p.portable {
+		p.bindLegacy(m.Schema)
 	}
 	if m.NumRows < 0 || m.NumRows > math.MaxUint32 {
 		return corrupt("footer: got %d rows, want 0 to %d", m.NumRows, uint32(math.MaxUint32))
@@ -215,11 +220,15 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 }
 
 func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int, column *node) error {
+	if column.legacyWidth > 0 { // a scan cannot compare bounds in that form
+		c.meta.Statistics = format.Statistics{NullCount: c.meta.Statistics.NullCount}
+	}
+	isSnappy := p.portable && c.meta.Codec == format.Snappy
 	switch {
-	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed: // LZ4_RAW would silently decode to wrong values
+	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed && !isSnappy: // LZ4_RAW would silently decode to wrong values
 		return fmt.Errorf("got codec %s, want %s or %s", c.meta.Codec, format.Zstd, format.Uncompressed)
-	case c.meta.Type != physTypes[physicalOf(column.Type)]:
-		return corrupt("got type %s, want %s for %s", c.meta.Type, physTypes[physicalOf(column.Type)], column.Type)
+	case c.meta.Type != column.storedType():
+		return corrupt("got type %s, want %s for %s", c.meta.Type, column.storedType(), column.Type)
 	case c.meta.NumValues < int64(rows) || column.rep == 0 && c.meta.NumValues != int64(rows):
 		return corrupt("got %d values, want %d", c.meta.NumValues, rows)
 	case c.meta.BloomFilterLength < 0 || int64(c.meta.BloomFilterLength) > p.size:

@@ -7,11 +7,13 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"strings"
 
+	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding/delta"
@@ -50,6 +52,13 @@ type Options struct {
 	// Int32Decimals makes a Stream write decimals of up to 9 digits as INT32. A scan of the file
 	// returns them as int32.
 	Int32Decimals bool
+
+	// Portable makes a Stream write only what old readers can decode: version 1 pages, in the
+	// encodings PLAIN and PLAIN_DICTIONARY. The options below need it.
+	Portable      bool
+	Snappy        bool // compress with Snappy instead of zstd
+	Int96         bool // write timestamps as INT96
+	FixedDecimals bool // write decimals as FIXED_LEN_BYTE_ARRAY of the fewest bytes; not with Int32Decimals
 }
 
 const (
@@ -67,6 +76,12 @@ func (o *Options) fill() error {
 	if o.GroupRows < 0 || o.GroupBytes < 0 {
 		return fmt.Errorf("rowset: options: got row groups of %d rows and %d bytes, want 0 or more", o.GroupRows, o.GroupBytes)
 	}
+	if needsPortable := o.Snappy || o.Int96 || o.FixedDecimals; needsPortable && !o.Portable {
+		return errors.New("rowset: options: Snappy, Int96 and FixedDecimals need Portable")
+	}
+	if o.FixedDecimals && o.Int32Decimals {
+		return errors.New("rowset: options: got both FixedDecimals and Int32Decimals, want at most one")
+	}
 	return nil
 }
 
@@ -83,6 +98,8 @@ type parquetWriter struct {
 	version int32 // the footer's version
 	// declared has the columns as other readers see them, if Options.Int32Decimals is set.
 	declared []schema.Column
+	portable bool // see Options.Portable
+	snappy   bool
 
 	out    *output
 	groups []format.RowGroup
@@ -175,11 +192,18 @@ func (w *parquetWriter) codec() format.CompressionCodec {
 	if w.level == levelNone {
 		return format.Uncompressed
 	}
+	if w.snappy {
+		return format.Snappy
+	}
 	return format.Zstd
 }
 
 // compress returns b compressed. The result is valid until the next call.
 func (w *parquetWriter) compress(b []byte, literal bool) []byte {
+	if w.snappy {
+		w.packed = s2.EncodeSnappy(w.packed[:cap(w.packed)], b)
+		return w.packed
+	}
 	w.packed = w.zstd[oneIf(literal)].EncodeAll(b, w.packed[:0])
 	return w.packed
 }
@@ -303,8 +327,15 @@ func (w *parquetWriter) metadata() *format.FileMetaData {
 		columns = w.declared
 	}
 	m.Schema = append(m.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(columns)))})
+	leaves := w.layout.leaves
 	for c := range schema.Walk(columns) {
 		e := schemaElement(c)
+		if !c.Type.Nested() {
+			if leaves[0].legacyWidth > 0 {
+				leaves[0].declareLegacy(&e)
+			}
+			leaves = leaves[1:]
+		}
 		if w.declared != nil && isSmallDecimal(c.Type) {
 			e.Type = thrift.New(format.Int32)
 		}

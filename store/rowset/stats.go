@@ -17,8 +17,8 @@ type ColumnStats struct {
 	Type  schema.Type     `json:"type"` // as stored in the file
 	Nulls int64           `json:"nulls,omitempty"`
 	// Lower and Upper bound all values. They use Parquet's plain encoding, and long ones are
-	// truncated. Upper is empty if the bounds are unknown, because the column has a NaN or no
-	// values.
+	// truncated. Upper is empty if the bounds are unknown, because the column has a NaN, no
+	// values, or a legacy form.
 	Lower []byte `json:"lower,omitempty"`
 	Upper []byte `json:"upper,omitempty"`
 }
@@ -72,7 +72,7 @@ func statsOf(leaves []*node, groups int, chunk func(group, column int) *format.C
 			out[i].Nulls += st.NullCount
 			switch {
 			case st.NullCount == meta.NumValues:
-			case len(st.MaxValue) == 0:
+			case len(st.MaxValue) == 0 || c.legacyWidth > 0:
 				known = false
 			case upper == nil:
 				lower, upper = st.MinValue, st.MaxValue

@@ -228,6 +228,9 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 	if err := p.setSchema(s, o.Footer); err != nil {
 		return nil, err
 	}
+	if o.Portable {
+		p.makePortable(&o)
+	}
 	f, err := create()
 	if err != nil {
 		return nil, fmt.Errorf("rowset: %w", err)

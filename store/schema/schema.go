@@ -154,23 +154,8 @@ func (s *Schema) Validate() error {
 // ValidateColumns is Validate for the schema of a file, which may lack the columns that By and From name,
 // or have them in another type.
 func (s *Schema) ValidateColumns() error {
-	names := map[string]bool{}
-	ids := map[ColumnID]bool{}
-	for _, c := range s.Columns {
-		switch {
-		case c.Name == "" || names[c.Name]:
-			return fmt.Errorf("schema: column name %q is empty or a duplicate", c.Name)
-		case c.ID == 0 || ids[c.ID]:
-			return fmt.Errorf("schema: column %s: id %d is zero or a duplicate", c.Name, c.ID)
-		case !c.Type.Valid():
-			return fmt.Errorf("schema: column %s: type %s is not valid", c.Name, c.Type)
-		case c.Bloom && !c.Type.Bloomable():
-			return fmt.Errorf("schema: column %s: type %s cannot have a Bloom filter", c.Name, c.Type)
-		}
-		names[c.Name], ids[c.ID] = true, true
-		if err := c.validateNested(ids, 0); err != nil {
-			return fmt.Errorf("schema: column %s: %w", c.Name, err)
-		}
+	if err := ValidateTypes(s.Columns); err != nil {
+		return err
 	}
 	if len(s.Key) == 0 {
 		return fmt.Errorf("schema: a primary key is needed")
@@ -202,6 +187,29 @@ func (s *Schema) ValidateColumns() error {
 		return err
 	}
 	return s.validateQualifiers()
+}
+
+// ValidateTypes checks the names, ids and types of columns that need not form a table.
+func ValidateTypes(columns []Column) error {
+	names := map[string]bool{}
+	ids := map[ColumnID]bool{}
+	for _, c := range columns {
+		switch {
+		case c.Name == "" || names[c.Name]:
+			return fmt.Errorf("schema: column name %q is empty or a duplicate", c.Name)
+		case c.ID == 0 || ids[c.ID]:
+			return fmt.Errorf("schema: column %s: id %d is zero or a duplicate", c.Name, c.ID)
+		case !c.Type.Valid():
+			return fmt.Errorf("schema: column %s: type %s is not valid", c.Name, c.Type)
+		case c.Bloom && !c.Type.Bloomable():
+			return fmt.Errorf("schema: column %s: type %s cannot have a Bloom filter", c.Name, c.Type)
+		}
+		names[c.Name], ids[c.ID] = true, true
+		if err := c.validateNested(ids, 0); err != nil {
+			return fmt.Errorf("schema: column %s: %w", c.Name, err)
+		}
+	}
+	return nil
 }
 
 func (s *Schema) validatePartitions() error {
