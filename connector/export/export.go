@@ -17,6 +17,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -94,7 +95,7 @@ func Run(ctx context.Context, s *Snapshot, o Options) (*api.ExportManifest, erro
 		return nil, err
 	}
 	if o.TextUUID {
-		r.schema = textSchema(s.Schema)
+		r.schema = parquetout.TextSchema(s.Schema)
 	}
 	if _, err := o.FS.Stat(path.Join(r.root, manifestName)); err == nil {
 		return nil, fmt.Errorf("export: %s already contains an export: use another directory, or remove this one", r.root)
@@ -233,7 +234,7 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 			}
 		}
 		if r.o.TextUUID {
-			b = textBatch(r.s.Schema, b)
+			b = parquetout.TextBatch(r.s.Schema, b)
 		}
 		if err := out.add(b); err != nil {
 			return errors.Join(err, out.abort())
@@ -256,7 +257,8 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 // writer writes one file. The final name includes the file's hash, so the file has a temporary name
 // until it is complete.
 type writer struct {
-	stream   *rowset.Stream
+	file     vfs.File
+	stream   *parquetout.Writer
 	folder   string // relative to the table's directory; "" without ranges
 	temp     string
 	keys     *batch.Keys
@@ -273,8 +275,14 @@ func (r *run) create(folder string) (*writer, error) {
 	}
 	w := &writer{folder: folder, temp: path.Join(dir, fmt.Sprintf("%04d.tmp", r.number)), keys: batch.NewKeys(r.schema)}
 	var err error
-	w.stream, err = rowset.NewStream(r.o.FS, w.temp, r.schema, rowset.Options{Level: rowset.Default, SHA256: true})
-	return w, err
+	if w.file, err = r.o.FS.Create(w.temp); err != nil {
+		return nil, err
+	}
+	o := parquetout.Options{JSONType: true, Decimals: parquetout.Int64Decimals, Table: r.schema}
+	if w.stream, err = parquetout.NewWriter(io.NewOffsetWriter(w.file, 0), r.schema.Columns, o); err != nil {
+		return nil, errors.Join(err, w.abort())
+	}
+	return w, nil
 }
 
 func (w *writer) add(b *batch.Batch) error {
@@ -295,7 +303,7 @@ func (w *writer) abort() error {
 	if w == nil {
 		return nil
 	}
-	return w.stream.Abort()
+	return w.file.Close()
 }
 
 func (r *run) finish(ctx context.Context, w *writer, tablet uint64) error {
@@ -312,7 +320,10 @@ func (r *run) finish(ctx context.Context, w *writer, tablet uint64) error {
 		rowset.Pair{Key: "nyala.max_key", Value: hex.EncodeToString(w.max)},
 		rowset.Pair{Key: "nyala.sources", Value: string(share)},
 	)
-	if err != nil {
+	if err == nil {
+		err = w.file.Sync()
+	}
+	if err := cmp.Or(err, w.file.Close()); err != nil {
 		return err
 	}
 	sum := hex.EncodeToString(info.SHA256[:])

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"nyala/connector/export/place"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -60,7 +60,8 @@ func (k *Keys) Close() error {
 	return errors.Join(k.err, k.in.Close())
 }
 
-// ReadFiles reads the given columns from exported files, in sequence.
+// ReadFiles reads the given columns from exported files, in sequence. It converts them to their
+// types in columns, whatever types the files have them in.
 func ReadFiles(ctx context.Context, from place.Place, names []string, columns []schema.Column) query.Stream {
 	return &fileRows{ctx: ctx, from: from, left: names, columns: columns}
 }
@@ -70,78 +71,46 @@ type fileRows struct {
 	from    place.Place
 	left    []string
 	columns []schema.Column
-	file    *rowset.File
-	scan    *rowset.Scan // of file; nil between two files
+	file    query.Stream // nil between two files
 }
 
 // Next implements query.Stream.
 func (f *fileRows) Next() (*batch.Batch, error) {
 	for f.ctx.Err() == nil {
-		if f.scan == nil {
+		if f.file == nil {
 			if err := f.open(); err != nil {
 				return nil, err
 			}
 		}
-		b, err := f.scan.Next()
-		if err == nil {
-			return f.widenDecimals(&b.Batch), nil
+		b, err := f.file.Next()
+		if err != io.EOF {
+			return b, err
 		}
-		if err == io.EOF {
-			err = f.Close()
-		}
-		if err != nil {
+		if err := f.Close(); err != nil {
 			return nil, err
 		}
 	}
 	return nil, context.Cause(f.ctx)
 }
 
-func (f *fileRows) open() error {
+func (f *fileRows) open() (err error) {
 	if len(f.left) == 0 {
 		return io.EOF
 	}
 	name := f.left[0]
 	f.left = f.left[1:]
-	r, size, err := f.from.Open(f.ctx, name)
-	if err != nil {
-		return err
-	}
-	if f.file, err = rowset.OpenReader(f.from.URI(name), r, size); err != nil {
-		return err
-	}
-	columns, stored := slices.Clone(f.columns), f.file.Schema()
-	for i, c := range columns {
-		if at := stored.PositionOf(c.ID); at >= 0 && c.Type.Kind == schema.Decimal && stored.Columns[at].Type.Kind == schema.Int32 {
-			columns[i].Type = stored.Columns[at].Type
-		}
-	}
-	if f.scan, err = f.file.Scan(rowset.ScanOptions{Columns: columns}); err != nil {
-		return errors.Join(err, f.file.Close())
-	}
-	return nil
-}
-
-// widenDecimals undoes rowset.Options.Int32Decimals.
-func (f *fileRows) widenDecimals(b *batch.Batch) *batch.Batch {
-	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
-	for i, c := range f.columns {
-		if c.Type.Kind == schema.Decimal && b.Columns[i].Type.Kind == schema.Int32 {
-			out.Columns[i] = *b.Columns[i].As(schema.Type{Kind: schema.Int64})
-			out.Columns[i].Type = schema.Type{Kind: schema.Decimal, Precision: schema.Decimal64DigitsMax, Scale: c.Type.Scale}
-			out.Columns[i] = *out.Columns[i].As(c.Type) // the column may have been widened to 16 bytes since
-		}
-	}
-	return out
+	f.file, err = parquetout.Read(f.ctx, f.from, name, f.columns)
+	return err
 }
 
 // Close implements query.Stream.
 func (f *fileRows) Close() error {
-	if f.scan == nil {
+	if f.file == nil {
 		return nil
 	}
-	f.scan.Close()
-	f.scan = nil
-	return f.file.Close()
+	file := f.file
+	f.file = nil
+	return file.Close()
 }
 
 // Request returns a request for the given columns of a tablet's rows that were written after since,

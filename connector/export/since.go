@@ -17,6 +17,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -212,7 +213,7 @@ func (t textStream) Next() (*batch.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return textBatch(nil, b), nil
+	return parquetout.TextBatch(nil, b), nil
 }
 
 // deletedKeys merges a tablet's current keys with those of earlier exports, newest first. The first

@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -25,7 +25,7 @@ type Sample struct{ Rows, Plain, Encoded int64 }
 
 // Take encodes the first rows of some tablets.
 func Take(s *schema.Schema, tablets []uint64, open func(tablet uint64) (query.Stream, error)) (got Sample, _ error) {
-	out, err := rowset.NewStreamTo(io.Discard, s, rowset.Options{Level: rowset.Default})
+	out, err := parquetout.NewWriter(io.Discard, s.Columns, parquetout.Options{Decimals: parquetout.Int64Decimals})
 	for i := 0; err == nil && i < len(tablets) && got.Plain < bytesMax; i++ {
 		var in query.Stream
 		if in, err = open(tablets[i]); err == nil {
@@ -40,7 +40,7 @@ func Take(s *schema.Schema, tablets []uint64, open func(tablet uint64) (query.St
 	return got, err
 }
 
-func (s *Sample) add(out *rowset.Stream, in query.Stream, of *schema.Schema) error {
+func (s *Sample) add(out *parquetout.Writer, in query.Stream, of *schema.Schema) error {
 	defer in.Close()
 	for s.Plain < bytesMax {
 		b, err := in.Next()
