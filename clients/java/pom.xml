@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>nyala</groupId>
   <artifactId>nyala-client</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <description>Reads and writes the rows of Nyala's tables.</description>
 
   <properties>

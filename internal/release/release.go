@@ -8,9 +8,9 @@ import (
 
 // Number is the release that this source builds. The Makefile reads it from this line. The Helm
 // chart and the Python client have copies, which a test in test/repo compares with it.
-const Number = "0.6.0"
+const Number = "0.7.0"
 
-// Version returns Number, followed by the commit if the build recorded it: 0.6.0+1f2e3d4c5b6a. The
+// Version returns Number, followed by the commit if the build recorded it: 0.7.0+1f2e3d4c5b6a. The
 // suffix .modified means that the work tree had uncommitted changes.
 var Version = sync.OnceValue(func() string {
 	if info, ok := debug.ReadBuildInfo(); ok {

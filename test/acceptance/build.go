@@ -6,12 +6,13 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// The commits of the releases. Only NewestRelease has a rolling upgrade to the working tree.
+// The commits of the releases. A rolling upgrade to the working tree is promised from NewestRelease.
 const (
 	FirstRelease  = rig.FirstRelease
 	SecondRelease = rig.SecondRelease
 	ThirdRelease  = rig.ThirdRelease
 	FourthRelease = rig.FourthRelease
+	FifthRelease  = rig.FifthRelease
 	NewestRelease = rig.NewestRelease
 )
 

@@ -54,24 +54,44 @@ func compacted(s api.Status) bool {
 	})
 }
 
-// TestUpgradeFromLastRelease replaces the nodes of the previous release one at a time, under load.
-// Nodes of both releases ingest and hold the same rows meanwhile, and in the end every committed
-// record is one row. Then a new cluster restores a backup that the previous release wrote, and a
-// single node is upgraded.
-func TestUpgradeFromLastRelease(t *testing.T) {
+func TestUpgradeFromLastRelease(t *testing.T) { rollingUpgrade(t, NewestRelease) }
+
+// This is not promised, but it works for as long as catalog.RollingFormat is that of 0.5.0.
+func TestUpgradeFromFifthRelease(t *testing.T) { rollingUpgrade(t, FifthRelease) }
+
+// rollingUpgrade replaces the nodes of a release one at a time, under load. Nodes of both releases
+// ingest and hold the same rows meanwhile, and in the end every committed record is one row. The new
+// release continues the old one's scheduled export, and reads and changes its cold ranges. Then a new
+// cluster restores a backup that the old release wrote, and a single node is upgraded.
+func rollingUpgrade(t *testing.T, commit string) {
 	t.Parallel() // it mostly waits for processes
-	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, NewestRelease), func(r *trial) {
-		r.allowBackups(r.cluster)
-		rig.Check(r, r.cluster.Replace("\nconnectors:\n", revisedTable+"\nconnectors:\n"))
+	hasCold := commit != FifthRelease
+	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, commit), func(r *trial) {
+		added := revisedTable
+		if hasCold {
+			added += fmt.Sprintf(agedTable, r.coldStorage())
+		}
+		added += fmt.Sprintf(revisedExport, r.lake())
+		r.allowDestinations(r.cluster)
+		rig.Check(r, r.cluster.Replace("\nconnectors:\n", added+"\nconnectors:\n"))
 	})
 	old, today, upgraded := r.cluster.Binary, rig.Binary(t), r.upgradedFromRunning()
-	revised := &revisions{trial: r, rounds: map[int]int{}}
+
+	tables := []string{"events", "latest", "revised"}
+	aged := &agedRows{trial: r}
+	if hasCold {
+		tables = append(tables, "aged")
+		aged.add(1000)
+		aged.deleteOldest(10)
+	}
+
+	revised := &revisions{trial: r, rounds: map[int]int{}, exports: map[int64][]string{}}
 	revised.revise()
 	r.cluster.Nyala(r, "backup", "create", "--to", r.vault()) // it flushes, so the next round leaves dead rows in files
 	revised.revise()
 	r.run([]step{{name: "the old release alone", do: calm}}, 20_000)
 	r.compareOffsets()
-	saved := r.rows(0)
+	saved := r.rows(0, tables)
 	r.cluster.Nyala(r, "backup", "create", "--to", r.vault())
 
 	var steps []step
@@ -85,13 +105,18 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 				return s.Healthy && !strings.Contains(fmt.Sprint(s.Warnings), "files differ")
 			})
 			revised.revise()
-			r.compareNodes()
+			r.compareNodes(tables)
 		}})
 	}
 	r.run(steps, 45_000)
 	r.cluster.AwaitStatus(r, "upgraded", upgraded)
 	r.restartWith(today) // opens what the new format has stored
 	revised.revise()
+	if hasCold {
+		aged.compare()
+		aged.deleteOldest(10)
+		aged.add(100)
+	}
 	r.awaitAndCompare()
 	r.finish()
 	for _, p := range r.cluster.Nodes {
@@ -99,7 +124,7 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 			r.Errorf("%s exited during the upgrade: %v", p.ID, p.Crashes)
 		}
 	}
-	r.restore(saved)
+	r.restore(tables, saved)
 	r.upgradeOne(old, today, upgraded)
 }
 
@@ -109,11 +134,13 @@ const revisedTable = `
 // revisions is the model of the table revised.
 type revisions struct {
 	*trial
-	round  int
-	rounds map[int]int // by id
+	round   int
+	rounds  map[int]int        // by id
+	exports map[int64][]string // the sorted rows of each round, by the id of its Iceberg snapshot
 }
 
-// revise upserts and deletes some rows, and compares the table on every node with the model.
+// revise upserts and deletes some rows, and compares the table on every node, and its export, with
+// the model.
 func (r *revisions) revise() {
 	const rows = 2000
 	r.round++
@@ -141,6 +168,7 @@ func (r *revisions) revise() {
 			r.Fatalf("after round %d, the table revised on %s differs from its model:\n%s", r.round, p.ID, got)
 		}
 	}
+	r.export()
 }
 
 // awaitAllIngest waits until the cluster is healthy, and each node has advanced the checkpoint of a
@@ -171,20 +199,20 @@ func (r *trial) awaitAllIngest() {
 
 // compareNodes reads the tables on every node as of one instant. Each node has a replica of every
 // tablet, so this compares what each release made of the other's log entries.
-func (r *trial) compareNodes() {
+func (r *trial) compareNodes(tables []string) {
 	at := fmt.Sprint(time.Now().UnixMicro())
-	want := r.rows(0, "--at", at)
+	want := r.rows(0, tables, "--at", at)
 	for i, p := range r.cluster.Nodes[1:] {
-		if got := r.rows(i+1, "--at", at); !slices.Equal(got, want) {
+		if got := r.rows(i+1, tables, "--at", at); !slices.Equal(got, want) {
 			r.Fatalf("at %s, the %d rows on %s differ from the %d on n1", at, len(got), p.ID, len(want))
 		}
 	}
 	r.logf("all nodes have the same %d rows", len(want))
 }
 
-// rows returns the rows of all tables in key order, as a node reads them.
-func (r *trial) rows(node int, flags ...string) (lines []string) {
-	for _, table := range []string{"events", "latest", "revised"} {
+// rows returns the rows of tables in key order, as a node reads them.
+func (r *trial) rows(node int, tables []string, flags ...string) (lines []string) {
+	for _, table := range tables {
 		out, err := r.cluster.Nodes[node].Run(r.ctx, append([]string{"scan", table, "--order", "key", "--format", "ndjson"}, flags...)...)
 		rig.Check(r, err)
 		if len(out) == 0 {
@@ -195,22 +223,25 @@ func (r *trial) rows(node int, flags ...string) (lines []string) {
 	return lines
 }
 
-func (r *trial) vault() string { return filepath.Join(r.dir, "vault") }
+func (r *trial) destinations() string { return filepath.Join(r.dir, "destinations") }
 
-func (r *trial) allowBackups(c *rig.Cluster) {
-	rig.Check(r, c.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.vault())))
+func (r *trial) vault() string { return filepath.Join(r.destinations(), "vault") }
+
+func (r *trial) allowDestinations(c *rig.Cluster) {
+	rig.Check(r, os.MkdirAll(r.destinations(), 0o755))
+	rig.Check(r, c.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.destinations())))
 }
 
 // restore replaces the stopped cluster with a new one of one node, and restores the backup there.
 // It must have exactly the saved rows, and then read the rest of the topic.
-func (r *trial) restore(saved []string) {
+func (r *trial) restore(tables, saved []string) {
 	r.cluster = r.oneNode(r.cluster.Binary)
-	r.allowBackups(r.cluster)
+	r.allowDestinations(r.cluster)
 	r.cluster.Define(r, "")
 	rig.Check(r, r.cluster.Nodes[0].Start())
 	r.cluster.AwaitHealthy(r)
 	r.cluster.Nyala(r, "restore", "--from", r.vault(), "--yes")
-	if got := r.rows(0); !slices.Equal(got, saved) {
+	if got := r.rows(0, tables); !slices.Equal(got, saved) {
 		r.Fatalf("the %d restored rows differ from the %d in the backup", len(got), len(saved))
 	}
 	r.logf("the backup of the old release was restored: %d rows", len(saved))

@@ -143,7 +143,7 @@ func TestIndexLinksToEveryPage(t *testing.T) {
 }
 
 // history matches a data format, and the commits of the releases.
-var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa6045|73880af|a2db805)`)
+var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa6045|73880af|a2db805|7014cd6)`)
 
 // A page describes the current release, so that a reader need not know the older ones.
 func TestHistoryStaysOnTheUpgradePage(t *testing.T) {

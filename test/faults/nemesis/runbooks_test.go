@@ -155,7 +155,7 @@ func (o *operator) do(machine, command, comment string) {
 		o.start(p)
 	case "mv /var/lib/nyala/data /var/lib/nyala/data.old":
 		rig.Check(o, os.Rename(p.Data, p.Data+".old"))
-	case "apt install ./nyala_0.6.0_amd64.deb":
+	case "apt install ./nyala_0.7.0_amd64.deb":
 		o.installed[p] = o.today
 	case "editor " + connectorFile:
 		_, connectors, _ := strings.Cut(o.printed, "\nconnectors:")

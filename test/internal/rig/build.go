@@ -14,13 +14,15 @@ import (
 	"testing"
 )
 
-// The commits of the releases. Only NewestRelease has a rolling upgrade to the working tree.
+// The commits of the releases. FifthRelease and NewestRelease have a rolling upgrade to the working
+// tree, but only that of NewestRelease is promised.
 const (
 	FirstRelease  = "9e26a73"
 	SecondRelease = "bf2ae78"
 	ThirdRelease  = "0fa6045f"
 	FourthRelease = "73880af0"
-	NewestRelease = "a2db8059"
+	FifthRelease  = "a2db8059"
+	NewestRelease = "7014cd67"
 )
 
 // Binary builds the working tree for a test, and returns the path of a program that is named nyala.
