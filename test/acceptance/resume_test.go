@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/connector/api"
@@ -14,6 +15,8 @@ import (
 // resumes are the times from a kill until every partition of the killed node has advanced its
 // checkpoint or reached its previous end. They are only informational.
 type resumes struct {
+	ended atomic.Bool // set by logResumes once the nodes have stopped, when nothing can move any more
+
 	mu struct {
 		sync.Mutex
 		one, all []time.Duration
@@ -26,10 +29,16 @@ const (
 	resumeLimit = time.Minute
 )
 
+// watched identifies a partition of a connector. Several connectors read the same topic.
+type watched struct {
+	connector string
+	partition int32
+}
+
 // watchResume records the offsets of a node's partitions ("" for all nodes). The caller calls the
 // returned function once the node is dead.
 func (r *trial) watchResume(node string) func() {
-	wanted := map[int32]api.Offset{}
+	wanted := map[watched]api.Offset{}
 	for i := range r.cluster.Nodes {
 		at, err := r.cluster.Nodes[i].Offsets(r.ctx)
 		if err != nil {
@@ -37,7 +46,7 @@ func (r *trial) watchResume(node string) func() {
 		}
 		for _, o := range at {
 			if o.Node != "" && (node == "" || o.Node == node) {
-				wanted[o.Partition] = o
+				wanted[watched{o.Connector, o.Partition}] = o
 			}
 		}
 		break
@@ -65,8 +74,8 @@ func (r *trial) watchResume(node string) func() {
 	}
 }
 
-func (r *trial) awaitResume(wanted map[int32]api.Offset, killed time.Time) time.Duration {
-	for time.Since(killed) < resumeLimit && r.ctx.Err() == nil {
+func (r *trial) awaitResume(wanted map[watched]api.Offset, killed time.Time) time.Duration {
+	for time.Since(killed) < resumeLimit && r.ctx.Err() == nil && !r.resumes.ended.Load() {
 		for i := range r.cluster.Nodes {
 			now, err := r.cluster.Nodes[i].Offsets(r.ctx)
 			if err != nil {
@@ -74,7 +83,7 @@ func (r *trial) awaitResume(wanted map[int32]api.Offset, killed time.Time) time.
 			}
 			moved := 0
 			for _, o := range now {
-				w, ok := wanted[o.Partition]
+				w, ok := wanted[watched{o.Connector, o.Partition}]
 				if ok && o.TopicID == w.TopicID && (o.Watermark > w.Watermark || o.Watermark >= w.End) {
 					moved++
 				}
@@ -89,8 +98,9 @@ func (r *trial) awaitResume(wanted map[int32]api.Offset, killed time.Time) time.
 	return 0
 }
 
-// logResumes prints the distribution.
+// logResumes prints the distribution, after the nodes have stopped.
 func (r *trial) logResumes() {
+	r.resumes.ended.Store(true)
 	r.watching.Wait()
 	r.resumes.mu.Lock()
 	defer r.resumes.mu.Unlock()

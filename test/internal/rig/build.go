@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -41,8 +42,15 @@ func Release(t testing.TB, commit string, patches ...Patch) string {
 	return binary
 }
 
+// building makes parallel tests build in turn. The later ones then find the packages in the build
+// cache, whereas builds that run at once would each compile all of them.
+var building sync.Mutex
+
 // Build builds the working tree in a directory.
 func Build(dir string, buildFlags ...string) (binary string, err error) {
+	building.Lock()
+	defer building.Unlock()
+
 	binary = filepath.Join(dir, "nyala")
 	_, err = runIn("", "go", slices.Concat([]string{"build", "-o", binary}, buildFlags, []string{"nyala"})...)
 	return binary, err
