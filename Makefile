@@ -428,6 +428,11 @@ lint-go: ## make lint without make style
 	for module in clients/go test/clients/drivers/go test/clients/testdata; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
 	$(GO) run ./tools/internal/lint
 
+.PHONY: linters
+# With warm caches, each of these uses only one core.
+linters: ## the linters of all languages and make api, without make style
+	$(MAKE) -j 2 lint-go lint-python lint-java lint-console api
+
 PYTHON_CLIENT = --config clients/python/pyproject.toml clients/python test/clients/python test/clients/drivers/python
 lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv
 	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff

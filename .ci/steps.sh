@@ -52,6 +52,15 @@ step() {
 	((status == 0))
 }
 
+# beside TARGET OTHERS... : makes a target that mostly waits, while the others, one after another,
+# use the cores that it leaves idle. They have the lowest priority, so they must not depend on real
+# time. Use it as the command of a step, which ends the others if the target fails.
+beside() {
+	nice -n 19 make "${@:2}" &
+	local others=$!
+	make "$1" && wait "$others"
+}
+
 # finish runs when the script exits, for any reason.
 finish() {
 	local status=$? result=passed

@@ -208,6 +208,28 @@ func TestStepsEndTheirProcesses(t *testing.T) {
 	s.expect(start+`step interrupted 60 3600 sh -c "trap '' TERM; kill $$; sleep 3600"`, 143)
 }
 
+// Each of the first two targets waits for the other, so they pass only if they run at once.
+//
+//nyala:slow
+func TestTargetsBesideAnotherMustPassToo(t *testing.T) {
+	requireProgram(t, "ps")
+	s := newSandbox(t)
+	s.write("Makefile", `
+waits:
+	@touch waiting; until [ -e computing ]; do sleep 0.01; done
+computes:
+	@until [ -e waiting ]; do sleep 0.01; done; touch computing; sleep 0.2; echo computed at $$(ps -o nice= -p $$$$)
+hangs:
+	@sleep 3600
+fails:
+	@false
+`)
+	const start = "set -eu; source .ci/steps.sh; step both 60 60 beside "
+	s.expect(start+"waits computes", 0, `computed at (19|20)\n`)
+	s.expect(start+"waits fails", 1, "both: FAILED")
+	s.expect(start+"fails hangs", 1, "both: FAILED")
+}
+
 func TestAPICheckExcusesNoNewBreak(t *testing.T) {
 	s := sandbox{t, t.TempDir()}
 	s.write("tools/api/check", readFile(t, "tools/api/check"))

@@ -129,8 +129,8 @@ func readFile(t *testing.T, name string) string {
 
 // checkedTargets returns the make targets of the gate and of the suites.
 func checkedTargets(t *testing.T) (targets []string) {
-	for _, m := range regexp.MustCompile(`(?m)^target (\S+)`).FindAllStringSubmatch(readFile(t, ".ci/run"), -1) {
-		targets = append(targets, m[1])
+	for _, m := range regexp.MustCompile(`(?m)^target (\S+)|^\tbeside (.*)`).FindAllStringSubmatch(readFile(t, ".ci/run"), -1) {
+		targets = append(targets, strings.Fields(m[1]+m[2])...)
 	}
 	for _, row := range suiteRows(t) {
 		targets = append(targets, row.arguments[0])
