@@ -5,6 +5,8 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"iter"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -145,7 +147,7 @@ func (s *session) endOffsets(ctx context.Context, owners map[topicPartition]*own
 		return nil
 	}
 	ends := map[*owner]int64{}
-	for _, shard := range s.client.RequestSharded(ctx, endOffsetsRequest(owners, isolation)) {
+	for _, shard := range s.client.RequestSharded(ctx, offsetsRequest(maps.Keys(owners), timeOfEnd, isolation)) {
 		if shard.Err != nil {
 			s.options.Logger.Debug("cannot list end offsets", "broker", shard.Meta.NodeID, "error", shard.Err)
 			continue
@@ -161,11 +163,12 @@ func (s *session) endOffsets(ctx context.Context, owners map[topicPartition]*own
 	return ends
 }
 
-func endOffsetsRequest(owners map[topicPartition]*owner, isolation int8) *kmsg.ListOffsetsRequest {
+// offsetsRequest requests the offsets of partitions at a timestamp, such as timeOfEnd.
+func offsetsRequest(partitions iter.Seq[topicPartition], timestamp int64, isolation int8) *kmsg.ListOffsetsRequest {
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
-	for at := range owners {
+	for at := range partitions {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = at.partition, -1 // the end
+		p.Partition, p.Timestamp = at.partition, timestamp
 		byTopic[at.topic] = append(byTopic[at.topic], p)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
