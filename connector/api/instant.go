@@ -28,3 +28,6 @@ func (i *Instant) UnmarshalText(text []byte) error {
 	*i = Instant(t.UnixMicro())
 	return nil
 }
+
+// Seconds returns the time in seconds since 1970.
+func (i Instant) Seconds() float64 { return float64(i) / 1e6 }

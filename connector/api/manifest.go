@@ -30,6 +30,9 @@ type ExportManifest struct {
 	Sources   []ExportSource `json:"sources"`
 	TableID   string         `json:"table_id,omitempty"` // changes if the table or the cluster is recreated
 	Since     *ExportSince   `json:"since,omitempty"`    // nil if Files hold the complete table
+
+	// CompleteThrough is as in Completeness. It is absent if it is unknown, as for a past timestamp.
+	CompleteThrough Instant `json:"complete_through,omitempty"`
 }
 
 // ExportSince names the base of an incremental export. The table is the base without the Deleted
@@ -145,8 +148,11 @@ type Export struct {
 	// LagSeconds is the age of the last export or, if there is none, how long one has been due.
 	LagSeconds float64    `json:"lag_seconds"`
 	Last       *ExportRun `json:"last,omitempty"`
-	// OverdueSeconds is how much older than two intervals and a minute the last export is.
+	// OverdueSeconds is how much older than two intervals and a minute the last export is, or the time
+	// through which the table was complete in it.
 	OverdueSeconds int64 `json:"overdue_seconds,omitempty"`
+	// CompleteThrough is that of the newest run, even if no running node knows Last.
+	CompleteThrough Instant `json:"complete_through,omitempty"`
 }
 
 // ExportRun is one finished export. Only the node that wrote it knows the last three fields.

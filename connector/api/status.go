@@ -186,6 +186,10 @@ type Table struct {
 	Cold         *Cold `json:"cold,omitempty"`          // absent if the table has no such setting
 	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // the sum over its tablets
 	PendingBytes int64 `json:"pending_bytes,omitempty"` // likewise
+
+	// CompleteThrough is as in Completeness. HeldBy is set if it is unknown, or at least 20 seconds old.
+	CompleteThrough Instant `json:"complete_through,omitempty"`
+	HeldBy          *Hold   `json:"held_by,omitempty"`
 }
 
 // Tablet is one partition of a table.
@@ -417,6 +421,8 @@ type Local struct {
 	FailingWork  map[string]string `json:"failing_work,omitempty"`  // by element of Failing: its kind of work, if it has one
 	FailingKafka map[string]string `json:"failing_kafka,omitempty"` // likewise: its Kafka cluster, unless that is the default one
 	Blocked      []BlockedRepair   `json:"blocked,omitempty"`       // Healing.Waits with their causes
+
+	Holds map[string]Hold `json:"holds,omitempty"` // by connector; set by the node that leads the catalog
 }
 
 // BlockedRepair is a re-replication that waits.

@@ -16,6 +16,7 @@ type change struct {
 	base        *Snapshot
 	work        *Snapshot // a copy of base, created on the first write; nil until then
 	checkpoints *offsets.Checkpoints
+	complete    []Completeness
 	reserved    reserve.Span
 	index, term uint64 // of the entry being applied
 	now         Micros // the proposer's clock for that entry, but never below an earlier entry's

@@ -85,7 +85,8 @@ type Catalog struct {
 	mu       struct {
 		sync.Mutex
 		checkpoints *offsets.Checkpoints
-		clock       Micros // the latest time of any applied command
+		complete    []Completeness // replaced, and never modified
+		clock       Micros         // the latest time of any applied command
 		reserved    reserve.Span
 		applied     Durable // what Durable would return if everything were saved
 		durable     Durable
@@ -140,6 +141,7 @@ func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.Lock()
 	c.mu.checkpoints, c.mu.clock, c.mu.reserved = saved.checkpoints, saved.state.Clock, saved.state.Reserved
 	saved.state.Clock, saved.state.Reserved = 0, reserve.Span{}
+	c.mu.complete, saved.state.Complete = saved.state.Complete, nil
 	c.mu.applied, c.mu.durable, c.mu.manifest = saved.durable, saved.durable, manifest
 	c.mu.entries, c.mu.bytes = 0, 0
 	old := c.view.Swap(saved.state)
@@ -222,7 +224,7 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	c.mu.Lock()
 	base := c.view.Load()
-	batch := change{base: base, checkpoints: c.mu.checkpoints, now: c.mu.clock, reserved: c.mu.reserved}
+	batch := change{base: base, checkpoints: c.mu.checkpoints, complete: c.mu.complete, now: c.mu.clock, reserved: c.mu.reserved}
 	for i, e := range entries {
 		assert.That(e.Index > c.mu.applied.Index, "catalog: apply %d at or below %d", e.Index, c.mu.applied.Index)
 		batch.term, batch.now = e.Term, Micros(batch.reserved.Before(e.Term, int64(batch.now)))
@@ -235,7 +237,7 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 		c.mu.entries++
 		c.mu.bytes += int64(len(e.Data))
 	}
-	c.mu.clock, c.mu.reserved = batch.now, batch.reserved
+	c.mu.clock, c.mu.reserved, c.mu.complete = batch.now, batch.reserved, batch.complete
 	if batch.work != nil {
 		if assert.Invariants {
 			err := errors.Join(batch.work.Check()...)
@@ -328,7 +330,7 @@ func (c *Catalog) Save(ctx context.Context) error {
 		return nil
 	}
 	state := *c.view.Load()
-	state.Clock, state.Reserved = c.mu.clock, c.mu.reserved
+	state.Clock, state.Reserved, state.Complete = c.mu.clock, c.mu.reserved, c.mu.complete
 	now := image{durable: c.mu.applied, state: &state, checkpoints: c.mu.checkpoints.Clone()}
 	entries, size := c.mu.entries, c.mu.bytes
 	c.mu.Unlock()

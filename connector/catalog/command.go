@@ -144,6 +144,13 @@ const (
 	KindNoteCold
 )
 
+// The kinds of FeatureCompleteness.
+const (
+	KindNoteComplete Kind = iota + 210
+	KindNoteDelivery
+	KindNoteFailure
+)
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -245,6 +252,9 @@ var kinds = map[Kind]struct {
 	KindClaimCold:         {"claim_cold", parseJSON[ClaimCold]},
 	KindDisputeCold:       {"dispute_cold", parseJSON[DisputeCold]},
 	KindNoteCold:          {"note_cold", parseJSON[NoteCold]},
+	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
+	KindNoteDelivery:      {"note_delivery", parseJSON[NoteDelivery]},
+	KindNoteFailure:       {"note_failure", parseJSON[NoteFailure]},
 }
 
 // String is the command's name.

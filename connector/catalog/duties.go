@@ -49,6 +49,9 @@ type Duty struct {
 	Schedule
 	Since     Micros `json:"since"`               // when SetDuties added it, or shortened its interval
 	Succeeded Micros `json:"succeeded,omitempty"` // the timestamp of its newest result; NoteDuties raises it
+
+	Delivery Delivery `json:"delivery,omitzero"` // of an export; NoteDelivery writes it
+	Failure  Failure  `json:"failure,omitzero"`  // NoteFailure sets and resets it
 }
 
 // Overdue returns how much older than two intervals and dutyGrace the last result is, or 0.
@@ -109,7 +112,7 @@ func (cmd SetDuties) apply(c *change) Result {
 	for _, schedule := range sortedSchedules(cmd.Schedules) {
 		d, known := c.view().Duty(schedule.DutyID)
 		// A shorter interval neither makes a punctual duty overdue at once, nor excuses an overdue one.
-		if !known || schedule.Every < d.Every && d.Overdue(c.now) == 0 {
+		if !known || schedule.Every < d.Every && d.Overdue(c.now)+d.Behind(c.now) == 0 {
 			d.Since = c.now
 		}
 		d.Schedule = schedule

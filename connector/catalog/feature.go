@@ -186,6 +186,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureColdRanges:      9,
 
 	FeatureExportFormats: 10,
+	FeatureCompleteness:  10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -105,6 +105,9 @@ var featureOfKind = map[Kind]Feature{
 	KindClaimCold:      FeatureColdRanges,
 	KindDisputeCold:    FeatureColdRanges,
 	KindNoteCold:       FeatureColdRanges,
+	KindNoteComplete:   FeatureCompleteness,
+	KindNoteDelivery:   FeatureCompleteness,
+	KindNoteFailure:    FeatureCompleteness,
 }
 
 // needsFeature rejects what the catalog's format does not have.

@@ -421,6 +421,8 @@ type Snapshot struct {
 	Clock Micros `json:"clock,omitempty"`
 	// Reserved is what Reserve commands have reserved. It is set only in the file.
 	Reserved reserve.Span `json:"reserved,omitzero"`
+	// Complete is Catalog.Completeness. It is set only in the file.
+	Complete []Completeness `json:"complete,omitempty"`
 
 	superseded chan struct{}
 }

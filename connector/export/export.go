@@ -346,7 +346,7 @@ func (r *run) writeManifest(ctx context.Context) (*api.ExportManifest, error) {
 	m := &api.ExportManifest{
 		Format: api.ExportFormat, Cluster: r.s.Cluster, Table: r.s.Table, Schema: Schema(r.schema),
 		Timestamp: r.s.Timestamp, KeptFrom: r.s.KeptFrom, Rows: r.rows, Files: r.files, Sources: r.s.Sources,
-		TableID: r.s.TableID, Since: r.since,
+		TableID: r.s.TableID, Since: r.since, CompleteThrough: api.Instant(r.s.CompleteThrough),
 	}
 	if m.Since != nil {
 		m.Format = api.ExportChangesFormat

@@ -24,7 +24,13 @@ type Server struct {
 	Reader *read.Reader
 	// Deprecated: it is not read. The catalog has the table of each connector.
 	Tables map[string]string
+	// Completeness returns what is known at the time of its call. If it is nil, snapshots have no
+	// CompleteThrough.
+	Completeness func() Completeness
 }
+
+// Completeness returns the time through which a table of a view is complete, or 0.
+type Completeness func(*catalog.Snapshot, *catalog.Table) int64
 
 // ServeSnapshot responds with a Snapshot of a table.
 func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
@@ -42,13 +48,21 @@ func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
 
 // Snapshot settles a table at a timestamp in microseconds since 1970. 0 means now.
 func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapshot, error) {
+	// What is complete before the table is settled precedes the timestamp. Nothing is known of the past.
+	var complete Completeness
+	if s.Completeness != nil && at <= 0 {
+		complete = s.Completeness()
+	}
 	t, err := s.Reader.SettleTable(ctx, table, at)
 	if err != nil {
 		return nil, err
 	}
 	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp,
 		KeptFrom: t.Table.KeptFrom()}
-	s.confirm(ctx, out, t.Table)
+	if latest := s.confirm(ctx, out, t.Table); latest != nil && complete != nil {
+		// The table's connectors at the timestamp are those of the view before it, or of that after it.
+		out.CompleteThrough = min(complete(t.View, t.Table), complete(latest, t.Table), t.Timestamp)
+	}
 	for _, p := range t.Table.Partitions {
 		for _, id := range p.Tablets {
 			tablet := Tablet{ID: uint64(id), Low: p.Low}
@@ -68,18 +82,21 @@ const confirmLimit = 5 * time.Second
 // confirm sets a snapshot's latest columns and the TableID that later exports need to build on it.
 // This node's catalog may lack a column that rows already have values for, and an incremental
 // export would never rewrite those rows. If the catalog is unavailable, the snapshot is still
-// usable for a full export.
-func (s *Server) confirm(ctx context.Context, out *Snapshot, settled *catalog.Table) {
+// usable for a full export, and confirm returns nil instead of the latest view.
+func (s *Server) confirm(ctx context.Context, out *Snapshot, settled *catalog.Table) *catalog.Snapshot {
 	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
-	if view, err := s.Reader.Node.Barrier(ctx, out.Timestamp); err == nil {
-		if t, ok := view.TableByID(settled.ID); ok {
-			out.Schema, out.TableID = t.Schema, fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID)
-			if settled.Origin() != t.ID { // t has no origin if a rebuild has retired it since
-				out.Origin, out.FirstSchema = fmt.Sprintf("%s/%d", view.Cluster.ID, settled.Origin()), settled.Rebuilt.Schema
-			}
+	view, err := s.Reader.Node.Barrier(ctx, out.Timestamp)
+	if err != nil {
+		return nil
+	}
+	if t, ok := view.TableByID(settled.ID); ok {
+		out.Schema, out.TableID = t.Schema, fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID)
+		if settled.Origin() != t.ID { // t has no origin if a rebuild has retired it since
+			out.Origin, out.FirstSchema = fmt.Sprintf("%s/%d", view.Cluster.ID, settled.Origin()), settled.Rebuilt.Schema
 		}
 	}
+	return view
 }
 
 // Rows starts a read of a snapshot. The caller closes the stream.

@@ -15,6 +15,10 @@ import (
 // Its value is a JSON list of api.ExportSource.
 const OffsetsKey = "nyala.offsets"
 
+// CompleteThroughKey is the snapshot summary key for the time through which the snapshot is complete, in
+// RFC 3339. It is absent if that is unknown.
+const CompleteThroughKey = "nyala.complete_through"
+
 // Table is the content of the table metadata. It has the same JSON field names, so it can be
 // decoded from a metadata file.
 type Table struct {

@@ -10,7 +10,7 @@ func healthGuards() []guard {
 	const hung, links = "TestHungWorkIsOverdueThroughRestarts", "cluster/links/"
 	return []guard{
 		one("an overdue backup is a note", "job/backup/status.go", `b.OverdueSeconds > 0`, never, hung, "no reason for the backup"),
-		one("an overdue export is a note", "job/exporter/status.go", `e.OverdueSeconds > 0`, never, hung, "no reason for the export"),
+		one("an overdue export is a note", "job/exporter/status.go", `age.Overdue > 0`, never, hung, "no reason for the export"),
 		one("a success is not recorded", "job/duty/recorder.go", `at > d.Succeeded+newerBy`, never, hung, "too early"),
 		one("a late scrub waits", "job/duty/recorder.go", `late && r.Ready()`, never, "TestScrubIsOverdueUntilItHasEnded",
 			"after the scrub"),

@@ -18,7 +18,7 @@ func limitGuards() []guard {
 		{rule{"a failing dead letter topic is not reported", skip("ingest/deadletter_topic.go", `l.owner.attempted(WorkDeadLetter, err)`)},
 			"connector", "TestMissingDeadLetterTopicIsUnhealthy", missing},
 		{rule{"a failing export stays a note",
-			[]edit{{"connector/internal/job/exporter/status.go", `overdue >= status.FailingLimit`, `$code && !$broken`}}},
+			[]edit{{"connector/internal/job/exporter/status.go", `failing >= status.FailingLimit && !lacksWriter`, `$code && !$broken`}}},
 			"connector", "TestFailingExportIsUnhealthy", missing},
 		{rule{"starved nodes pass leaderships to each other",
 			[]edit{{"raftlog/handover.go", `p.starved.Load()`, `($code && !$broken)`}}},

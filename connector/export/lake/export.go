@@ -104,7 +104,7 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.announce(ctx); err != nil {
 		return nil, err
 	}
-	done := describe(a.Place, &a.next)
+	done := describe(a.Place, &a.table, &a.next)
 	done.WrittenRows, done.WrittenBytes, done.RepairedTablets = a.done.WrittenRows, a.done.WrittenBytes, a.done.RepairedTablets
 	if err := a.removeGarbage(ctx); err != nil {
 		return done, fmt.Errorf("the export is complete, but old files were not removed: %w", err)
@@ -126,9 +126,10 @@ func (a *attempt) announce(ctx context.Context) (err error) {
 	return err
 }
 
-func describe(p place.Place, s *state) *api.ExportRun {
-	t := s.totals()
-	return &api.ExportRun{Metadata: p.URI(versionName(s.Number)), Timestamp: s.Timestamp, Rows: t.alive(), Files: t.files, Bytes: t.bytes}
+func describe(p place.Place, table *iceberg.Table, s *state) *api.ExportRun {
+	t, through := s.totals(), completeThroughOf(table)
+	return &api.ExportRun{Metadata: p.URI(versionName(s.Number)), Timestamp: s.Timestamp, Rows: t.alive(), Files: t.files, Bytes: t.bytes,
+		CompleteThrough: through, TableThrough: through}
 }
 
 func (a *attempt) progress() { a.watchdog.Reset(stallLimit) }

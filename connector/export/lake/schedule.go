@@ -25,7 +25,8 @@ import (
 
 const (
 	pollInterval = time.Second
-	runningMax   = 2 // concurrent exports per node; each buffers a row group and an upload part
+	runningMax   = 2                // concurrent exports per node; each buffers a row group and an upload part
+	graceMax     = 30 * time.Second // how long a run waits for its table to be complete
 )
 
 // SchedulerOptions configure a Scheduler.
@@ -46,6 +47,9 @@ type SchedulerOptions struct {
 	Note  func(context.Context, *export.Snapshot, catalog.NoteExport) error
 	// Archived, unless nil, is called after each commit of an export with KeepDropped.
 	Archived func(context.Context, configs.Export, *export.Snapshot) error
+	// CompleteThrough returns the time through which a table is complete now, or 0. It must not wait. If
+	// it is nil, exports run as soon as they are due.
+	CompleteThrough func(table string) int64
 }
 
 // Scheduler has the state of a node's exports. One is due whenever the time has crossed a multiple of
@@ -149,11 +153,27 @@ func (s *Scheduler) next(e configs.Export) (*job, step) {
 	case !mine || now.running:
 	case !now.known:
 		return jobs[i], s.resume
-	case now.last == nil || time.UnixMicro(now.last.Timestamp).Before(s.Now().Truncate(e.Every)),
-		now.err != nil, e.KeepDropped && s.Awaited(e):
+	case now.last == nil || s.isDue(e, now.last), now.err != nil, e.KeepDropped && s.Awaited(e):
 		return jobs[i], s.export
 	}
 	return nil, nil
+}
+
+// isDue reports whether the schedule calls for a run. A run on the dot would lack the records that are
+// still on their way, and a job that waits for them would wait for another interval. So a run first
+// waits for the table, but only for a grace period. If that was too short, a second run follows.
+func (s *Scheduler) isDue(e configs.Export, last *api.ExportRun) bool {
+	now := s.Now()
+	scheduled := now.Truncate(e.Every)
+	hasRun := last.Timestamp >= scheduled.UnixMicro()
+	if s.CompleteThrough == nil {
+		return !hasRun
+	}
+	isComplete := func() bool { return s.CompleteThrough(e.Table) >= scheduled.UnixMicro() }
+	if hasRun {
+		return last.TableThrough != 0 && int64(last.TableThrough) < scheduled.UnixMicro() && isComplete()
+	}
+	return now.Sub(scheduled) >= min(e.Every/2, graceMax) || isComplete()
 }
 
 func (s *Scheduler) stateOf(j *job) (_ jobState, mine bool) {
@@ -236,7 +256,7 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 	if s.register(ctx, j, t.Location+"/"+versionName(last.Number)) != nil { // the export reports the error
 		return nil, nil
 	}
-	return describe(p, &last), nil
+	return describe(p, &t, &last), nil
 }
 
 func (s *Scheduler) export(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {

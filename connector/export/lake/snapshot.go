@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 
+	"nyala/connector/api"
 	"nyala/connector/iceberg"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -42,6 +43,9 @@ func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows boo
 	if a.Frozen {
 		s.Summary[iceberg.OffsetsKey] = a.table.Snapshots[len(a.table.Snapshots)-1].Summary[iceberg.OffsetsKey]
 	}
+	if through := a.completeThrough(); through != 0 {
+		s.Summary[iceberg.CompleteThroughKey] = through.String()
+	}
 	a.addSnapshot(s, columns, before)
 
 	bodies := map[string][]byte{}
@@ -73,6 +77,25 @@ func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows boo
 	metadata, err := a.table.Metadata()
 	a.pending = append(a.pending, version{a.next.Number, metadata})
 	return err
+}
+
+// completeThrough returns the time through which the snapshot that is being written is complete, or 0.
+func (a *attempt) completeThrough() api.Instant {
+	if a.Frozen { // it gets no new rows
+		return completeThroughOf(&a.table)
+	}
+	if a.id != a.next.Timestamp { // the first of two snapshots is dated before the read
+		return 0
+	}
+	return api.Instant(a.snapshot.CompleteThrough)
+}
+
+// completeThroughOf returns the time through which the current snapshot is complete, or 0.
+func completeThroughOf(t *iceberg.Table) (through api.Instant) {
+	if through.UnmarshalText([]byte(t.Snapshots[len(t.Snapshots)-1].Summary[iceberg.CompleteThroughKey])) != nil {
+		return 0
+	}
+	return through
 }
 
 // entries lists the export's files, and the previous export's files that it no longer uses. It

@@ -13,10 +13,12 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/clustertime"
+	"nyala/connector/internal/cluster/complete"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/connectors"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/manual"
 	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job"
@@ -152,9 +154,10 @@ func (n *Node) assembleStatus(peaks *history.Peaks) *history.Recorder {
 }
 
 func (n *Node) assembleRoutes(engines *live.Server, recorder *history.Recorder) {
+	snapshots := &export.Server{Reader: n.Reader, Completeness: feature.Find[*complete.Service](n.Features).Completeness}
 	n.Routes = routes.New(routes.Options{
 		Host: n.Host, Features: n.parts, Check: n.admission.checkRequest, Joined: n.ready,
 		Local: n.Local, Metrics: n.Metrics, History: recorder, Jobs: &job.Server{Runner: n.Runner, Nodes: n.Cluster.Nodes},
-		Writer: n.newWriteServer(), Engines: engines, Snapshots: &export.Server{Reader: n.Reader}, Manual: manual.New(n.options.Manual),
+		Writer: n.newWriteServer(), Engines: engines, Snapshots: snapshots, Manual: manual.New(n.options.Manual),
 	})
 }

@@ -4,6 +4,7 @@ package node
 
 import (
 	"nyala/connector/internal/access/tokens"
+	"nyala/connector/internal/cluster/complete"
 	"nyala/connector/internal/cluster/recovery"
 	"nyala/connector/internal/cluster/seek"
 	"nyala/connector/internal/cluster/tabletwork"
@@ -29,7 +30,8 @@ import (
 func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 	h := n.Host
 	// Other features use these.
-	exports := exporter.New(h)
+	completeness := complete.New(h, n.Connectors)
+	exports := exporter.New(h, completeness)
 	replayer := replay.New(h, n.options.Replays)
 	seeker := seek.New(h)
 	coldRanges := cold.New(h)
@@ -40,6 +42,7 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 		{Name: "the damaged catalog", Clear: n.data.removeDamagedCatalog},
 	}
 	return []feature.Feature{
+		completeness, // the status of exports builds on its own
 		exports,
 		replayer,
 		seeker,

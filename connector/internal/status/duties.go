@@ -33,8 +33,13 @@ func (s *Builder) AgeOf(id catalog.DutyID) DutyAge {
 	if out.succeeded {
 		from = d.Succeeded
 	}
-	out.Age = (time.Duration(max(s.Times.Timestamp-from, 0)) * time.Microsecond).Truncate(time.Second)
+	out.Age = s.Since(from)
 	return out
+}
+
+// Since returns the age of a timestamp, in whole seconds.
+func (s *Builder) Since(t catalog.Micros) time.Duration {
+	return (time.Duration(max(s.Times.Timestamp-t, 0)) * time.Microsecond).Truncate(time.Second)
 }
 
 func (a DutyAge) String() string {

@@ -97,6 +97,26 @@ func (c *Clock) Read() (now, timestamp int64) {
 	return c.readLocked(c.uptime())
 }
 
+// Earliest returns a time that has certainly passed, or 0 before the clocks of a quorum were compared.
+// It is not later than Now or Timestamp. Unlike those, it is not later than the median of the clocks
+// either, even if this node's own is a little ahead.
+func (c *Clock) Earliest() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	up := c.uptime()
+	now, timestamp := c.readLocked(up)
+	if !c.mu.agreed {
+		return 0
+	}
+	clocks := []int64{now}
+	for _, v := range c.mu.votes {
+		clocks = append(clocks, v.low+up)
+	}
+	slices.Sort(clocks)
+	median := max(clocks[(len(clocks)-1)/2], now-ownWithin) // a clock that is further off was outvoted
+	return min(median, now, timestamp)
+}
+
 // Agreed reports whether the clocks of a quorum were compared since the start.
 func (c *Clock) Agreed() bool {
 	c.mu.Lock()

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"nyala/connector/api"
 )
 
 // object is a JSON object.
@@ -37,7 +39,7 @@ func (s schemas) ofValue(v any, request bool) object {
 func (s schemas) of(t reflect.Type, request, nullable bool) object {
 	kind := t.Kind()
 	switch {
-	case t == reflect.TypeFor[time.Time]():
+	case t == reflect.TypeFor[time.Time](), t == reflect.TypeFor[api.Instant]():
 		return object{"type": "string", "format": "date-time"}
 	case kind == reflect.Interface, kind != reflect.Pointer && t.Implements(reflect.TypeFor[json.Marshaler]()):
 		return object{}

@@ -50,9 +50,10 @@ var routeRights = map[string]string{
 	"GET /api/v1/tables/{table}":        "read write",
 	"GET /api/v1/tables/{table}/schema": "read write",
 	"GET /api/v1/tables/{table}/rows":   "read", "GET /api/v1/tables/{table}/snapshot": "read",
-	"POST /api/v1/tables/{table}/get":  "read",
-	"POST /api/v1/tables/{table}/scan": "read",
-	"POST /api/v1/tables/{table}/rows": "write", "GET /api/v1/tables/{table}/sources/{source...}": "write",
+	"GET /api/v1/tables/{table}/completeness": "read",
+	"POST /api/v1/tables/{table}/get":         "read",
+	"POST /api/v1/tables/{table}/scan":        "read",
+	"POST /api/v1/tables/{table}/rows":        "write", "GET /api/v1/tables/{table}/sources/{source...}": "write",
 	"DELETE /api/v1/tables/{table}/sources/{source...}": "write",
 
 	"GET /iceberg/v1/namespaces/main/tables/events": "read", "HEAD /iceberg/v1/namespaces/main/tables/events": "read",

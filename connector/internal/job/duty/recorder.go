@@ -4,6 +4,7 @@ package duty
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -29,6 +30,16 @@ type Source struct {
 	Schedules func(*configs.Config) []catalog.Schedule
 	// Results passes on the age of each duty's newest result that this node knows.
 	Results func(add func(id catalog.DutyID, ageSeconds float64))
+	// Outcomes lists the commands that record what else this node knows, and a view lacks. It may be nil.
+	Outcomes func(*catalog.Snapshot) []catalog.Command
+}
+
+// reasonMax bounds the characters of a failure's reason in the catalog.
+const reasonMax = 500
+
+// Failed returns the command that records the start of a series of failures.
+func Failed(id catalog.DutyID, since catalog.Micros, reason string) catalog.Command {
+	return catalog.NoteFailure{DutyID: id, Failure: catalog.Failure{Since: since, Reason: fmt.Sprintf("%.*s", reasonMax, reason)}}
 }
 
 // Recorder records the results of one node.
@@ -51,6 +62,7 @@ func (r *Recorder) Run(ctx context.Context) {
 		if r.System.Leads() {
 			r.setDuties(ctx, view)
 		}
+		r.noteOutcomes(ctx, view)
 		if successes := r.newSuccesses(view); successes != nil {
 			r.commit(ctx, catalog.NoteDuties{Successes: successes})
 		} else {
@@ -74,6 +86,17 @@ func (r *Recorder) setDuties(ctx context.Context, view *catalog.Snapshot) {
 	}
 	if !view.HasDuties(schedules) {
 		r.commit(ctx, catalog.Fenced{Revision: view.Definition.Newest().Number, Command: catalog.SetDuties{Schedules: schedules}})
+	}
+}
+
+func (r *Recorder) noteOutcomes(ctx context.Context, view *catalog.Snapshot) {
+	for _, s := range r.Sources {
+		if s.Outcomes == nil || !view.Supports(catalog.FeatureCompleteness) {
+			continue
+		}
+		for _, c := range s.Outcomes(view) {
+			r.commit(ctx, c)
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ func (s *Service) Parts() feature.Parts {
 	return feature.Parts{
 		Routes: s.routes(),
 		Jobs:   s.jobs,
-		Duties: duty.Source{Schedules: schedules, Results: s.results},
+		Duties: duty.Source{Schedules: schedules, Results: s.results, Outcomes: s.outcomes},
 		Status: status.Source{
 			Report: func(out *api.Local) { out.Exports = s.Scheduler.Status() },
 			Check:  checkStatus, Failing: s.failing, Events: s.events, NodeMetrics: nodeMetrics, ClusterMetrics: clusterMetrics,
@@ -56,7 +56,7 @@ func schedules(config *configs.Config) (all []catalog.Schedule) {
 
 func (s *Service) results(add func(catalog.DutyID, float64)) {
 	for _, e := range s.Scheduler.Status() {
-		if e.Last != nil && !e.Unregistered { // the readers of a REST catalog do not get it otherwise
+		if isDelivered(e) {
 			add(dutyOf(e.To), e.LagSeconds)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/cluster/complete"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/progress"
@@ -31,11 +32,12 @@ type Service struct {
 }
 
 // New returns the exports of a node.
-func New(h *feature.Host) *Service {
+func New(h *feature.Host, completeness *complete.Service) *Service {
 	s := &Service{Host: h}
 	s.Scheduler = lake.NewScheduler(lake.SchedulerOptions{
-		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader}, Mine: s.writesExport,
-		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
+		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader, Completeness: completeness.Completeness}, Mine: s.writesExport,
+		CompleteThrough: completeness.Through,
+		Awaited:         s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: place.Options{FS: h.ExportFS, Env: os.LookupEnv}, Now: h.Clocks.Timestamp, Logger: h.Logger,
 	})
 	return s

@@ -9,15 +9,23 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/status"
 )
 
-const causeExport = "export"
+const (
+	causeExport       = "export"
+	causeExportBehind = "export_behind"
+	behindRunbook     = "docs/query/completeness.md#when-the-time-does-not-advance"
+)
 
 var (
 	gaugeExportOverdue = status.DescribeGauge("cluster_export_overdue_seconds",
-		"How much older than two intervals and a minute the last export is, or 0.", "table", "to")
+		"How much older than two intervals and a minute the last export is, or the time through which its table was "+
+			"complete in it. Otherwise 0.", "table", "to")
+	gaugeExportComplete = status.DescribeGauge("cluster_export_complete_through_timestamp_seconds",
+		"The time through which the export is complete, in seconds since 1970. Absent while unknown.", "table", "to")
 	descExportLag = status.Describe("export_lag_seconds", "Age of the last export, reported by the node that writes it.", "table", "to")
 )
 
@@ -72,37 +80,84 @@ func checkStatus(s *status.Builder) {
 		}
 	}
 	for _, wanted := range s.Config.Exports {
-		e := StatusOf(wanted, s.Reports)
-		recorded := s.AgeOf(dutyOf(e.To))
-		e.OverdueSeconds = int64(recorded.Overdue.Seconds())
-		overdue := max(exportOverdue(e, wanted.Every), failingFor(s, e)) // by the node's own report
-		if e.Last == nil {                                               // a node counts only from its start
-			e.LagSeconds = max(e.LagSeconds, recorded.Age.Seconds())
-		}
-		s.Exports = append(s.Exports, e)
-		if e.ArchiveMissing {
-			s.Unhealthy("export of %s to %s: %s", e.Table, e.To, e.Reason)
-			continue
-		}
-		f := status.Finding{Cause: status.Cause{Kind: causeExport, Subject: wanted.To}, Because: status.AnyOf(status.CauseNoQuorum),
-			Remedy: status.CheckDestination, Runbook: status.OverdueRunbook}
-		if e.Unregistered {
-			f.Subject, f.Remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
-		}
-		what := fmt.Sprintf("export of %s to %s", e.Table, e.To)
-		switch {
-		case e.State == api.ExportFailed && overdue >= status.FailingLimit:
-			f.Text = fmt.Sprintf("%s has been failing for %s: %s", what, overdue, e.Reason)
-			s.Report(f)
-		case e.OverdueSeconds > 0:
-			s.ReportOverdue(f, status.Scheduled{What: what, Node: wanted.Node, State: e.State, Reason: e.Reason}, recorded)
-		case e.Reason != "":
-			f.Severity, f.Text = api.SeverityOK, what+": "+e.Reason
-			s.ReportDestination(f, e.State)
-		case e.LagSeconds > 2*e.EverySeconds:
-			s.Warn("%s is %s behind", what, time.Duration(e.LagSeconds)*time.Second)
+		checkExport(s, wanted)
+	}
+}
+
+// checkExport judges an export by its writer's report and by the catalog's record. The report is newer,
+// but a writer knows nothing of the time before it started.
+func checkExport(s *status.Builder, wanted configs.Export) {
+	e := StatusOf(wanted, s.Reports)
+	age := s.AgeOf(dutyOf(e.To))
+	recorded, known := s.View.Duty(dutyOf(e.To))
+	recorded = recorded.After(deliveryOf(s.View, e))
+
+	// How long it has been failing, and why.
+	var failing time.Duration
+	reason := e.Reason
+	if e.State == api.ExportFailed {
+		failing = max(exportOverdue(e, wanted.Every), failingFor(s, e))
+	}
+	if recorded.Failure.Since != 0 && !hasRecovered(e, recorded, s.Times.Timestamp) {
+		failing = max(failing, s.Since(recorded.Failure.Since))
+		if e.State != api.ExportFailed {
+			reason = recorded.Failure.Reason
 		}
 	}
+
+	// How much of the table's input it lacks.
+	var behind time.Duration
+	if known && s.View.Supports(catalog.FeatureCompleteness) {
+		behind = recorded.Behind(min(s.Times.Now, s.Times.Timestamp)).Truncate(time.Second)
+	}
+	if t, exists := s.View.Table(e.Table); exists {
+		e.CompleteThrough = api.Instant(recorded.Delivery.ThroughOf(t))
+	}
+	e.OverdueSeconds = int64(max(age.Overdue, behind).Seconds())
+	if e.Last == nil { // a node counts only from its start
+		e.LagSeconds = max(e.LagSeconds, age.Age.Seconds())
+	}
+	s.Exports = append(s.Exports, e)
+
+	f := status.Finding{Cause: status.Cause{Kind: causeExport, Subject: wanted.To}, Because: status.AnyOf(status.CauseNoQuorum),
+		Remedy: status.CheckDestination, Runbook: status.OverdueRunbook}
+	if e.Unregistered {
+		f.Subject, f.Remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
+	}
+	what := fmt.Sprintf("export of %s to %s", e.Table, e.To)
+	isOverdue := age.Overdue > 0
+	lacksWriter := isOverdue && e.State == api.ExportUnassigned // that matters more than an earlier failure
+	switch {
+	case e.ArchiveMissing:
+		s.Unhealthy("%s: %s", what, e.Reason)
+	case failing >= status.FailingLimit && !lacksWriter:
+		f.Text = fmt.Sprintf("%s has been failing for %s: %s", what, failing, reason)
+		s.Report(f)
+	case isOverdue:
+		s.ReportOverdue(f, status.Scheduled{What: what, Node: wanted.Node, State: e.State, Reason: e.Reason}, age)
+	case behind > 0:
+		reportBehind(s, e, recorded.Delivery)
+	case e.Reason != "":
+		f.Severity, f.Text = api.SeverityOK, what+": "+e.Reason
+		s.ReportDestination(f, e.State)
+	case e.LagSeconds > 2*e.EverySeconds:
+		s.Warn("%s is %s behind", what, time.Duration(e.LagSeconds)*time.Second)
+	}
+}
+
+// reportBehind reports an export whose runs succeed, but lack the table's recent input.
+func reportBehind(s *status.Builder, e api.Export, last catalog.Delivery) {
+	hold := api.Hold{Text: "the table had not caught up at its last run",
+		Remedy: "wait for its next run, or request one with POST /api/v1/exports"}
+	if i := slices.IndexFunc(s.Tables, func(t api.Table) bool { return t.Name == e.Table }); i >= 0 && s.Tables[i].HeldBy != nil {
+		hold = *s.Tables[i].HeldBy
+	}
+	since := time.UnixMicro(int64(last.Table)).UTC().Format(time.RFC3339)
+	s.Report(status.Finding{
+		Cause: status.Cause{Kind: causeExportBehind, Subject: e.Table}, Of: status.OfTable(e.Table),
+		Text:   fmt.Sprintf("export of %s to %s is behind: it may lack records since %s, because %s", e.Table, e.To, since, hold.Text),
+		Remedy: hold.Remedy, Runbook: behindRunbook, Because: status.AnyOf(status.CauseNoQuorum),
+	})
 }
 
 func (s *Service) failing() (texts []string) {
@@ -133,5 +188,8 @@ func nodeMetrics(l api.Local, gauge status.NodeGauge) {
 func clusterMetrics(s api.Status, gauge status.ClusterGauge) {
 	for _, e := range s.Exports {
 		gauge(gaugeExportOverdue, float64(e.OverdueSeconds), e.Table, e.To)
+		if e.CompleteThrough != 0 {
+			gauge(gaugeExportComplete, e.CompleteThrough.Seconds(), e.Table, e.To)
+		}
 	}
 }
