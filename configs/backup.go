@@ -36,7 +36,7 @@ func (r *reader) readBackups(top *section, cluster Cluster) (read []Backup) {
 	}
 	for i, n := range items {
 		s := r.section(n, "backups[]", fmt.Sprintf("backup number %d", i+1), top.At)
-		to := yamldoc.Required(s.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
+		to := yamldoc.Required(s.Section, "to", specifyDestination, parseDestination)
 		b := Backup{
 			To:    to.Value,
 			Every: yamldoc.Optional(s.Section, "every", defaultBackupEvery, parseDurationFrom(minExportEvery)).Value,
@@ -44,12 +44,12 @@ func (r *reader) readBackups(top *section, cluster Cluster) (read []Backup) {
 			Node:  yamldoc.Optional(s.Section, "node", "", parseAmong("node", nodes)).Value,
 			S3:    s.readS3(),
 		}
-		switch folder := !strings.HasPrefix(b.To, "s3://"); {
+		switch folder := IsDirectory(b.To); {
 		case !to.OK:
 		case slices.ContainsFunc(read, func(o Backup) bool { return o.To == b.To }):
 			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "another backup already writes to " + yamldoc.Quote(b.To)})
-		case folder && b.S3 != S3{}:
-			s.Report(to.At, s.Object("to"), s3OfDirectory)
+		case !strings.HasPrefix(b.To, "s3://") && b.S3 != S3{}:
+			s.Report(to.At, s.Object("to"), s3OutsideBucket(b.To))
 		case folder && s.Node("node") == nil && len(nodes) > 1:
 			s.warn(to.At, s.Object("to"), sharedDirectory(nodes[0]))
 		}

@@ -79,6 +79,10 @@ func parseColdDestination(v yamldoc.Value) (string, error) {
 	if err != nil || strings.HasPrefix(to, "s3://") {
 		return to, err
 	}
+	if IsHDFS(to) {
+		return "", yamldoc.Got(v, "s3://BUCKET/PREFIX or an absolute path").
+			WithHint("HDFS can store exports and backups, but no cold ranges")
+	}
 	if !strings.HasPrefix(to, "/") && !filepath.IsAbs(to) {
 		return "", yamldoc.Got(v, "s3://BUCKET/PREFIX or an absolute path").
 			WithHint("all nodes use this directory, so it cannot depend on a node's working directory, ~ or $NAME")

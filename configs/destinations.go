@@ -17,6 +17,7 @@ type Destination struct {
 	S3 S3
 
 	Catalog Catalog // for the exports below To
+	HDFS    HDFS
 }
 
 // OnThisMachine returns To and S3, with a leading ~ or $NAME in paths expanded as in a shell.
@@ -72,7 +73,7 @@ func leavesDirectory(path string) bool {
 	return slices.Contains(strings.FieldsFunc(path, func(r rune) bool { return r == '/' || r == '\\' }), "..")
 }
 
-// readDestinations reads node.destinations. An element is a prefix, or a mapping with S3 settings.
+// readDestinations reads node.destinations. An element is a prefix, or a mapping with its settings.
 func (s *section) readDestinations() []Destination {
 	items, ok := s.Elements("destinations")
 	if !ok {
@@ -85,11 +86,11 @@ func (s *section) readDestinations() []Destination {
 				Entries: []yamldoc.Entry{{Key: &yamldoc.Node{Text: "to", At: n.At}, Value: n}}}
 		}
 		d := s.section(n, "node.destinations[]", fmt.Sprintf("destination number %d", i+1), s.At)
-		to, s3 := yamldoc.Required(d.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination), d.readS3()
+		to, s3 := yamldoc.Required(d.Section, "to", specifyDestination, parseDestination), d.readS3()
 		if to.OK && !strings.HasPrefix(to.Value, "s3://") && s3 != (S3{}) {
-			d.Report(to.At, d.Object("to"), s3OfDirectory)
+			d.Report(to.At, d.Object("to"), s3OutsideBucket(to.Value))
 		}
-		read = append(read, Destination{to.Value, s3, d.readCatalog()})
+		read = append(read, Destination{to.Value, s3, d.readCatalog(), d.readHDFS(to)})
 	}
 	return read
 }
@@ -97,7 +98,7 @@ func (s *section) readDestinations() []Destination {
 func (p *printer) destinations(list []Destination) {
 	var each []string
 	for _, d := range list {
-		each = append(each, flowMapping(slices.Concat(textPairs("to", d.To), d.S3.pairs(), d.Catalog.pairs())...))
+		each = append(each, flowMapping(slices.Concat(textPairs("to", d.To), d.S3.pairs(), d.HDFS.pairs(), d.Catalog.pairs())...))
 	}
 	if list != nil {
 		p.line(1, "destinations: ["+strings.Join(each, ", ")+"]")

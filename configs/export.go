@@ -29,7 +29,7 @@ const (
 // Export keeps an up-to-date copy of a table as an Iceberg table, or as folders of Parquet files.
 type Export struct {
 	Table     string
-	To        string // s3://BUCKET/PREFIX, or a directory relative to the node's working directory
+	To        string // a URL of S3 or WebHDFS, or a directory relative to the node's working directory
 	Every     time.Duration
 	FileBytes int64
 	Keep      time.Duration // how long a snapshot is kept after it is superseded, or a full copy after it is taken
@@ -42,6 +42,8 @@ type Export struct {
 	Format   string // FormatParquet, or "" for Iceberg
 	TextUUID bool   // write UUIDs as text
 	Folders         // zero for Iceberg
+
+	HDFS HDFS // not a key of an export: a node takes it from node.destinations
 }
 
 // S3 describes how to connect to a bucket. Empty fields are taken from the environment.
@@ -77,7 +79,7 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables, define
 	for i, n := range items {
 		s := r.section(n, "exports[]", fmt.Sprintf("export number %d", i+1), top.At)
 		table := yamldoc.Required(s.Section, "table", "name the table to export", known.parseExported)
-		to := yamldoc.Required(s.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
+		to := yamldoc.Required(s.Section, "to", specifyDestination, parseDestination)
 		e := Export{
 			Table: table.Value, To: to.Value,
 			Every:     yamldoc.Optional(s.Section, "every", defaultExportEvery, parseDurationFrom(minExportEvery)).Value,
@@ -95,15 +97,15 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables, define
 			s.Report(archive.At, s.Object("keep_dropped"),
 				yamldoc.Problem{Message: "table " + e.Table + " has no ranges that could be dropped", Hint: "remove it"})
 		}
-		switch folder := !strings.HasPrefix(e.To, "s3://"); {
+		switch folder := IsDirectory(e.To); {
 		case !table.OK || !to.OK:
 		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
 			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "another export already writes to " + yamldoc.Quote(e.Location())})
 		case slices.ContainsFunc(read, e.overlaps):
 			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "this export and another one would be inside each other",
 				Hint: "give an export with format: parquet a directory of its own"})
-		case folder && e.S3 != S3{}:
-			s.Report(to.At, s.Object("to"), s3OfDirectory)
+		case !strings.HasPrefix(e.To, "s3://") && e.S3 != S3{}:
+			s.Report(to.At, s.Object("to"), s3OutsideBucket(e.To))
 		case folder && s.Node("node") == nil && len(nodes) > 1:
 			s.warn(to.At, s.Object("to"), sharedDirectory(nodes[0]))
 		}
@@ -117,8 +119,16 @@ func sharedDirectory(node string) yamldoc.Problem {
 		Hint: "for a local disk, add node: " + node}
 }
 
-var s3OfDirectory = yamldoc.Problem{Message: "got a directory, but endpoint, region, credentials_file and encryption apply only to buckets",
-	Hint: "write s3://BUCKET/PREFIX"}
+const specifyDestination = "specify a directory, s3://BUCKET/PREFIX or webhdfs://HOST:PORT/PATH"
+
+// s3OutsideBucket is the problem of S3 settings for another kind of destination.
+func s3OutsideBucket(to string) yamldoc.Problem {
+	const onlyBuckets = ", but endpoint, region, credentials_file and encryption apply only to buckets"
+	if IsHDFS(to) {
+		return yamldoc.Problem{Message: "got HDFS" + onlyBuckets, Hint: "remove them; node.destinations has the key hdfs instead"}
+	}
+	return yamldoc.Problem{Message: "got a directory" + onlyBuckets, Hint: "write s3://BUCKET/PREFIX"}
+}
 
 func (s *section) readS3() S3 {
 	return s.withEncryption(S3{
@@ -183,8 +193,9 @@ var (
 	bucketPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,61}[a-z0-9]$`)
 )
 
-// ParseDestination normalizes an export's destination to s3://BUCKET/PREFIX, and returns a
-// directory unchanged. Its errors do not quote the text, which may contain credentials.
+// ParseDestination normalizes an export's destination to s3://BUCKET/PREFIX or
+// webhdfs://HOST:PORT/PATH, and returns a directory unchanged. Its errors do not quote the text, which
+// may contain credentials.
 func ParseDestination(text string) (string, error) {
 	trimmed := strings.TrimSpace(text)
 	scheme := schemePattern.FindString(trimmed)
@@ -192,9 +203,16 @@ func ParseDestination(text string) (string, error) {
 	case "":
 		return text, nil
 	case "s3", "s3a", "s3n":
+	case "webhdfs", "swebhdfs":
+		if strings.HasSuffix(scheme, "///") { // Hadoop's spelling of the default file system
+			return parseHDFS(name, "")
+		}
+		return parseHDFS(name, trimmed[len(scheme):])
+	case "hdfs":
+		return "", errHDFSScheme
 	default:
-		return "", fmt.Errorf(
-			"got a URL with the scheme %s, want a directory or s3://BUCKET/PREFIX; set an S3 server's address as the endpoint", name)
+		return "", fmt.Errorf("got a URL with the scheme %s, want a directory or s3://BUCKET/PREFIX, or webhdfs://HOST:PORT/PATH; "+
+			"set an S3 server's address as the endpoint", name)
 	}
 	rest := strings.TrimSpace(path.Clean(trimmed[len(scheme):]))
 	if bucket, _, _ := strings.Cut(rest, "/"); !bucketPattern.MatchString(bucket) || slices.Contains(strings.Split(trimmed, "/"), "..") {
@@ -215,7 +233,7 @@ func parseDestination(v yamldoc.Value) (string, error) {
 	if strings.ContainsAny(text, "#?%*") {
 		return "", yamldoc.Got(v, "a path without #, ?, % and *, which engines interpret differently")
 	}
-	if strings.HasPrefix(text, "s3://") {
+	if !IsDirectory(text) {
 		return text, nil
 	}
 	return text[:max(1, len(strings.TrimRight(text, "/")))], nil

@@ -46,7 +46,8 @@ var keys = map[string][]string{
 	"access.oidc": {"issuer", "audience", "ca_file", "groups_claim", "groups"},
 	"tokens[]":    {"name", "sha256", "rights", "expires"},
 
-	"node.destinations[]":        {"to", "endpoint", "region", "credentials_file", "encryption", "kms_key", "catalog"},
+	"node.destinations[]":        {"to", "endpoint", "region", "credentials_file", "encryption", "kms_key", "catalog", "hdfs"},
+	hdfsSection:                  hdfsKeys,
 	"backups[]":                  {"to", "every", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key"},
 	"connectors[].fields.COLUMN": {"path", "unit", "zone"},
 	"kafka.schema_registry":      slices.Concat([]string{"url"}, passwordKeys, clientTLSKeys, oauthKeys),
@@ -81,6 +82,7 @@ var sectionNames = map[string]string{
 	"dead_letters":       "dead_letters",
 
 	"node.destinations[]":        "an element of node.destinations",
+	hdfsSection:                  "the hdfs of an element of node.destinations",
 	"connectors[].fields.COLUMN": "a column in fields",
 	"connectors[].envelope":      "a connector's envelope",
 	"connectors[].hbase":         "a connector's hbase",
@@ -108,6 +110,8 @@ var wants = map[string]string{
 	coldSection:                "a mapping such as {after: 7d, to: s3://lake/cold}, or none",
 	"tables[].columns[].type":  "a type such as int64 or decimal(18,2)",
 
+	hdfsSection:                        "a mapping such as {user: nyala}",
+	hdfsSection + ".namenodes":         "a list such as [namenode-1:9870, namenode-2:9870]",
 	"kafka.sasl.scopes":                "a list such as [kafka]",
 	"kafka.sasl.extensions":            "a mapping such as {logicalCluster: lkc-1}",
 	"kafka.schema_registry.scopes":     "a list such as [registry]",
@@ -150,8 +154,11 @@ func owner(key string) string {
 		if !slices.Contains(known, key) || (section == "exports[]" && slices.Contains(common, key)) {
 			continue
 		}
-		if section == "node.destinations[]" || section == "backups[]" { // their keys are those of an export
+		if section == "node.destinations[]" && key != "hdfs" || section == "backups[]" { // their keys are those of an export
 			continue
+		}
+		if section == hdfsSection && key != "namenodes" {
+			continue // the others are more common in the sections of Kafka
 		}
 		if section == coldSection && key != "grace" {
 			continue // after and to are more common elsewhere
@@ -179,7 +186,7 @@ func isSecretFile(key string) bool {
 
 // hasCredentials reports whether an unknown key in a section may be a secret.
 func hasCredentials(path string) bool {
-	return slices.Contains([]string{"kafka.sasl", "kafka.schema_registry", "backups[]", coldSection}, path) ||
+	return slices.Contains([]string{"kafka.sasl", "kafka.schema_registry", "backups[]", coldSection, hdfsSection}, path) ||
 		strings.HasPrefix(path, "exports[]")
 }
 

@@ -110,6 +110,9 @@ const FeatureCombinedDeletes Feature = "combined Iceberg delete files"
 // FeatureExportFormats: an export of the definition may have format: parquet, or uuid: text.
 const FeatureExportFormats Feature = "exports as Parquet folders, and with UUIDs as text"
 
+// FeatureHDFS: an export or a backup may have a destination in HDFS.
+const FeatureHDFS Feature = "destinations in HDFS"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -187,6 +190,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureExportFormats: 10,
 	FeatureCompleteness:  10,
+	FeatureHDFS:          10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

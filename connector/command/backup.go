@@ -43,7 +43,7 @@ node.destinations or in backups.`,
 		Example: "  nyala backup create --to s3://vault/tracking\n  nyala backup create --to /mnt/backups",
 		Args:    arguments(),
 	}
-	to := c.Flags().String("to", "", "a `directory` on the node, or s3://BUCKET/PREFIX (default: the only one in backups)")
+	to := c.Flags().String("to", "", "a `directory` on the node, or a URL of S3 or WebHDFS (default: the only one in backups)")
 	asJSON := c.Flags().Bool("json", false, "print the result as JSON")
 	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		query := url.Values{}
@@ -92,21 +92,22 @@ func (p *program) printWarnings(e api.BackupEvent) {
 
 // withVault completes a command that reads backups without a cluster.
 func (p *program) withVault(c *cobra.Command, run func(context.Context, *vault.Vault, []vault.ID) error) *cobra.Command {
-	from := c.Flags().String("from", "", "a `directory` on this machine, or s3://BUCKET/PREFIX")
-	config := c.Flags().String("config", "", "take the S3 settings from this configuration `file`; also NYALA_CONFIG")
+	from := c.Flags().String("from", "", "a `directory` on this machine, s3://BUCKET/PREFIX or webhdfs://HOST:PORT/PATH")
+	config := c.Flags().String("config", "", "take the S3 or HDFS settings from this configuration `file`; also NYALA_CONFIG")
 	c.Args = arguments()
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		var d configs.Destination
 		if d.To, err = backup.ParseLocation("from", *from); err != nil {
 			return usageError("%v", err)
 		}
-		if name := cmp.Or(*config, p.getenv("NYALA_CONFIG")); name != "" && place.IsS3(d.To) {
+		if name := cmp.Or(*config, p.getenv("NYALA_CONFIG")); name != "" && !configs.IsDirectory(d.To) {
 			file, err := configs.Load(name, configs.ForClient())
 			if err != nil {
 				return err
 			}
 			var known bool
 			d.S3, known = file.DestinationAt(d.To)
+			d.HDFS = file.HDFSAt(d.To)
 			if !known && *config != "" {
 				return usageError("%s has no settings for %s: omit --config to take them from the environment", name, d.To)
 			}

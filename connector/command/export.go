@@ -45,7 +45,11 @@ With --since, only new and changed rows are written, and the deleted keys are wr
 DIR/TABLE.deleted.
 
 For s3://, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE. For a server other than
-Amazon S3, also set AWS_ENDPOINT_URL.`,
+Amazon S3, also set AWS_ENDPOINT_URL.
+
+For webhdfs:// and swebhdfs://, set HADOOP_USER_NAME, or for Kerberos NYALA_HDFS_PRINCIPAL and
+NYALA_HDFS_KEYTAB_FILE. NYALA_HDFS_NAMENODES lists the NameNodes of a nameservice, and
+NYALA_HDFS_CA_FILE has the CA of their certificates.`,
 		Example: `  nyala export events --to exports/2026-11-20
   nyala export events --to exports --manifest exports/events.json
   nyala export events --to s3://lake/tuesday --since s3://lake/monday/events/_manifest.json
@@ -54,7 +58,7 @@ Amazon S3, also set AWS_ENDPOINT_URL.`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	c.Flags().StringVar(&o.to, "to", "", "write to this local `directory`, or to s3://BUCKET/PREFIX")
+	c.Flags().StringVar(&o.to, "to", "", "write to this local `directory`, s3://BUCKET/PREFIX or webhdfs://HOST:PORT/PATH")
 	c.Flags().StringVar(&o.since, "since", "", "write only the changes since the export that has this `manifest`")
 	c.Flags().StringVar(&o.manifest, "manifest", "",
 		"write the manifest to this `file`, outside of DIR/TABLE (default: DIR/TABLE/_manifest.json)")
@@ -107,8 +111,8 @@ func (o *exportOptions) check(since bool) (err error) {
 	if o.s3.Encryption != "" && !place.IsS3(o.to) {
 		return usageError("--encryption applies only to buckets: pass --to s3://BUCKET/PREFIX")
 	}
-	if o.manifest != "" && (place.IsS3(o.to) || place.IsS3(o.manifest)) {
-		return usageError("--manifest applies only to local directories: in a bucket, the manifest is PREFIX/TABLE/_manifest.json")
+	if o.manifest != "" && (!configs.IsDirectory(o.to) || !configs.IsDirectory(o.manifest)) {
+		return usageError("--manifest applies only to local directories: elsewhere, the manifest is PREFIX/TABLE/_manifest.json")
 	}
 	return nil
 }
@@ -128,7 +132,7 @@ func (p *program) export(ctx context.Context, client *api.Client, table string, 
 		return err
 	}
 	where := path.Join(run.Dir, table)
-	if place.IsS3(o.to) {
+	if !configs.IsDirectory(o.to) {
 		if run.Remote, err = place.Open(o.to, places); err != nil {
 			return err
 		}

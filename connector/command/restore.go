@@ -54,7 +54,7 @@ to that prefix instead, which must be at or below one of node.destinations.`,
 		Args: arguments(),
 	}
 	f := c.Flags()
-	f.StringVar(&o.From, "from", "", "a `directory` on the node, or s3://BUCKET/PREFIX")
+	f.StringVar(&o.From, "from", "", "a `directory` on the node, s3://BUCKET/PREFIX or webhdfs://HOST:PORT/PATH")
 	f.StringVar(&o.Backup, "backup", "", "the backup's `id` (default: the newest)")
 	f.StringVar(&o.Table, "table", "", "restore only this `table`, by its current or former name")
 	f.StringVar(&o.As, "as", "", "restore --table under this `name`")

@@ -1,7 +1,7 @@
 package export
 
-// Manual exports to a bucket. A file's name includes its hash, so each file is first written to a
-// local disk.
+// Manual exports to a bucket or to HDFS. A file's name includes its hash, so each file is first
+// written to a local disk.
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // remoteName maps a file in Options.Dir to its name in Options.Remote.
 func (r *run) remoteName(local string) string { return strings.TrimPrefix(local, r.o.Dir+"/") }
 
-// checkRemote rejects a bucket directory that is not empty.
+// checkRemote rejects a remote directory that is not empty.
 func (r *run) checkRemote(ctx context.Context, dir string) error {
 	names, err := r.o.Remote.List(ctx, r.remoteName(dir))
 	if err != nil {
@@ -28,7 +28,7 @@ func (r *run) checkRemote(ctx context.Context, dir string) error {
 	return nil
 }
 
-// move moves a finished file to the bucket, if there is one.
+// move moves a finished file to the remote destination, if there is one.
 func (r *run) move(ctx context.Context, local string, size int64) error {
 	if r.o.Remote == nil {
 		return nil

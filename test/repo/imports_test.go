@@ -37,7 +37,7 @@ var below = map[string][]string{
 const foundation = "offsets/assert"
 
 // harnesses may import what tests may, and only tests may import them.
-var harnesses = []string{"connector/internal/clustertest", "internal/countertest"}
+var harnesses = []string{"connector/internal/clustertest", "internal/countertest", "internal/placetest"}
 
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may
 // import beyond the order above.
@@ -71,7 +71,7 @@ var outside = map[string][]string{
 	"github.com/hashicorp/go-hclog":               {"raftlog"},
 	"github.com/hashicorp/go-metrics":             {"raftlog"},
 	"github.com/twmb/franz-go":                    {"ingest"},
-	"github.com/jcmturner/gokrb5/v8":              {"ingest", "internal"},
+	"github.com/jcmturner/gokrb5/v8":              {"connector", "ingest", "internal"},
 	"github.com/youmark/pkcs8":                    {"internal"},
 	"software.sslmate.com/src/go-pkcs12":          {"internal"},
 	"golang.org/x/oauth2":                         {"connector"},
@@ -134,6 +134,9 @@ func topFolder(dir string) string {
 	}
 	if dir == "internal/countertest" {
 		return "connector" // it is a client of the HTTP API, which the tests in test share
+	}
+	if dir == "internal/placetest" {
+		return "connector" // it tests a Place, for the tests in connector and in test
 	}
 	if within(dir, "internal/translate") {
 		return "ingest" // it builds on ingest/decode, and connector/infer recognizes its records

@@ -222,7 +222,7 @@ func (s *Scheduler) withDestination(ctx context.Context, j *job, do step) (*api.
 	if err != nil {
 		return nil, err
 	}
-	o.S3 = s3
+	o.S3, o.HDFS = s3, j.HDFS
 	p, err := place.Open(to, o)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"nyala/configs"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/store/rowset"
@@ -41,7 +42,7 @@ func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", met
 // on what %, # and ? mean after one. A table's location never changes, with or without a scheme,
 // because delete files refer to their data files by it.
 func locationOf(p place.Place) string {
-	if root := p.URI(""); place.IsS3(root) || strings.ContainsAny(root, "%#?") {
+	if root := p.URI(""); !configs.IsDirectory(root) || strings.ContainsAny(root, "%#?") {
 		return root
 	}
 	return fileScheme + p.URI("")

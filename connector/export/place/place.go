@@ -1,15 +1,16 @@
-// Package place stores the files of exports, either in a directory or under a prefix of an S3
-// bucket.
+// Package place stores the files of exports, in a directory, under a prefix of an S3 bucket, or
+// in HDFS.
 //
 // A file is complete and durable once it has its name. Names are slash-separated paths relative to
-// the destination. The error for a missing file is fs.ErrNotExist. The package has no goroutines,
-// and a Place is safe for concurrent use.
+// the destination. The error for a missing file is fs.ErrNotExist. A Place is safe for concurrent
+// use. Only a large upload to HDFS has a goroutine, for which Commit and Abort wait.
 package place
 
 import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"path/filepath"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// Place is an export's destination: a directory, or a prefix in a bucket.
+// Place is an export's destination: a directory, a prefix in a bucket, or a directory in HDFS.
 type Place interface {
 	// URI returns the name by which engines refer to a file, or to the destination if name is "".
 	URI(name string) string
@@ -59,16 +60,24 @@ type Options struct {
 	Env func(string) (string, bool) // like os.LookupEnv
 	// SharesNames allows several writers to create the same name, with the same content.
 	SharesNames bool
+
+	HDFS    configs.HDFS // unset fields are taken from Env
+	Private bool         // only their owner may read new files in HDFS; for a directory, FS decides that
+	// Dial connects to the servers of a bucket or of HDFS. nil means TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // IsS3 reports whether a destination is a bucket.
 func IsS3(to string) bool { return strings.HasPrefix(to, "s3://") }
 
-// Open returns the destination that to names: s3://BUCKET/PREFIX, or a directory. It sends no
-// requests.
+// Open returns the destination that to names: s3://BUCKET/PREFIX, webhdfs://HOST:PORT/PATH,
+// swebhdfs://HOST:PORT/PATH, or a directory. It sends no requests.
 func Open(to string, o Options) (Place, error) {
 	if IsS3(to) {
 		return openS3(to, o)
+	}
+	if configs.IsHDFS(to) {
+		return openHDFS(to, o)
 	}
 	root, err := filepath.Abs(to)
 	return &folder{fs: o.FS, root: filepath.ToSlash(root), sharesNames: o.SharesNames}, err
@@ -76,6 +85,9 @@ func Open(to string, o Options) (Place, error) {
 
 // Read returns the content of a small file.
 func Read(ctx context.Context, p Place, name string) ([]byte, error) {
+	if h, ok := p.(*hdfs); ok {
+		return h.readAll(ctx, name)
+	}
 	r, size, err := p.Open(ctx, name)
 	if err != nil {
 		return nil, err

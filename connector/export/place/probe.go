@@ -18,6 +18,9 @@ import (
 // Sizes returns the sizes of the files in a directory, by base name. It omits the objects in storage
 // classes that must be restored before they are read.
 func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
+	if h, ok := p.(*hdfs); ok {
+		return h.sizes(ctx, dir)
+	}
 	sizes := map[string]int64{}
 	if s, ok := p.(*s3); ok {
 		err := retry(func() error {
@@ -45,8 +48,8 @@ func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
 }
 
 // Encryption reads the first byte of an object, and describes how the server has encrypted it. Equal
-// keys have equal descriptions, even if they were requested by different aliases. For a directory it
-// returns "".
+// keys have equal descriptions, even if they were requested by different aliases. For a directory and
+// for HDFS, it returns "".
 func Encryption(ctx context.Context, p Place, name string) (string, error) {
 	s, ok := p.(*s3)
 	if !ok {

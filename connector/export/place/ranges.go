@@ -17,6 +17,9 @@ import (
 // ReadRange fills the buffers with consecutive bytes of a file. Unlike Open, it needs only one request to a
 // bucket. A file that ends earlier is an error.
 func ReadRange(ctx context.Context, p Place, name string, off int64, into ...[]byte) error {
+	if h, ok := p.(*hdfs); ok {
+		return h.readRange(ctx, name, off, into)
+	}
 	if s, ok := p.(*s3); ok {
 		return s.failed("read", name, retry(func() error { return s.readRange(ctx, name, off, into) }))
 	}
@@ -78,6 +81,9 @@ type Entry struct {
 
 // Walk lists the files below a directory. They must be at most depth directories further down.
 func Walk(ctx context.Context, p Place, dir string, depth int) (entries []Entry, err error) {
+	if h, ok := p.(*hdfs); ok {
+		return h.walk(ctx, dir, depth)
+	}
 	if s, ok := p.(*s3); ok {
 		err := retry(func() (err error) { entries, err = s.walk(ctx, dir); return err })
 		return entries, s.failed("list", dir, err)

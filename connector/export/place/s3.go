@@ -60,6 +60,9 @@ func openS3(to string, o Options) (Place, error) {
 		return nil, err
 	}
 	s.transport.MaxIdleConnsPerHost = idleConnections
+	if o.Dial != nil {
+		s.transport.DialContext, s.transport.Proxy = o.Dial, nil
+	}
 	switch o.S3.Encryption {
 	case configs.EncryptionS3:
 		s.encryption = encrypt.NewSSE()

@@ -1,6 +1,6 @@
 package place
 
-// Range reads of an S3 object.
+// Range reads of an S3 object, with a read-ahead that HDFS shares.
 
 import (
 	"context"
@@ -18,11 +18,9 @@ const (
 	windowsMax  = 6
 )
 
-// object is an open S3 object. It is not safe for concurrent use.
+// object is an open remote file. It is not safe for concurrent use.
 type object struct {
-	s       *s3
-	ctx     context.Context
-	name    string
+	fetch   func(window) error // fills a window
 	size    int64
 	windows []window // newest last
 }
@@ -37,7 +35,10 @@ func (s *s3) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, err
 	if err != nil {
 		return nil, 0, s.failed("read", name, err)
 	}
-	return &object{s: s, ctx: ctx, name: name, size: info.Size}, info.Size, nil
+	fetch := func(w window) error {
+		return s.failed("read", name, retry(func() error { return s.fill(ctx, name, w) }))
+	}
+	return &object{size: info.Size, fetch: fetch}, info.Size, nil
 }
 
 func (s *s3) stat(ctx context.Context, name string) (info minio.ObjectInfo, _ error) {
@@ -62,19 +63,19 @@ func (o *object) ReadAt(b []byte, at int64) (int, error) {
 	}
 	from := max(0, min(at, o.size-windowBytes)) // a footer is read backward from the end
 	w := window{from, make([]byte, min(o.size, max(end, from+windowBytes))-from)}
-	if err := retry(func() error { return o.fill(w) }); err != nil {
-		return 0, o.s.failed("read", o.name, err)
+	if err := o.fetch(w); err != nil {
+		return 0, err
 	}
 	o.windows = append(o.windows[max(0, len(o.windows)+1-windowsMax):], w)
 	return copy(b, w.data[at-from:]), nil
 }
 
-func (o *object) fill(w window) error {
+func (s *s3) fill(ctx context.Context, name string, w window) error {
 	var options minio.GetObjectOptions
 	if err := options.SetRange(w.at, w.at+int64(len(w.data))-1); err != nil {
 		return err
 	}
-	body, _, _, err := o.s.core.GetObject(o.ctx, o.s.bucket, o.s.key(o.name), options)
+	body, _, _, err := s.core.GetObject(ctx, s.bucket, s.key(name), options)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,9 @@ import (
 
 // Stream reads a file from an offset to its end. Unlike Open, it needs only one request to a bucket.
 func Stream(ctx context.Context, p Place, name string, off int64) (io.ReadCloser, error) {
+	if h, ok := p.(*hdfs); ok {
+		return h.stream(ctx, name, off)
+	}
 	if s, ok := p.(*s3); ok {
 		var options minio.GetObjectOptions
 		if off > 0 {

@@ -48,7 +48,7 @@ func configParts(c *configs.Config) map[string]string {
 		add("connector "+k.Name, configs.Config{Connectors: []configs.Connector{k}})
 	}
 	for _, e := range c.Exports {
-		e.S3, e.Catalog = configs.S3{}, configs.Catalog{}
+		e.S3, e.Catalog, e.HDFS = configs.S3{}, configs.Catalog{}, configs.HDFS{}
 		add("the export to "+e.Location(), configs.Config{Exports: []configs.Export{e}})
 	}
 	for _, b := range c.Backups {

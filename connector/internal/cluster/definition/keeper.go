@@ -75,6 +75,7 @@ func (k *Keeper) fromFile(c *configs.Config) (_ *Definition, err error) {
 	file := &Definition{Config: c, Exports: slices.Clone(c.Exports), text: c.StoredDefinition()}
 	for i, e := range c.Exports {
 		file.Exports[i].Catalog = c.CatalogOf(e)
+		file.Exports[i].HDFS = c.HDFSAt(e.Location())
 	}
 	if c.HasDefinition() {
 		file.Digest = control.Fingerprint(file.text)
@@ -173,6 +174,7 @@ func (k *Keeper) fromRevision(file *Definition, r catalog.Revision) *Definition 
 	for i, e := range stored.Exports {
 		if s3, allowed := file.Config.DestinationOf(e); allowed {
 			stored.Exports[i].S3, stored.Exports[i].Catalog = s3, file.Config.CatalogOf(e)
+			stored.Exports[i].HDFS = file.Config.HDFSAt(e.Location())
 			d.Exports = append(d.Exports, stored.Exports[i])
 		} else if e.Node == "" || e.Node == k.node {
 			d.errors = append(d.errors, fmt.Sprintf("it may not export to %s: add that to node.destinations in its file, and reload it",

@@ -38,5 +38,11 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 		check(t.Expire.HoldRow != 0, "expire.hold_row", catalog.FeatureExpiryInApply)
 		check(t.Expire.HoldTable != 0, "expire.hold_table", catalog.FeatureExpiryInApply)
 	}
+	for _, e := range next.Exports {
+		check(configs.IsHDFS(e.To), "a destination in HDFS", catalog.FeatureHDFS)
+	}
+	for _, b := range next.Backups {
+		check(configs.IsHDFS(b.To), "a destination in HDFS", catalog.FeatureHDFS)
+	}
 	return list
 }

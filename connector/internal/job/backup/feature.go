@@ -34,7 +34,7 @@ func (s *Service) routes() []feature.Route {
 		feature.UserRoute(access.Admin, "POST /api/v1/backups", s.ServeCreate, openapi.Operation{
 			ID: "createBackup", Summary: "Take a backup", Out: openapi.Content{openapi.NDJSON: []api.BackupEvent{}},
 			Query: []openapi.Parameter{
-				openapi.Optional("to", "", "A directory, or s3://BUCKET/PREFIX. The default is that of the only scheduled backup."),
+				openapi.Optional("to", "", "A directory, or a URL of S3 or WebHDFS. The default is that of the only scheduled backup."),
 			},
 			Event: "take a backup",
 		}),

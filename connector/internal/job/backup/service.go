@@ -62,15 +62,16 @@ func (s *Service) reached(point string) {
 	}
 }
 
-// Open opens a destination if the node's file allows it, with that file's S3 settings. A directory
+// Open opens a destination if the node's file allows it, with that file's settings. A directory
 // is as private as the data directory.
 func Open(h *feature.Host, to string) (*vault.Vault, error) {
-	s3, allowed := h.Definition.Now().File.Config.DestinationAt(to)
+	file := h.Definition.Now().File.Config
+	s3, allowed := file.DestinationAt(to)
 	if !allowed {
 		return nil, web.Errorf(http.StatusBadRequest, "destination_not_allowed",
 			"node %s may not use %s: add it to node.destinations in the nodes' files, and reload them", h.System.Self.Node, to)
 	}
-	return vault.Open(configs.Destination{To: to, S3: s3}, place.Options{FS: h.FS, Env: os.LookupEnv})
+	return vault.Open(configs.Destination{To: to, S3: s3, HDFS: file.HDFSAt(to)}, place.Options{FS: h.FS, Env: os.LookupEnv})
 }
 
 // Latest returns a view with everything committed, of a cluster that is ready for backups.

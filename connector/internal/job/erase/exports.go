@@ -188,5 +188,6 @@ func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
 		return errors.New("add it to node.destinations, and reload the nodes")
 	}
 	e.Node, e.S3, e.Catalog = known.Node, s3, config.CatalogOf(e)
+	e.HDFS = config.HDFSAt(q.Location)
 	return s.Scheduler.PurgeFormer(ctx, q.Table, e, p)
 }

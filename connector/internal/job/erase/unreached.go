@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/internal/kafkaname"
@@ -67,6 +68,8 @@ func (r *run) listCopies(context.Context) error {
 			time.UnixMicro(int64(r.Clocks.Times().Now)).Add(b.Keep+b.Every).UTC().Format(time.RFC3339))
 		if strings.HasPrefix(b.To, "s3://") {
 			r.outOfReach("earlier object versions and incomplete uploads in %s, if the bucket keeps them", b.To)
+		} else if configs.IsHDFS(b.To) {
+			r.outOfReach("the HDFS snapshots of %s, if there are any", b.To)
 		}
 	}
 	for _, e := range config.Exports {
@@ -74,6 +77,8 @@ func (r *run) listCopies(context.Context) error {
 		case r.selected.of(e.Table) == nil:
 		case strings.HasPrefix(e.To, "s3://"):
 			r.outOfReach("earlier object versions and incomplete uploads in %s, if the bucket keeps them", e.Location())
+		case configs.IsHDFS(e.To):
+			r.outOfReach("the HDFS snapshots of %s, if there are any", e.Location())
 		case e.Node == "" && len(view.Nodes) > 1:
 			r.outOfReach("the copies of %s on other nodes, unless all nodes share that directory", e.Location())
 		}

@@ -50,6 +50,9 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 		if q.ColdTo, err = backup.ParseLocation("cold_to", q.ColdTo); err != nil {
 			return err
 		}
+		if configs.IsHDFS(q.ColdTo) {
+			return web.BadRequest("--cold-to: HDFS can store exports and backups, but no cold ranges: pass a bucket or a shared directory")
+		}
 		if path.IsAbs(q.ColdTo) {
 			q.ColdTo = path.Clean(q.ColdTo) // as in a definition
 		}
@@ -61,6 +64,9 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 	}
 	if err := configs.CheckTableName(q.As); q.As != "" && err != nil {
 		return web.BadRequest("--as: %v", err)
+	}
+	if configs.IsHDFS(q.From) && !s.Catalog.Snapshot().Supports(catalog.FeatureHDFS) { // every node reads the backup
+		return web.BadRequest("a restore from HDFS needs data format %d: finish the upgrade of all nodes", catalog.FeatureHDFS.Format())
 	}
 	v, err := backup.Open(s.Host, q.From)
 	if err != nil {

@@ -45,7 +45,8 @@ func Open(d configs.Destination, o place.Options) (*Vault, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.S3 = s3
+	o.S3, o.HDFS = s3, d.HDFS
+	o.Private = true
 	p, err := place.Open(to, o)
 	return &Vault{p}, err
 }
