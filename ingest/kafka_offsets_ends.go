@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -180,6 +181,28 @@ func (l *Lister) setOffsets(ctx context.Context, listing Listing, timestamp int6
 			set(&listed.Logs[i], offset)
 		}
 	}
+}
+
+// EpochEnds returns the offset at which a leader epoch ends, for each of some logs. A log is missing
+// from the result if its broker does not say.
+func (l *Lister) EpochEnds(ctx context.Context, epochs map[Log]int32) map[Log]int64 {
+	if len(epochs) == 0 {
+		return nil
+	}
+	var req kadm.OffsetForLeaderEpochRequest
+	for log, epoch := range epochs { // of two connectors in different epochs of a partition, one is left out
+		req.Add(log.Topic, log.Source.Partition, epoch)
+	}
+	found, _ := kadm.NewClient(l.client).OffsetForLeaderEpoch(ctx, req) // a failure leaves partitions out
+
+	results := map[Log]int64{}
+	for log, epoch := range epochs {
+		end, ok := found[log.Topic][log.Source.Partition]
+		if ok && end.Err == nil && end.EndOffset >= 0 && req[log.Topic][log.Source.Partition] == epoch {
+			results[log] = end.EndOffset
+		}
+	}
+	return results
 }
 
 // Obstacle is what a consumer of committed records meets next in a log.

@@ -99,7 +99,7 @@ func (c *Clock) Read() (now, timestamp int64) {
 
 // Earliest returns a time that has certainly passed, or 0 before the clocks of a quorum were compared.
 // It is not later than Now or Timestamp. Unlike those, it is not later than the median of the clocks
-// either, even if this node's own is a little ahead.
+// either, even if this node's own is a little ahead. Of two clocks in the middle, the earlier counts.
 func (c *Clock) Earliest() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,13 +108,12 @@ func (c *Clock) Earliest() int64 {
 	if !c.mu.agreed {
 		return 0
 	}
-	clocks := []int64{now}
+	clocks := []int64{c.own().UnixMicro()}
 	for _, v := range c.mu.votes {
 		clocks = append(clocks, v.low+up)
 	}
 	slices.Sort(clocks)
-	median := max(clocks[(len(clocks)-1)/2], now-ownWithin) // a clock that is further off was outvoted
-	return min(median, now, timestamp)
+	return min(clocks[(len(clocks)-1)/2], now, timestamp)
 }
 
 // Agreed reports whether the clocks of a quorum were compared since the start.

@@ -25,7 +25,7 @@
 // catalog.Consumed, which lets retention proceed in most of those cases, and is part of the view
 // because Apply reads it.
 //
-// An idle cluster pays for two requests to Kafka and one small entry of the catalog's log per sample.
+// An idle cluster pays for three requests to Kafka and one small entry of the catalog's log per sample.
 // Keeping T in the leader's memory would save the entry, but a restart would then lose the T of a
 // paused connector, and each status and snapshot would depend on another node.
 //

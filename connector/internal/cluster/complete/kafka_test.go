@@ -152,6 +152,23 @@ func TestLogThatEndsBelowItsCheckpointHoldsTheTime(t *testing.T) {
 	})
 }
 
+// The owner gets no response, so it cannot notice that another record has taken the last offset.
+func TestLogThatHasRegrownToItsCheckpointHoldsTheTime(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.send("app", 0)
+		w.awaitComplete("events", w.send("app", 0))
+		defer w.holdFetches()()
+		w.Broker.ControlKey(int16(kmsg.OffsetForLeaderEpoch), func(request kmsg.Request) (kmsg.Response, error, bool) {
+			w.Broker.KeepControl()
+			response := request.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
+			response.Topics = []kmsg.OffsetForLeaderEpochResponseTopic{{Topic: "app",
+				Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{EndOffset: 1}}}}
+			return response, nil, true
+		})
+		w.wantHeld(now(), api.HoldFailed, "Kafka has lost, in partition 0 of app")
+	})
+}
+
 // Kafka's cleaner keeps the last batch of a log even if it has removed all of its records.
 func TestCompactedEndOfALogIsPassed(t *testing.T) {
 	run(t, 1, func(w *world) {

@@ -129,12 +129,13 @@ func (w *sampler) sample(ctx context.Context) {
 	every := min(sampleEvery*time.Duration(shares), sampleEveryMax)
 	w.next = began.Truncate(every).Add(every)
 
+	truncated := w.findTruncated(ctx, listing, checkpoints)
 	for name := range wanted {
 		p, listed := w.followed[name], listing.Connectors[name]
 		if err != nil {
 			listed.Err = err
 		}
-		p.hold = p.objection(listing.Kafka, listed, checkpoints)
+		p.hold = p.objection(listing.Kafka, listed, truncated)
 		if p.hold.Cause == "" && at != 0 {
 			p.samples = p.samples.with(sample{at, listed.Logs})
 		}
@@ -161,8 +162,34 @@ func (w *sampler) list(ctx context.Context, wanted map[string]ingest.Subscriptio
 	return listing, err
 }
 
+// findTruncated returns the logs that have lost records below their checkpoints. Their owners notice that
+// too, but perhaps only after a sample has been reached. A log that has grown past its checkpoint again
+// needs no check, because its owner would have to read on.
+func (w *sampler) findTruncated(ctx context.Context, listing ingest.Listing, checkpoints map[offsets.Source]int64) map[offsets.Source]bool {
+	truncated, epochs := map[offsets.Source]bool{}, map[ingest.Log]int32{}
+	for _, listed := range listing.Connectors {
+		for _, log := range listed.Logs {
+			truncated[log.Source] = log.Next < checkpoints[log.Source]
+			if checkpoint, mark, _ := w.Catalog.Mark(log.Source); checkpoint == log.Next && mark.Epoch.Known {
+				epochs[log] = mark.Epoch.Number
+			}
+		}
+	}
+	if len(epochs) == 0 {
+		return truncated
+	}
+
+	// If the epoch of the last stored record ends earlier, other records have taken the last offsets.
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	for log, end := range w.lister.EpochEnds(ctx, epochs) {
+		truncated[log.Source] = truncated[log.Source] || end < log.Next
+	}
+	return truncated
+}
+
 // objection returns why a listing must not become a sample, or the zero value.
-func (p *progress) objection(kafka string, listed ingest.ListedTopics, checkpoints map[offsets.Source]int64) api.Hold {
+func (p *progress) objection(kafka string, listed ingest.ListedTopics, truncated map[offsets.Source]bool) api.Hold {
 	switch {
 	case listed.Err != nil:
 		return holdOf(p.config, api.HoldKafka, "check the brokers, the network and the ACLs", "cannot list its partitions: %v", listed.Err)
@@ -178,7 +205,7 @@ func (p *progress) objection(kafka string, listed ingest.ListedTopics, checkpoin
 	}
 	for _, log := range listed.Logs {
 		_, diverged := p.state.DivergenceOf(log.Source)
-		if diverged || log.Next < checkpoints[log.Source] { // new records may have offsets below the checkpoint
+		if diverged || truncated[log.Source] { // new records may have offsets below the checkpoint
 			return holdOf(p.config, api.HoldFailed, seeStatus, "has read records that Kafka has lost, in %s", partitionName(log))
 		}
 	}
