@@ -255,6 +255,23 @@ func TestFailingExportIsUnhealthy(t *testing.T) {
 	})
 }
 
+func TestFailingBackupStaysUnhealthyThroughARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := clustertest.Config + "backups: [{to: /lake/vault, every: 1h}]\n"
+		c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.AllowVault()
+		repair := c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: syscall.EROFS})
+		c.StartAll()
+		defer c.StopAll()
+		awaitReason(c, "n1", 3*time.Minute, "backup to /lake/vault has been failing", "read-only file system")
+		c.Stop("n1")
+		c.Start("n1")
+		awaitReason(c, "n1", 5*time.Second, "backup to /lake/vault has been failing", "read-only file system")
+		repair()
+		c.AwaitThat("the backup succeeds", func() bool { return c.Nodes["n1"].Cluster.Status(t.Context()).Healthy })
+	})
+}
+
 // A rolling change that removes a connector is healthy after each restart, and each state has its note.
 func TestChangedFilesAreNotes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -3,6 +3,8 @@ package backup
 // What backups add to a node.
 
 import (
+	"time"
+
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -19,7 +21,7 @@ func (s *Service) Parts() feature.Parts {
 		Routes: s.routes(),
 		Jobs:   s.jobs,
 		Loops:  []feature.Loop{{From: feature.Joined, Run: s.expirePins}},
-		Duties: duty.Source{Schedules: schedules, Results: s.results},
+		Duties: duty.Source{Schedules: schedules, Results: s.results, Outcomes: s.outcomes},
 		Status: status.Source{
 			Report: func(out *api.Local) {
 				out.Backups, out.Notes = s.written(), append(out.Notes, s.pins.notes(s.System.Catalog.Snapshot())...)
@@ -60,3 +62,30 @@ func (s *Service) results(add func(catalog.DutyID, float64)) {
 		}
 	}
 }
+
+// outcomes records since when a backup has been failing, which its writer forgets in a restart.
+func (s *Service) outcomes(view *catalog.Snapshot) (commands []catalog.Command) {
+	now := s.Clocks.Times().Timestamp
+	for _, b := range s.written() {
+		recorded, known := view.Duty(dutyOf(b.To))
+		hasFailure := recorded.Failure != catalog.Failure{}
+		if known && !hasFailure && b.State == api.ExportFailed {
+			commands = append(commands, duty.Failed(recorded.DutyID, now-micros(b.FailingSeconds), b.Reason))
+		} else if hasFailure && hasRecovered(b, recorded, now) {
+			commands = append(commands, catalog.NoteFailure{DutyID: recorded.DutyID})
+		}
+	}
+	return commands
+}
+
+// hasRecovered reports whether a writer's report shows that a recorded failure is over: its last backup is
+// newer than the failure, or is the one that the schedule calls for.
+func hasRecovered(b api.BackupSchedule, recorded catalog.Duty, now catalog.Micros) bool {
+	if b.State == api.ExportFailed || b.Last == "" {
+		return false
+	}
+	scheduled := catalog.Micros(time.UnixMicro(int64(now)).Truncate(recorded.Every).UnixMicro())
+	return now-micros(b.AgeSeconds) >= min(recorded.Failure.Since, scheduled)
+}
+
+func micros(seconds float64) catalog.Micros { return catalog.Micros(seconds * 1e6) }

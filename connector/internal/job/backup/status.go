@@ -42,9 +42,17 @@ func checkStatus(s *status.Builder) {
 		s.Backups = append(s.Backups, b)
 		f := status.Finding{Cause: status.Cause{Kind: causeBackup, Subject: b.To}, Because: status.AnyOf(status.CauseNoQuorum),
 			Remedy: status.CheckDestination, Runbook: status.OverdueRunbook}
-		switch failing, age := time.Duration(b.FailingSeconds)*time.Second, time.Duration(b.AgeSeconds)*time.Second; {
+		failing, reason := time.Duration(b.FailingSeconds)*time.Second, b.Reason
+		lacksWriter := recorded.Overdue > 0 && b.State == api.ExportUnassigned // that matters more than an earlier failure
+		if d, _ := s.View.Duty(dutyOf(b.To)); d.Failure.Since != 0 && !hasRecovered(b, d, s.Times.Timestamp) && !lacksWriter {
+			failing = max(failing, s.Since(d.Failure.Since))
+			if b.State != api.ExportFailed {
+				reason = d.Failure.Reason
+			}
+		}
+		switch age := time.Duration(b.AgeSeconds) * time.Second; {
 		case failing >= status.FailingLimit:
-			f.Text = fmt.Sprintf("backup to %s has been failing for %s: %s", b.To, failing, b.Reason)
+			f.Text = fmt.Sprintf("backup to %s has been failing for %s: %s", b.To, failing, reason)
 			s.Report(f)
 		case b.OverdueSeconds > 0:
 			s.ReportOverdue(f, status.Scheduled{What: "backup to " + b.To, Node: wanted.Node, State: b.State, Reason: b.Reason}, recorded)
