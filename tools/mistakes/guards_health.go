@@ -11,6 +11,10 @@ func healthGuards() []guard {
 	return []guard{
 		one("an overdue backup is a note", "job/backup/status.go", `b.OverdueSeconds > 0`, never, hung, "no reason for the backup"),
 		one("an overdue export is a note", "job/exporter/status.go", `age.Overdue > 0`, never, hung, "no reason for the export"),
+		one("an export that is behind is healthy", "job/exporter/status.go", `behind > 0`, never, "TestExportThatIsBehindIsUnhealthy",
+			"it never happens"),
+		one("a table is complete before its records", "cluster/complete/samples.go", `position(p.Source) < p.Next`, never,
+			"TestLagHoldsTheTime", "want a time before"),
 		one("a success is not recorded", "job/duty/recorder.go", `at > d.Succeeded+newerBy`, never, hung, "too early"),
 		one("a late scrub waits", "job/duty/recorder.go", `late && r.Ready()`, never, "TestScrubIsOverdueUntilItHasEnded",
 			"after the scrub"),
