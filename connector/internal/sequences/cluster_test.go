@@ -51,6 +51,7 @@ type cluster struct {
 	producer *kgo.Client
 	west     *clustertest.OtherKafka // has the topic second, if its connector names that cluster
 	ends     map[string]int64        // by topic
+	lastSent map[string]sent         // likewise
 	jobs     *sync.Map               // gets the kinds that run
 	writes   int                     // with a source
 	created  bool                    // the table db_made must have its rows
@@ -89,8 +90,8 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	if s.on["cold"] {
 		time.Sleep(coldAge)
 	}
-	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1, nodeConfig,
-		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
+	c := &cluster{ends: map[string]int64{}, lastSent: map[string]sent{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1,
+		nodeConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
 	if s.on["kafka"] {
 		c.west = c.StartKafka("west", 9192, kfake.SeedTopics(1, "second"))
 	}
@@ -116,6 +117,7 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 		step.run(c)
 		c.compare()
 	}
+	c.awaitComplete()
 	c.flush() // which compares the replicas' checksums
 	c.compare()
 	return nil
@@ -135,6 +137,7 @@ func (c *cluster) view() *catalog.Snapshot { return c.Nodes["n1"].Catalog.Snapsh
 
 func (c *cluster) await(what string, holds func() bool) {
 	for began := time.Now(); !holds(); time.Sleep(50*time.Millisecond + time.Since(began)/8) {
+		c.checkComplete()
 		if time.Since(began) > 4*time.Minute {
 			check(fmt.Errorf("timed out before %s; the status has %q", what, c.Nodes["n1"].Cluster.Status(c.T.Context()).Reasons))
 		}
@@ -160,6 +163,7 @@ func (c *cluster) call(method, path, body string, last any) {
 }
 
 func (c *cluster) compare() {
+	c.checkComplete()
 	if got, want := c.rows(), c.want.rows(); !slices.Equal(got, want) {
 		check(fmt.Errorf("got the rows\n  %s\nwant\n  %s", strings.Join(got, "\n  "), strings.Join(want, "\n  ")))
 	}

@@ -90,6 +90,7 @@ func (c *cluster) send(topic string, key, value []byte) {
 	}
 	check(producer.ProduceSync(c.T.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
 	c.ends[topic]++
+	c.lastSent[topic] = sent{c.topicID(topic), time.Now()}
 }
 
 // otherKafkaOf returns nil for a topic of the default Kafka cluster.

@@ -20,6 +20,7 @@ var comparisonsMin = comparisons{
 	"reads during faults": 20, "repeated reads": 20, "aggregates, gets and pages": 20, "moments": 40,
 	"verifications during faults": 2, "pairs of replicas": 60, "replicas without dead rows": 10, "purged disks": 6,
 	"increments": 600, "records through failovers": 3000, "healthy statuses in failovers": 10, "cold objects": 50,
+	"complete partitions": 5000,
 }
 
 var comparedLine = regexp.MustCompile(`(?m)^compared: (.+)$`)

@@ -88,6 +88,7 @@ func (s *simulation) produceSome() {
 			s.put(s.producer(), t, part, true)
 		}
 	}
+	s.noteEnds()
 }
 
 // put produces n records and waits for them. The model ignores those of an aborted transaction.

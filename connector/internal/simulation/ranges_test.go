@@ -60,6 +60,9 @@ func (s *simulation) readClocks() (times []time.Time) {
 	slices.SortFunc(times, time.Time.Compare)
 	s.witness.mu.Lock()
 	defer s.witness.mu.Unlock()
+	for _, id := range s.IDs() {
+		s.witness.mu.ahead[id] = max(s.witness.mu.ahead[id], time.Until(s.Clocks[id].Now()))
+	}
 	if agreed := agreedOf(times); agreed.After(s.witness.mu.agreed) {
 		s.witness.mu.agreed = agreed
 	}

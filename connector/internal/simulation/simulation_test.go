@@ -43,6 +43,7 @@ type simulation struct {
 	marks      map[offsets.Source]int64                      // the last checkpoints seen
 	ledgers    map[catalog.TabletID]map[offsets.Source]int64 // the last ledgers seen
 	snapshots  []snapshot
+	produced   []produced
 	faults     []fault // that this seed may have
 	wiped      bool
 	newest     *configs.Config      // the operator's latest configuration; nil means the first
@@ -300,6 +301,7 @@ func (s *simulation) checkStep(step int) {
 	s.checkSeen()
 	s.checkColdObjects()
 	s.checkMarks()
+	s.checkComplete()
 	s.takeSnapshot()
 	if step%4 == 3 {
 		s.verifySome(step/4 + int(s.Seed))
@@ -346,6 +348,7 @@ func (s *simulation) checkEnd() {
 	s.checkOrders()
 	s.checkSeen()
 	s.checkMarks()
+	s.checkComplete()
 	s.checkColdGarbage()
 	s.checkJobsEnded()
 	s.checkStorageProgress()

@@ -41,9 +41,10 @@ type witness struct {
 		manifests map[manifestKey]seenManifest
 		newest    map[*node.Node]map[store.ID]extent
 		marks     map[*node.Node]map[offsets.Source]int64
-		view      *catalog.Snapshot // see newestView
-		agreed    time.Time         // the latest time that a quorum of the clocks has shown
-		broken    string            // the first violated rule
+		view      *catalog.Snapshot        // see newestView
+		agreed    time.Time                // the latest time that a quorum of the clocks has shown
+		ahead     map[string]time.Duration // the most that each clock has been ahead
+		broken    string                   // the first violated rule
 	}
 }
 
@@ -64,6 +65,7 @@ func newWitness() *witness {
 	w := &witness{}
 	w.mu.nodes, w.mu.manifests = map[string]*node.Node{}, map[manifestKey]seenManifest{}
 	w.mu.newest, w.mu.marks = map[*node.Node]map[store.ID]extent{}, map[*node.Node]map[offsets.Source]int64{}
+	w.mu.ahead = map[string]time.Duration{}
 	return w
 }
 
