@@ -88,7 +88,7 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 	}
 	add(groupEveryday, p.runCommand(), p.configCommand(), p.applyCommand(), p.statusCommand(), p.tableCommand(), p.scanCommand(),
 		p.sqlCommand(), p.connectorCommand(), p.deadLettersCommand())
-	add(groupRows, p.getCommand(), p.loadCommand(), p.exportCommand(), p.deleteCommand())
+	add(groupRows, p.getCommand(), p.loadCommand(), p.exportCommand(), p.waitCommand(), p.deleteCommand())
 	add(groupIngest, p.verifyCommand(), p.traceCommand(), p.offsetsCommand(), p.gapsCommand())
 	add(groupCluster, p.nodeCommand(), p.accessCommand(), p.tokenCommand(), p.backupCommand(), p.restoreCommand(), p.jobCommand(),
 		p.versionCommand())

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -241,7 +242,18 @@ func (p *page) stuck(connectors []api.Connector) {
 }
 
 func (p *page) tables(tables []api.Table) {
-	p.section("Tables", tablesGrid(tables, func(n int) string { return count(int64(n)) }))
+	p.section("Tables", tablesGrid(tables, func(n int) string { return count(int64(n)) }, true))
+
+	// The system tables only repeat the causes of the others.
+	held := slices.DeleteFunc(slices.Clone(tables), func(t api.Table) bool {
+		return t.HeldBy == nil || strings.HasPrefix(t.Name, "nyala.")
+	})
+	for _, t := range held[:min(len(held), linesMax)] {
+		p.sentence(fmt.Sprintf("  %s is not up to date: %s", t.Name, t.HeldBy))
+	}
+	if len(held) > linesMax {
+		fmt.Fprintf(&p.out, "  and %d more: nyala status --json\n", len(held)-linesMax)
+	}
 }
 
 func rowsOf(t api.Table) string {
@@ -291,14 +303,15 @@ func dash(s string) string { return cmp.Or(s, "-") }
 func seconds(s float64) string { return strconv.FormatFloat(s, 'f', 1, 64) + " s" }
 
 func (p *page) exports(exports []api.Export) {
-	g := newGrid("TABLE", "TO", "NODE", "STATE", ">AGE", ">ROWS", ">FILES", ">SIZE")
+	g := newGrid("TABLE", "TO", "NODE", "STATE", ">AGE", ">ROWS", ">FILES", ">SIZE", "COMPLETE THROUGH")
 	for _, e := range exports {
 		cells := []any{e.Table, e.To, e.Node, p.paint(e.Reason == "" && e.OverdueSeconds == 0, e.State)}
 		if l := e.Last; l != nil {
-			g.add(append(cells, time.Duration(e.LagSeconds)*time.Second, count(l.Rows), count(l.Files), size(l.Bytes))...)
+			cells = append(cells, time.Duration(e.LagSeconds)*time.Second, count(l.Rows), count(l.Files), size(l.Bytes))
 		} else {
-			g.add(append(cells, "-", "-", "-", "-")...)
+			cells = append(cells, "-", "-", "-", "-")
 		}
+		g.add(append(cells, instantText(e.CompleteThrough))...)
 	}
 	p.section("Exports", g)
 }

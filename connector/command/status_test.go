@@ -32,8 +32,8 @@ func healthyStatus() api.Status {
 			{ID: "n3", State: api.StateUp, HTTP: "10.0.0.3:7481", Rack: "c", MemoryUsed: 999, MemoryLimit: 4 << 30, Replicas: 3,
 				Version: "v1.2.3"},
 		},
-		Tables: []api.Table{{Name: "events", Rows: 1_234_567_890, Bytes: 41 << 30, Tablets: 2},
-			{Name: "nyala.dead_letters", Rows: 3, Bytes: 1200, Tablets: 1}},
+		Tables: []api.Table{{Name: "events", Rows: 1_234_567_890, Bytes: 41 << 30, Tablets: 2, CompleteThrough: onJanuary4(11, 2)},
+			{Name: "nyala.dead_letters", Rows: 3, Bytes: 1200, Tablets: 1, CompleteThrough: onJanuary4(11, 2)}},
 		Tablets: []api.Tablet{
 			{ID: "4", Table: "events", Range: "[2026-11-20T00:00:00Z, 2026-11-21T00:00:00Z)", Leader: "n1",
 				Replicas: replicas(api.ReplicaRunning, api.ReplicaRunning, api.ReplicaRunning)},
@@ -55,6 +55,8 @@ func unhealthyStatus() api.Status {
 	s.Nodes[2] = api.Node{ID: "n3", State: api.StateDown, HTTP: "10.0.0.3:7481", Rack: "c", Reason: "connection refused"}
 	s.Tablets[0].Replicas[2].State, s.Tablets[1].Replicas[2].State = api.ReplicaUnknown, api.ReplicaUnknown
 	s.Tablets[1].Leader = ""
+	hold := &api.Hold{Text: "connector app-events has failed", Remedy: "follow its remedy"}
+	s.Tables[0].HeldBy, s.Tables[1].HeldBy = hold, hold
 	c := &s.Connectors[0]
 	c.State, c.Reason = api.ConnectorFailed, "offset 17 is gone"
 	c.Partitions[1].State, c.Partitions[1].Position, c.Partitions[1].Reason = "failed", 17,

@@ -37,20 +37,25 @@ part of LOCAL that is due to move there.`,
 		Args:    arguments(),
 	}
 	return showing(p, c, "/api/v1/tables", "print the tables as JSON", func(tables []api.Table) error {
-		return tablesGrid(tables, strconv.Itoa).write(p.stdout)
+		return tablesGrid(tables, strconv.Itoa, false).write(p.stdout)
 	})
 }
 
 // tablesGrid lists tables with their sizes. format prints the number of tablets.
-func tablesGrid(tables []api.Table, format func(int) string) grid {
+func tablesGrid(tables []api.Table, format func(int) string, withTimes bool) grid {
 	columns := sizeColumnsOf(tables)
-	g := newGrid(slices.Concat([]string{"TABLE", ">ROWS"}, columns.names(), []string{">TABLETS"})...)
+	names := slices.Concat([]string{"TABLE", ">ROWS"}, columns.names(), []string{">TABLETS"})
+	if withTimes {
+		names = append(names, "COMPLETE THROUGH")
+	}
+	g := newGrid(names...)
 	for _, t := range tables {
 		rows, sizes := count(t.Rows), columns.cells(t.Bytes, t.ColdBytes, t.PendingBytes)
 		if t.SizeUnknown {
 			rows, sizes = "unknown", columns.unknown("unknown")
 		}
-		g.add(slices.Concat([]any{t.Name, rows}, sizes, []any{format(t.Tablets)})...)
+		cells := slices.Concat([]any{t.Name, rows}, sizes, []any{format(t.Tablets), instantText(t.CompleteThrough)})
+		g.add(cells[:len(names)]...)
 	}
 	return g
 }
