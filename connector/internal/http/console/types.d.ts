@@ -136,6 +136,8 @@ interface Table extends Sizes {
   tablets: number;
   size_unknown?: boolean;
   unreplicated?: boolean;
+  complete_through?: string;
+  held_by?: { cause: string; text: string; remedy: string };
 }
 interface Column {
   name: string;
@@ -168,6 +170,7 @@ interface Export {
   reason?: string;
   lag_seconds: number;
   last?: { rows: Int };
+  complete_through?: string;
 }
 
 interface TabletSummary extends Sizes {

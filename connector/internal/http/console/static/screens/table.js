@@ -3,12 +3,38 @@
 import { actionButton } from "../action.js";
 import { get, literal, path, post } from "../api.js";
 import { h } from "../dom.js";
-import { bytes, count, duration, nyala, plural } from "../format.js";
+import { bytes, capital, clock, count, dateTime, duration, nyala, plural } from "../format.js";
 import { sizeColumns, sizeStats, totalBytes } from "../sizes.js";
-import { badge, card, empty, facts, href, link, needsRight, paged, section, snippet, soft, state, stats, table, tabs } from "../ui.js";
+import {
+  badge,
+  card,
+  empty,
+  facts,
+  href,
+  link,
+  needsRight,
+  notice,
+  paged,
+  section,
+  snippet,
+  soft,
+  state,
+  stats,
+  table,
+  tabs,
+} from "../ui.js";
 
 /** From worst to best. */
 const states = ["leaderless", "under_replicated", "moving", "running", "asleep"];
+
+/** @param {string | undefined} time */
+const completeThrough = (time) => (time ? dateTime(time) : soft("unknown"));
+
+/** @param {Table} t */
+const completeness = (t) => [
+  completeThrough(t.complete_through),
+  t.held_by && [" ", badge("warn", capital(t.held_by.cause.replace("_", " ")))],
+];
 
 /**
  * @param {Context} c
@@ -22,9 +48,10 @@ export function tables(c) {
   const row = (t) => {
     const browse = c.overview.readable.includes(t.name) && link(href("rows", t.name), "Browse rows");
     const size = t.size_unknown ? ["#Rows", ...sizes.heads].map(() => soft("unknown")) : [count(t.rows), ...sizes.cells(t)];
-    return [link(href("tables", t.name), t.name), ...size, count(t.tablets), browse];
+    return [link(href("tables", t.name), t.name), ...size, count(t.tablets), completeness(t), browse];
   };
-  const list = (/** @type {Table[]} */ some) => table(["Table", "#Rows", ...sizes.heads, "#Tablets", "#"], some.map(row));
+  const list = (/** @type {Table[]} */ some) =>
+    table(["Table", "#Rows", ...sizes.heads, "#Tablets", "Complete through (UTC)", "#"], some.map(row));
   const [own, system] = [all.filter((t) => !isSystem(t)), all.filter(isSystem)];
   const none = c.overview.monitor
     ? empty("No tables yet", h("code", null, "nyala config infer --topic TOPIC"), " proposes one for a topic.")
@@ -47,6 +74,7 @@ export async function tableScreen(c) {
     readable ? get(path`/api/v1/tables/${name}`, c.signal) : undefined,
   ]);
   const size = o.tables?.find((t) => t.name === name);
+  const through = size?.complete_through;
   const exports = (o.exports ?? []).filter((e) => e.table === name);
   const writers = (o.connectors ?? []).filter((k) => k.table === name);
   const inState = (/** @type {string} */ s) => tablets.filter((t) => t.state === s).length;
@@ -60,11 +88,13 @@ export async function tableScreen(c) {
     ],
     command: `${nyala("table", "describe", name)}\n${nyala("tablet", "list", name)}`,
     body: [
+      size?.held_by && notice("warn", `This table is not up to date: ${size.held_by.text}. ${capital(size.held_by.remedy)}.`),
       stats(
         ["Rows", count(size?.rows ?? 0), inState("leaderless") > 0 && "At least: tablets have no leader"],
         ...sizeStats(size ?? { bytes: 0 }, "Of one replica"),
         ["Tablets", count(tablets.length), `${count(inState("asleep"))} asleep`],
         ["Connectors", count(writers.length), writers.map((k) => link(href("connectors", k.name), k.name))],
+        through ? ["Complete through", clock(through), `${dateTime(through).slice(0, 10)}, UTC`] : ["Complete through", "Unknown"],
       ),
       section(
         "Tablets",
@@ -206,9 +236,10 @@ function exportList(exports) {
     duration(e.every_seconds),
     e.last ? `${duration(e.lag_seconds)} ago` : soft("never"),
     e.last && count(e.last.rows),
+    completeThrough(e.complete_through),
     e.reason,
   ]);
-  return table(["*Destination", "State", "#Every", "#Last", "#Rows", "*Reason"], rows);
+  return table(["*Destination", "State", "#Every", "#Last", "#Rows", "Complete through (UTC)", "*Reason"], rows);
 }
 
 /** @param {string} name */
