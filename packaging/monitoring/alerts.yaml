@@ -242,8 +242,10 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The last export of {{ $labels.table }} to {{ $labels.to }} is older than two of its intervals.
-          description: Its readers see old rows. The destination fails or hangs, the export is slow, or the node that writes it is down.
+          summary: The export of {{ $labels.table }} to {{ $labels.to }} is behind by more than two of its intervals.
+          description: >-
+            Its readers see old rows. The destination fails or hangs, the export is slow, the node that writes it is down, or a connector
+            of its table is paused, has failed or lags.
           remedy: Run nyala status for the cause, and see "Overdue backups, exports and scrubs" in docs/operate/troubleshooting.md.
 
       - alert: NyalaScrubLate
