@@ -154,7 +154,8 @@ func (s *section) readExportedColumns(e *Export, table *tableSettings) {
 	for _, name := range listed {
 		table.column(name.Value, name.At, s.Object("columns"))
 	}
-	switch n := s.Node("columns"); {
+	n := s.Node("columns")
+	switch {
 	case !ok:
 		names = table.names
 	case len(names) == 0:

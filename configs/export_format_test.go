@@ -28,7 +28,7 @@ func TestParquetExportsAreStoredWithAllTheirKeys(t *testing.T) {
 		"":                 {Path: daily},
 		"by: at":           {By: "at", Path: hourly, Wait: 10 * time.Minute},
 		"by: at, wait: 0s": {By: "at", Path: hourly},
-		"by: at, wait: 1h, start: 2027-01-04 10:00":          {By: "at", Path: hourly, Wait: time.Hour, Start: tenOClock, StartIsLocal: true},
+		"by: at, wait: 0s, start: 2027-01-04 10:00":          {By: "at", Path: hourly, Start: tenOClock, StartIsLocal: true},
 		"by: at, wait: 1h, start: 2027-01-04T11:00:00+01:00": {By: "at", Path: hourly, Wait: time.Hour, Start: tenOClock},
 		withFolderKeys: {
 			By: "at", Path: hourly, Wait: time.Hour, Start: tenOClock, StartIsLocal: true, IgnoreChanges: true, TimeZone: "Europe/Berlin",

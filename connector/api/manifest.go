@@ -136,7 +136,7 @@ const (
 // Export is a configured export. It appears in Status, and in the response to POST /api/v1/exports.
 type Export struct {
 	Table        string  `json:"table"`
-	To           string  `json:"to"` // the Iceberg table's directory
+	To           string  `json:"to"` // the directory of the Iceberg table, or of the folders
 	EverySeconds float64 `json:"every_seconds"`
 	Node         string  `json:"node,omitempty"` // the node that writes it
 	State        string  `json:"state"`
@@ -157,7 +157,7 @@ type Export struct {
 
 // ExportRun is one finished export. Only the node that wrote it knows the last three fields.
 type ExportRun struct {
-	Metadata  string `json:"metadata"`  // the file that Iceberg engines open
+	Metadata  string `json:"metadata"`  // the file that Iceberg engines open, or the newest _SUCCESS
 	Timestamp int64  `json:"timestamp"` // microseconds since 1970, and the id of the snapshot
 	Rows      int64  `json:"rows"`      // rows in the table
 	Files     int64  `json:"files"`     // data files, including those of earlier exports
@@ -169,7 +169,19 @@ type ExportRun struct {
 	CompleteThrough Instant `json:"complete_through,omitempty"`
 	TableThrough    Instant `json:"table_through,omitempty"`
 
+	Folders *ExportFolders `json:"folders,omitempty"` // only with format: parquet
+
 	WrittenRows     int64 `json:"written_rows"`
 	WrittenBytes    int64 `json:"written_bytes"`
 	RepairedTablets int   `json:"repaired_tablets,omitempty"` // rewritten in full, because their earlier files were unusable
+}
+
+// ExportFolders describes the folders of an export with format: parquet.
+type ExportFolders struct {
+	Published int64  `json:"published"`        // the folders that have their marker
+	Newest    string `json:"newest,omitempty"` // of those, relative to the destination
+	// AwaitingRewrite is the number of folders whose period has changed, and that will follow.
+	AwaitingRewrite int64 `json:"awaiting_rewrite"`
+	// LackingChanges is a lower bound of the late rows, updates and deletes that the folders lack.
+	LackingChanges int64 `json:"lacking_changes"`
 }

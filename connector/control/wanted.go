@@ -27,11 +27,16 @@ func Wanted(c *configs.Config, rules decode.Rules) (catalog.Wanted, error) {
 	w := catalog.Wanted{Tables: tables, Connectors: connectors, Archives: map[string][]string{}, LettersExpire: c.DeadLetters.Retain > 0}
 	w.BackupsExpire = len(c.Backups) > 0
 	for _, e := range c.Exports {
-		if e.KeepDropped {
+		if e.KeepDropped || (e.By != "" && hasRetain(tables, e.Table)) {
 			w.Archives[e.Table] = append(w.Archives[e.Table], e.Location())
 		}
 	}
 	return w, err
+}
+
+// hasRetain reports whether a table drops its old ranges. Its Parquet folders are then an archive.
+func hasRetain(tables []catalog.TableSpec, name string) bool {
+	return slices.ContainsFunc(tables, func(t catalog.TableSpec) bool { return t.Name == name && t.Retain != 0 })
 }
 
 func wantedTables(c *configs.Config) ([]catalog.TableSpec, error) {

@@ -1,6 +1,6 @@
 // Package lake implements scheduled exports: it maintains a copy of a table as an Iceberg table in
 // a directory or a bucket. Export brings the copy up to date, and a Scheduler calls it
-// periodically.
+// periodically. The Scheduler also runs the exports with format: parquet (folders.go).
 //
 //	data/N-nyala-ATTEMPT-K.parquet            rows of one tablet, in key order
 //	data/N-nyala-ATTEMPT-K-deletes.parquet    all deleted positions of one such file

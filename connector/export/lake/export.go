@@ -18,6 +18,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/job/folders"
 	"nyala/connector/internal/progress"
 	"nyala/connector/read/query"
 )
@@ -51,7 +52,7 @@ type Options struct {
 // stallLimit is how long an export may run without progress, since a node or a server may hang.
 const stallLimit = 15 * time.Minute
 
-var errConcurrentExport = errors.New("another node wrote this export concurrently")
+var errConcurrentExport = folders.ErrConcurrent
 
 // attempt is one attempt to write the next export.
 type attempt struct {
@@ -68,23 +69,33 @@ type attempt struct {
 	purged     map[uint64]bool // the tablets that are rewritten, because of a purge or a lost file
 	pending    []version       // written but not yet committed
 	meter      *progress.Meter
-	watchdog   *time.Timer
+	progress   func()        // tells whileAdvancing that the attempt has not stalled
 	done       api.ExportRun // statistics of what it has written
 }
 
 // Export writes the changes since the last export at the destination. It returns both a result and
 // an error if the export was committed but the cleanup failed.
-func Export(ctx context.Context, o Options) (*api.ExportRun, error) {
+func Export(ctx context.Context, o Options) (done *api.ExportRun, err error) {
+	err = whileAdvancing(ctx, func(ctx context.Context, advance func()) (err error) {
+		a := &attempt{Options: o, progress: advance, meter: progress.From(ctx)}
+		done, err = a.run(ctx)
+		return err
+	})
+	return done, err
+}
+
+// whileAdvancing runs work, and cancels it once it has not called advance for stallLimit.
+func whileAdvancing(ctx context.Context, work func(ctx context.Context, advance func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	a := &attempt{Options: o, watchdog: time.AfterFunc(stallLimit, func() { cancel(fmt.Errorf("no progress for %s", stallLimit)) })}
-	defer a.watchdog.Stop()
-	a.meter = progress.From(ctx)
-	done, err := a.run(ctx)
+	watchdog := time.AfterFunc(stallLimit, func() { cancel(fmt.Errorf("no progress for %s", stallLimit)) })
+	defer watchdog.Stop()
+
+	err := work(ctx, func() { watchdog.Reset(stallLimit) })
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("%v: %w", context.Cause(ctx), err)
+		return fmt.Errorf("%v: %w", context.Cause(ctx), err)
 	}
-	return done, err
+	return err
 }
 
 func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
@@ -131,8 +142,6 @@ func describe(p place.Place, table *iceberg.Table, s *state) *api.ExportRun {
 	return &api.ExportRun{Metadata: p.URI(versionName(s.Number)), Timestamp: s.Timestamp, Rows: t.alive(), Files: t.files, Bytes: t.bytes,
 		CompleteThrough: through, TableThrough: through}
 }
-
-func (a *attempt) progress() { a.watchdog.Reset(stallLimit) }
 
 // begin reads the last export before it takes the snapshot, so that the snapshot is the later of
 // the two.

@@ -25,15 +25,23 @@ func missing(table string, known catalog.Export, cause string) error {
 // checkArchive fails unless t has the last commit of the archive, if known is one. known must have
 // been read before t.
 func checkArchive(table string, known catalog.Export, t *iceberg.Table) error {
+	if len(t.Snapshots) == 0 {
+		return checkCopy(table, known, "", 0)
+	}
+	return checkCopy(table, known, t.UUID, t.Snapshots[len(t.Snapshots)-1].ID)
+}
+
+// checkCopy is checkArchive for either format. at is the timestamp of the destination, or 0 if it is empty.
+func checkCopy(table string, known catalog.Export, uuid string, at int64) error {
 	last := time.UnixMicro(int64(known.At)).UTC().Format(time.RFC3339)
 	switch {
 	case !known.Archive:
 		return nil
-	case len(t.Snapshots) == 0:
+	case at == 0:
 		return missing(table, known, "the destination is empty, but was written at "+last)
-	case known.UUID != "" && t.UUID != known.UUID:
+	case known.UUID != "" && uuid != known.UUID:
 		return missing(table, known, "the destination has another copy than the one written at "+last)
-	case t.Snapshots[len(t.Snapshots)-1].ID < int64(known.At):
+	case at < int64(known.At):
 		return missing(table, known, "the destination is older than the export of "+last)
 	}
 	return nil

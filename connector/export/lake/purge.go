@@ -27,6 +27,8 @@ type Purge struct {
 	// DropsDeleted reports whether a tablet must lose all its deleted rows, because any of them may be an
 	// earlier version of a selected row. nil means that none must.
 	DropsDeleted func(tablet uint64) bool
+	// OutOfReach is told of Parquet folders that may keep selected rows. If it is nil, they are an error.
+	OutOfReach func(what string)
 }
 
 // dropsDeleted is DropsDeleted for a p that may be nil.
@@ -85,10 +87,16 @@ func (s *Scheduler) PurgeFormer(ctx context.Context, table string, e configs.Exp
 	return err
 }
 
-// purging exports twice: the first manifest still has the bounds of the files that it removes, and a
+// purging exports an Iceberg table twice: the first manifest still has the bounds of the files that it removes, and a
 // failed attempt may have left files of two numbers.
 func (s *Scheduler) purging(purge *Purge) step {
 	return func(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
+		if isParquet, err := hasFolders(ctx, j, p); err != nil {
+			return nil, err
+		} else if isParquet {
+			return s.purgeFolders(ctx, j, p, purge)
+		}
+
 		if done, err := s.exportWith(ctx, j, p, purge); err != nil {
 			return done, err
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -50,6 +51,10 @@ type SchedulerOptions struct {
 	// CompleteThrough returns the time through which a table is complete now, or 0. It must not wait. If
 	// it is nil, exports run as soon as they are due.
 	CompleteThrough func(table string) int64
+	// Retention reports whether a table has retain, and the bound of the ranges that are due to be dropped.
+	// Added returns when the export to a location was added, or 0. Both may be nil.
+	Retention func(table string) (dueBelow int64, retains bool)
+	Added     func(location string) int64
 }
 
 // Scheduler has the state of a node's exports. One is due whenever the time has crossed a multiple of
@@ -64,11 +69,15 @@ type job struct {
 	configs.Export
 	formerOf string        // for PurgeFormer: the table's current name
 	turn     chan struct{} // a lock, held while the destination is in use
+	nextDue  atomic.Int64  // folders.Result.NextDue of the last run
 	mu       struct {
 		sync.Mutex
 		jobState
 	}
 }
+
+// table returns the present name of the job's table.
+func (j *job) table() string { return cmp.Or(j.formerOf, j.Table) }
 
 // jobState is a node's view of an export. It is reset while another node owns the export.
 type jobState struct {
@@ -153,7 +162,7 @@ func (s *Scheduler) next(e configs.Export) (*job, step) {
 	case !mine || now.running:
 	case !now.known:
 		return jobs[i], s.resume
-	case now.last == nil || s.isDue(e, now.last), now.err != nil, e.KeepDropped && s.Awaited(e):
+	case now.last == nil || s.isDue(jobs[i], now.last), now.err != nil, e.KeepDropped && s.Awaited(e):
 		return jobs[i], s.export
 	}
 	return nil, nil
@@ -162,7 +171,12 @@ func (s *Scheduler) next(e configs.Export) (*job, step) {
 // isDue reports whether the schedule calls for a run. A run on the dot would lack the records that are
 // still on their way, and a job that waits for them would wait for another interval. So a run first
 // waits for the table, but only for a grace period. If that was too short, a second run follows.
-func (s *Scheduler) isDue(e configs.Export, last *api.ExportRun) bool {
+func (s *Scheduler) isDue(j *job, last *api.ExportRun) bool {
+	e := j.Export
+	if e.Format == configs.FormatParquet {
+		return s.areFoldersDue(j, last)
+	}
+
 	now := s.Now()
 	scheduled := now.Truncate(e.Every)
 	hasRun := last.Timestamp >= scheduled.UnixMicro()
@@ -233,6 +247,10 @@ func (s *Scheduler) withDestination(ctx context.Context, j *job, do step) (*api.
 
 // resume finds the last export. Its writer may have crashed before writing the version hint.
 func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
+	if j.Format == configs.FormatParquet { // a run writes only what is due
+		return s.export(ctx, j, p)
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
 	known, err := s.known(ctx, j.Table, j.Location())
@@ -260,11 +278,22 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 }
 
 func (s *Scheduler) export(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
+	if j.Format == configs.FormatParquet {
+		return s.exportFolders(ctx, j, p, false)
+	}
 	return s.exportWith(ctx, j, p, nil)
 }
 
+// exportEagerly also writes the changes that an export of folders would let wait.
+func (s *Scheduler) exportEagerly(ctx context.Context, j *job, p place.Place) (*api.ExportRun, error) {
+	if j.Format == configs.FormatParquet {
+		return s.exportFolders(ctx, j, p, true)
+	}
+	return s.export(ctx, j, p)
+}
+
 func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge *Purge) (*api.ExportRun, error) {
-	began, table, frozen := time.Now(), cmp.Or(j.formerOf, j.Table), j.formerOf != ""
+	began, table, frozen := time.Now(), j.table(), j.formerOf != ""
 	known, err := s.known(ctx, table, j.Location())
 	if err != nil {
 		return nil, err
@@ -279,7 +308,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 				return nil
 			}
 			return s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: uuid,
-				At: catalog.Micros(snapshot.Timestamp), Archive: j.KeepDropped})
+				At: catalog.Micros(snapshot.Timestamp), Archive: j.KeepDropped, Below: math.MaxInt64})
 		},
 		Committed: func(ctx context.Context, snapshot *export.Snapshot, metadata string) (err error) {
 			if j.KeepDropped && s.Archived != nil {
@@ -328,7 +357,7 @@ func (s *Scheduler) register(ctx context.Context, j *job, metadata string) error
 
 // ExportNow runs the export with the given location, after waiting for any run in progress.
 func (s *Scheduler) ExportNow(ctx context.Context, location string) (api.Export, error) {
-	return s.runNow(ctx, location, s.export)
+	return s.runNow(ctx, location, s.exportEagerly)
 }
 
 func (s *Scheduler) runNow(ctx context.Context, location string, do step) (api.Export, error) {

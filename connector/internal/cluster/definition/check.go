@@ -98,6 +98,7 @@ func tableRejections(spec catalog.TableSpec, t *catalog.Table) (list []configs.R
 // exportRejections lists the submitted exports that a node's file does not allow. One that the
 // cluster already has may be for another node, and each node checks its own (fromRevision).
 func exportRejections(file, current, next *configs.Config) (list []configs.Rejection) {
+	list = folderRejections(current, next)
 	for _, e := range next.Exports {
 		own, allowed := file.DestinationOf(e)
 		known := slices.ContainsFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
@@ -156,7 +157,7 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 		}
 	}
 	for _, t := range view.Tables {
-		wanted := w.Archives[t.Name]
+		wanted := slices.Concat(w.Archives[t.Name], formerlyAwaitedFolders(next, w, t, view))
 		left := view.AwaitedArchives(t, wanted...)
 		added := len(wanted) + len(left) - len(view.AwaitedArchives(t)) // each replaces one
 		for _, location := range left[min(added, len(left)):] {
@@ -283,7 +284,7 @@ func layoutWarnings(next *configs.Config, w catalog.Wanted, view *catalog.Snapsh
 		}
 		warn("table %s becomes %s: update the queries, direct writes and access rules that name it", spec.RenamedFrom, spec.Name)
 		for _, e := range next.Exports {
-			if e.Table == spec.Name {
+			if e.Table == spec.Name && e.Format != configs.FormatParquet { // whose location lacks the table's name
 				warn("the export to %s starts with all rows; a copy under the old name stays, and is no longer updated", e.Location())
 			}
 		}

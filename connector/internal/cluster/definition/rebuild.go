@@ -50,7 +50,10 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 		}
 		c.Revision.Number = view.Definition.Newest().Number + 1
 		for _, e := range next.Exports {
-			if known, _ := view.ExportAt(t, e.Location()); known.Archive {
+			known, isWritten := view.ExportAt(t, e.Location())
+			if e.Format == configs.FormatParquet && isWritten {
+				no = append(no, folderKeyRejections(e, t, spec)...)
+			} else if known.Archive {
 				no = append(no, reject([]string{"exports", e.Location(), "to"}, "export to another destination; this one stays as it is",
 					"table %s cannot be rebuilt with this export, whose archived ranges would keep the old columns", t.Name))
 			}

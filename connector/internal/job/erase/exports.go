@@ -38,6 +38,11 @@ type exportRequest struct {
 	Former          bool     `json:",omitempty"` // an archive that is not in the definition
 }
 
+// exportResponse is the response of ExportPath.
+type exportResponse struct {
+	OutOfReach []string `json:",omitempty"` // the Parquet folders that may keep selected rows
+}
+
 // purgeExports purges the exports of the definition and the former archives, and names all other
 // locations.
 func (r *run) purgeExports(ctx context.Context) error {
@@ -45,13 +50,13 @@ func (r *run) purgeExports(ctx context.Context) error {
 		if r.selected.of(e.Table) == nil {
 			continue
 		}
-		if err := r.purgeWithRetries(ctx, e.Location(), func() error { return r.purgeExport(ctx, e) }); err != nil {
+		if err := r.purgeWithRetries(ctx, e.Location(), func() (exportResponse, error) { return r.purgeExport(ctx, e) }); err != nil {
 			r.remains("the export to %s: repeat the command once it works again: %v", e.Location(), err)
 		}
 	}
 	reach, others := r.formerExports()
 	for _, e := range reach {
-		if err := r.purgeWithRetries(ctx, e.Location, func() error { return r.purgeFormer(ctx, e) }); err != nil {
+		if err := r.purgeWithRetries(ctx, e.Location, func() (exportResponse, error) { return r.purgeFormer(ctx, e) }); err != nil {
 			r.remains("the former archive in %s cannot be purged (%v): repair it and repeat the command, or remove the rows with "+
 				"another tool and run nyala table release-archive %s %[1]s", e.Location, err, r.Table)
 		}
@@ -62,16 +67,21 @@ func (r *run) purgeExports(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (r *run) purgeWithRetries(ctx context.Context, location string, purge func() error) error {
+func (r *run) purgeWithRetries(ctx context.Context, location string, purge func() (exportResponse, error)) error {
 	r.step("rewriting the export to %s", location)
-	err := purge()
+	done, err := purge()
 	for n := 1; err != nil && n < exportAttempts && wait.Sleep(ctx, exportPause); n++ {
-		err = purge()
+		done, err = purge()
 	}
-	if err == nil {
-		r.update(func(d *api.Deletion) { d.Exports = append(d.Exports, location) })
+	if err != nil {
+		return err
 	}
-	return err
+
+	r.update(func(d *api.Deletion) { d.Exports = append(d.Exports, location) })
+	for _, what := range done.OutOfReach {
+		r.outOfReach("%s", what)
+	}
+	return nil
 }
 
 // formerExports lists the copies of the selected tables that no export of the definition maintains.
@@ -110,25 +120,27 @@ func (r *run) exportRequest(table, location string) exportRequest {
 	return exportRequest{Request: r.request, Table: table, Location: location, Tablets: r.mu.holding}
 }
 
-func (r *run) purgeFormer(ctx context.Context, e catalog.Export) error {
+func (r *run) purgeFormer(ctx context.Context, e catalog.Export) (done exportResponse, err error) {
 	q := r.exportRequest(r.Table, e.Location)
 	q.Former = true
 	if e.Node == "" || e.Node == r.System.Self.Node {
 		return r.purgeExportHere(ctx, q)
 	}
-	return r.Peers.PostJSON(ctx, e.Node, ExportPath, q, new(struct{}))
+	err = r.Peers.PostJSON(ctx, e.Node, ExportPath, q, &done)
+	return done, err
 }
 
-func (r *run) purgeExport(ctx context.Context, e configs.Export) error {
+func (r *run) purgeExport(ctx context.Context, e configs.Export) (done exportResponse, err error) {
 	q := r.exportRequest(e.Table, e.Location())
 	if r.Scheduler.Mine(e) {
 		return r.purgeExportHere(ctx, q)
 	}
 	export := exporter.StatusOf(e, r.Cluster.Nodes(ctx))
 	if export.Node == "" {
-		return errors.New(export.Reason)
+		return done, errors.New(export.Reason)
 	}
-	return r.Peers.PostJSON(ctx, export.Node, ExportPath, q, new(struct{}))
+	err = r.Peers.PostJSON(ctx, export.Node, ExportPath, q, &done)
+	return done, err
 }
 
 // ServeExport purges an export for another node.
@@ -137,25 +149,26 @@ func (s *Server) ServeExport(w http.ResponseWriter, r *http.Request) error {
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil || q.Request == nil {
 		return web.BadRequest("want the request of a purge")
 	}
-	if err := s.purgeExportHere(r.Context(), q); err != nil {
+	done, err := s.purgeExportHere(r.Context(), q)
+	if err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", err)
 	}
-	return web.WriteJSON(w, struct{}{})
+	return web.WriteJSON(w, done)
 }
 
-func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
+func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) (done exportResponse, _ error) {
 	r, err := s.begin(ctx, q.Request)
 	if err != nil {
-		return err
+		return done, err
 	}
 	of := r.selected.of(q.Table)
 	if of == nil {
-		return web.NoTable(q.Table)
+		return done, web.NoTable(q.Table)
 	}
 	table, condition := of.plan.Schema, of.plan.Condition()
 	filter, err := where.NewFilter(condition, table)
 	if err != nil {
-		return err
+		return done, err
 	}
 	p := &lake.Purge{Tablets: q.Tablets, Select: func(b *batch.Batch, rows []uint64) {
 		filter.Apply(b, rows)
@@ -178,16 +191,19 @@ func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
 	if of.test != nil || p.Columns == nil {
 		p.Columns = table.Columns
 	}
+	p.OutOfReach = func(what string) { done.OutOfReach = append(done.OutOfReach, what) }
 	if !q.Former {
-		return s.Scheduler.Purge(ctx, q.Location, p)
+		err = s.Scheduler.Purge(ctx, q.Location, p)
+		return done, err
 	}
 	config, e := s.Definition.Now().Config, configs.Export{Table: path.Base(q.Location), To: q.Location, FileBytes: formerFileBytes}
 	known, _ := s.System.Catalog.Snapshot().ExportAt(of.table, q.Location)
 	s3, allowed := config.DestinationOf(e)
 	if !allowed {
-		return errors.New("add it to node.destinations, and reload the nodes")
+		return done, errors.New("add it to node.destinations, and reload the nodes")
 	}
 	e.Node, e.S3, e.Catalog = known.Node, s3, config.CatalogOf(e)
 	e.HDFS = config.HDFSAt(q.Location)
-	return s.Scheduler.PurgeFormer(ctx, q.Table, e, p)
+	err = s.Scheduler.PurgeFormer(ctx, q.Table, e, p)
+	return done, err
 }

@@ -130,8 +130,12 @@ func (r *run) attempt(ctx context.Context) error {
 		return r.purge(ctx)
 	}
 	for _, e := range r.Definition.Now().Config.Exports {
-		if e.Table == r.Table && e.KeepDropped {
+		switch {
+		case e.Table != r.Table:
+		case e.KeepDropped || (e.By != "" && !e.IgnoreChanges && r.target().KeptFrom() != ""):
 			r.outOfReach("the archived ranges in %s, which only a purge changes", e.Location())
+		case e.IgnoreChanges || (e.Format == configs.FormatParquet && e.By == ""):
+			r.outOfReach("the published folders in %s, which only a purge changes", e.Location())
 		}
 	}
 	return nil

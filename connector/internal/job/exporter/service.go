@@ -5,6 +5,7 @@ package exporter
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"time"
 
@@ -36,8 +37,8 @@ func New(h *feature.Host, completeness *complete.Service) *Service {
 	s := &Service{Host: h}
 	s.Scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader, Completeness: completeness.Completeness}, Mine: s.writesExport,
-		CompleteThrough: completeness.Through,
-		Awaited:         s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
+		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added,
+		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: place.Options{FS: h.ExportFS, Env: os.LookupEnv}, Now: h.Clocks.Timestamp, Logger: h.Logger,
 	})
 	return s
@@ -72,6 +73,22 @@ func (s *Service) awaitsArchive(e configs.Export) bool {
 	return s.Catalog.Snapshot().AwaitsArchive(e.Table, e.Location(), s.Clocks.Times())
 }
 
+// retention implements lake.SchedulerOptions.Retention.
+func (s *Service) retention(table string) (dueBelow int64, retains bool) {
+	view := s.Catalog.Snapshot()
+	t, exists := view.Table(table)
+	if !exists || t.Retain == 0 {
+		return math.MinInt64, false
+	}
+	return view.Due(t, s.Clocks.Times()), true
+}
+
+// added implements lake.SchedulerOptions.Added. The first run may be much later, if the destination fails.
+func (s *Service) added(location string) int64 {
+	duty, _ := s.Catalog.Snapshot().Duty(dutyOf(location))
+	return int64(duty.Since)
+}
+
 // knownExport implements lake.SchedulerOptions.Known.
 func (s *Service) knownExport(ctx context.Context, table, location string) (catalog.Export, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
@@ -100,7 +117,7 @@ func (s *Service) noteExport(ctx context.Context, of *export.Snapshot, note cata
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	note.Below = view.Due(t, s.Clocks.Times())
+	note.Below = min(note.Below, view.Due(t, s.Clocks.Times()))
 	_, err = s.System.Commit(ctx, note)
 	return err
 }

@@ -1,0 +1,119 @@
+package lake
+
+// The Scheduler's steps for an export with format: parquet, whose files package folders writes.
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/export"
+	"nyala/connector/export/place"
+	"nyala/connector/internal/job/folders"
+)
+
+// areFoldersDue reports whether the schedule calls for a run. A folder does not wait for the interval,
+// because the jobs that read it would wait too.
+func (s *Scheduler) areFoldersDue(j *job, last *api.ExportRun) bool {
+	if last.Timestamp < s.Now().Truncate(j.Every).UnixMicro() {
+		return true
+	}
+	return s.CompleteThrough != nil && s.CompleteThrough(j.Table) >= j.nextDue.Load()
+}
+
+// exportFolders writes the folders that are due. With eager, changes do not wait.
+func (s *Scheduler) exportFolders(ctx context.Context, j *job, p place.Place, eager bool) (*api.ExportRun, error) {
+	return s.withFolders(ctx, j, p, func(ctx context.Context, o folders.Options) (*folders.Result, error) {
+		o.Eager = eager
+		return folders.Export(ctx, o)
+	})
+}
+
+// purgeFolders purges the folders of a current or a former export.
+func (s *Scheduler) purgeFolders(ctx context.Context, j *job, p place.Place, purge *Purge) (*api.ExportRun, error) {
+	selected := &folders.Selection{Columns: purge.Columns, Rows: purge.rowsOf, ByValue: purge.DropsDeleted != nil}
+	return s.withFolders(ctx, j, p, func(ctx context.Context, o folders.Options) (done *folders.Result, err error) {
+		var outOfReach []string
+		if j.formerOf != "" {
+			o.Export.Table = j.formerOf
+			outOfReach, err = folders.PurgeFormer(ctx, o, selected)
+		} else {
+			done, outOfReach, err = folders.Purge(ctx, o, selected)
+		}
+
+		for _, what := range outOfReach {
+			if purge.OutOfReach == nil {
+				return done, errors.New("the purge cannot reach " + what)
+			}
+			purge.OutOfReach(what)
+		}
+		return done, err
+	})
+}
+
+// withFolders connects a call of package folders to the catalog, and stops it if it stalls.
+func (s *Scheduler) withFolders(ctx context.Context, j *job, p place.Place,
+	call func(context.Context, folders.Options) (*folders.Result, error)) (*api.ExportRun, error) {
+	began := time.Now()
+	o, err := s.folderOptions(ctx, j, p)
+	if err != nil {
+		return nil, err
+	}
+
+	var done *folders.Result
+	err = whileAdvancing(ctx, func(ctx context.Context, advance func()) (err error) {
+		o.Progress = advance
+		done, err = call(ctx, o)
+		return err
+	})
+	if done == nil {
+		return nil, err
+	}
+
+	j.nextDue.Store(done.NextDue)
+	if done.WrittenBytes > 0 {
+		s.Logger.Info("export done", "table", j.Table, "metadata", done.Metadata, "rows", done.Rows,
+			"written_rows", done.WrittenRows, "written_bytes", done.WrittenBytes, "took", time.Since(began))
+	}
+	return &done.ExportRun, err
+}
+
+func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (folders.Options, error) {
+	table := j.table()
+	known, err := s.known(ctx, table, j.Location())
+	if err != nil {
+		return folders.Options{}, err
+	}
+	o := folders.Options{Source: s.Source, Export: j.Export, Place: p, DueBelow: math.MinInt64}
+
+	// Folders that outlive the table's ranges are an archive: retention waits for them, and they cannot start over.
+	isArchive := false
+	if s.Retention != nil && j.By != "" {
+		o.DueBelow, isArchive = s.Retention(table)
+	}
+	if s.Added != nil {
+		o.Added = s.Added(j.Location())
+	}
+
+	o.Check = func(id string, at int64) error { return checkCopy(table, known, id, at) }
+	o.Note = func(ctx context.Context, of *export.Snapshot, state folders.State) error {
+		if s.Note == nil {
+			return nil
+		}
+		return s.Note(ctx, of, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: state.ID,
+			At: catalog.Micros(state.At), Archive: isArchive, Below: state.FinalBelow})
+	}
+	return o, nil
+}
+
+// hasFolders reports whether an export has format: parquet. Only its destination tells that of a former one.
+func hasFolders(ctx context.Context, j *job, p place.Place) (bool, error) {
+	if j.formerOf != "" {
+		return folders.Exists(ctx, p)
+	}
+	return j.Format == configs.FormatParquet, nil
+}
