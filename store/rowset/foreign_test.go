@@ -108,9 +108,9 @@ func check(t *testing.T, dir string) ([]byte, error) {
 	return exec.Command(python(t), filepath.Join("testdata", "foreign", "check.py"), dir).CombinedOutput()
 }
 
-// stream writes an export, which uses a higher compression level.
+// stream writes an export, which has other encodings and a higher compression level.
 func stream(t *testing.T, base string, s *schema.Schema, rows *Rows) {
-	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000, Int32Decimals: true})
+	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000, Int32Decimals: true, Portable: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -154,19 +154,27 @@ const zstdWindow = 1 << 20
 func newParquetWriter(level Level) (*parquetWriter, error) {
 	w := &parquetWriter{level: level, version: rowsetVersion, out: newOutput()}
 	w.encoder = thrift.NewEncoder(new(thrift.CompactProtocol).NewWriter(&w.header))
+	for i := range w.zstd {
+		var err error
+		if w.zstd[i], err = newZstd(level, i == 1); err != nil {
+			return nil, err
+		}
+	}
+	return w, nil
+}
+
+// newZstd returns an encoder. With literal, it entropy-codes even a block without matches.
+func newZstd(level Level, literal bool) (*zstd.Encoder, error) {
 	speed := zstd.SpeedFastest
 	if level == Default {
 		speed = zstd.SpeedDefault
 	}
-	for i := range w.zstd {
-		var err error
-		w.zstd[i], err = zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
-			zstd.WithZeroFrames(true), zstd.WithAllLitEntropyCompression(i == 1), zstd.WithWindowSize(zstdWindow))
-		if err != nil {
-			return nil, fmt.Errorf("rowset: zstd: %w", err)
-		}
+	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
+		zstd.WithZeroFrames(true), zstd.WithAllLitEntropyCompression(literal), zstd.WithWindowSize(zstdWindow))
+	if err != nil {
+		return nil, fmt.Errorf("rowset: zstd: %w", err)
 	}
-	return w, nil
+	return z, nil
 }
 
 // setSchema sets the schema of subsequent files.

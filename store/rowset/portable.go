@@ -20,7 +20,7 @@ const portableVersion = "2"
 const lengthBytes = 4
 
 // makePortable changes the plans of the current schema to those of a portable file.
-func (w *parquetWriter) makePortable(o *Options) {
+func (w *parquetWriter) makePortable(o *Options) (err error) {
 	w.portable = true
 	w.snappy = o.Snappy
 	w.footer[0].Value = portableVersion
@@ -38,6 +38,11 @@ func (w *parquetWriter) makePortable(o *Options) {
 			p.leaf.legacyWidth = decimalBytes(t.Precision)
 		}
 	}
+
+	// Plain numbers and hexadecimal text have only short matches. The default level takes half as long
+	// again to search for them, and saves nothing.
+	w.zstd[1], err = newZstd(Fastest, true)
+	return err
 }
 
 // appendPlainTexts appends the values of a span in the PLAIN encoding, each after its length.
@@ -54,6 +59,10 @@ func appendPlainTexts(dst []byte, s *span) []byte {
 
 // portablePage encodes a span without a dictionary.
 func (w *parquetWriter) portablePage(c *writtenChunk, s *span) {
+	if kind := c.plan.kind; kind != physBytes && kind != physFixed16 {
+		c.literal = true
+	}
+
 	values := s.data
 	switch leaf := c.plan.leaf; {
 	case c.plan.kind == physBytes:

@@ -229,7 +229,9 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 		return nil, err
 	}
 	if o.Portable {
-		p.makePortable(&o)
+		if err := p.makePortable(&o); err != nil {
+			return nil, err
+		}
 	}
 	f, err := create()
 	if err != nil {

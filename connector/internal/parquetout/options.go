@@ -15,6 +15,12 @@ type Options struct {
 	JSONType bool // annotate json columns as JSON, not as strings
 	Decimals Decimals
 
+	// Fast chooses zstd's fastest level, which also needs less memory. It is for files that are not kept.
+	Fast bool
+	// TabletEncodings writes the pages as tablets have them, because releases up to 0.6.0 can read no
+	// others. It excludes Int96, Snappy and FixedDecimals.
+	TabletEncodings bool
+
 	// GroupBytes is the size of a row group before it is encoded, and about the memory of the
 	// Writer. 0 means 128 MiB.
 	GroupBytes int64
@@ -60,12 +66,16 @@ func (o *Options) storedSchema(columns []schema.Column) *schema.Schema {
 
 // encoding returns the options for the pages.
 func (o *Options) encoding() rowset.Options {
+	level := rowset.Default
+	if o.Fast {
+		level = rowset.Fastest
+	}
 	return rowset.Options{
-		Level:         rowset.Default,
+		Level:         level,
 		GroupBytes:    o.GroupBytes,
 		GroupRows:     o.GroupRows,
 		SHA256:        true,
-		Portable:      true,
+		Portable:      !o.TabletEncodings,
 		Snappy:        o.Snappy,
 		Int96:         o.Int96,
 		FixedDecimals: o.Decimals == FixedDecimals,
