@@ -233,6 +233,8 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 			Location: fmt.Sprintf("s3://%s/%d", p.bucket, p.Table.ID),
 			Schemas:  []iceberg.Schema{iceberg.SchemaOf(p.Table.Schema)},
 			Days:     p.days(),
+			// Spark's vectorized reader in Iceberg 1.10 fails on the delta encodings of the tablets.
+			Properties: map[string]string{"read.parquet.vectorization.enabled": "false"},
 		}
 		earlier := p.nameAt(kindTicket, 0)
 		earlier.ticket = s.tickets.issue()
