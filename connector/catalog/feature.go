@@ -113,6 +113,9 @@ const FeatureExportFormats Feature = "exports as Parquet folders, and with UUIDs
 // FeatureHDFS: an export or a backup may have a destination in HDFS.
 const FeatureHDFS Feature = "destinations in HDFS"
 
+// FeaturePortableExports: any node can continue an export whose files have the encodings for old readers.
+const FeaturePortableExports Feature = "exported files in plain encodings"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -188,9 +191,10 @@ var formatOfFeature = map[Feature]int{
 	FeatureCombinedDeletes: 9,
 	FeatureColdRanges:      9,
 
-	FeatureExportFormats: 10,
-	FeatureCompleteness:  10,
-	FeatureHDFS:          10,
+	FeatureExportFormats:   10,
+	FeatureCompleteness:    10,
+	FeatureHDFS:            10,
+	FeaturePortableExports: 10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -26,6 +26,7 @@ type scanOptions struct {
 	query.Request
 	at     string
 	format string
+	uuid   string
 	newest int64
 	follow bool
 	terms  aggregate.Terms // set by check
@@ -80,6 +81,7 @@ text that would be run as a formula.`,
 	f.StringVar(&o.Order, "order", "", "print rows by primary key, in this `order`: key, or key_desc for descending")
 	f.StringVar(&o.Cursor, "cursor", "", "with --order, print one page of --limit rows: start, or the previous page's `cursor`")
 	f.StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
+	f.StringVar(&o.uuid, "uuid", "", "with --format parquet, write UUIDs as `binary` (the default) or as text (required by Spark)")
 	f.Int64Var(&o.newest, "newest", 0, "print this many `rows` with the latest times")
 	f.BoolVar(&o.follow, "follow", false, "keep running, and print rows as they are written")
 	f.BoolVar(&o.Count, "count", false, "print only the number of rows")
@@ -125,6 +127,10 @@ func (o *scanOptions) check() (err error) {
 		return usageError("--format %q: want one of %s", o.format, strings.Join(scanFormats, ", "))
 	case o.follow && o.format != "ndjson" && o.format != "csv" && o.format != query.SafeCSV:
 		return usageError("--follow cannot print --format %s: want ndjson, csv or csv-safe", o.format)
+	case o.uuid != "" && o.uuid != "binary" && o.uuid != "text":
+		return usageError("--uuid %q: want binary or text", o.uuid)
+	case o.uuid != "" && o.format != formatParquet:
+		return usageError("--uuid applies only to --format parquet: the other formats always have UUIDs as text")
 	case o.TimeZone != "" && len(o.GroupBy) == 0:
 		return usageError("--time-zone applies only to the buckets of --group-by")
 	case o.Limit < 0:
@@ -226,7 +232,7 @@ func (p *program) printRows(table *remoteTable, in query.Stream, columns []schem
 	var out query.RowWriter
 	var err error
 	if o.format == formatParquet {
-		out, err = newParquetWriter(table.schema, columns, o.Order == query.OrderKey, p.stdout)
+		out, err = newParquetWriter(table.schema, columns, &o, p.stdout)
 	} else {
 		out, err = query.NewRowWriter(o.format, columns, p.stdout)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"nyala/connector/export/internal/sample"
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 )
 
@@ -20,7 +21,8 @@ func (r *run) checkSpace(ctx context.Context) error {
 	for _, t := range slices.Backward(r.s.Tablets) { // the newest ranges have the rows of an incremental export
 		tablets = append(tablets, t.ID)
 	}
-	first, err := sample.Take(r.s.Schema, tablets, func(id uint64) (query.Stream, error) { return r.o.Open(ctx, id) })
+	o := parquetout.Options{TextUUID: r.o.TextUUID, Decimals: parquetout.Int64Decimals}
+	first, err := sample.Take(r.s.Schema, o, tablets, func(id uint64) (query.Stream, error) { return r.o.Open(ctx, id) })
 	if err != nil {
 		return fmt.Errorf("export: table %s: %w", r.s.Table, err)
 	}

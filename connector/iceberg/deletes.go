@@ -6,7 +6,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 
+	"nyala/connector/internal/parquetout"
+	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -15,6 +18,12 @@ import (
 const (
 	pathField     = 2147483546
 	positionField = 2147483545
+)
+
+// A delete file is written in batches and row groups of these sizes, because each row repeats the path.
+const (
+	batchRows  = 4096
+	groupBytes = 8 << 20
 )
 
 var deleteSchema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 1}, Columns: []schema.Column{
@@ -28,10 +37,30 @@ func PositionColumn() schema.Column { return deleteSchema.Columns[1] }
 // PositionDeletes returns a Parquet file that deletes rows of the data file at dataPath. The
 // positions are 0-based and must be ascending.
 func PositionDeletes(dataPath string, rows []uint32) ([]byte, error) {
-	return PositionDeletesBy(&rowset.Encoder{}, dataPath, rows)
+	var file bytes.Buffer
+	out, err := parquetout.NewWriter(&file, deleteSchema.Columns, parquetout.Options{Table: deleteSchema, Fast: true, GroupBytes: groupBytes})
+	if err != nil {
+		return nil, err
+	}
+
+	path, b := []byte(dataPath), batch.NewBuilder(deleteSchema.Columns, 0)
+	for some := range slices.Chunk(rows, batchRows) {
+		b.Reset()
+		for _, row := range some {
+			b.Columns[0].AppendBytes(path)
+			b.Columns[1].AppendInt64(int64(row))
+		}
+		if err := out.Append(new(b.View()), nil); err != nil {
+			return nil, err
+		}
+	}
+
+	_, err = out.Finish()
+	return file.Bytes(), err
 }
 
-// PositionDeletesBy is like PositionDeletes, but reuses the caller's encoder.
+// PositionDeletesBy is like PositionDeletes, but reuses the caller's encoder, and writes the encodings
+// of the tablets.
 func PositionDeletesBy(e *rowset.Encoder, dataPath string, rows []uint32) ([]byte, error) {
 	return e.Positions(deleteSchema, dataPath, rows)
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
+	"nyala/store/rowset"
 )
 
 // TestDeleteFilesKeepTheirBytes matters during an upgrade, when a node regenerates a file that another
@@ -14,7 +16,7 @@ func TestDeleteFilesKeepTheirBytes(t *testing.T) {
 		for i := range rows {
 			rows[i] = uint32(7*i + i%5)
 		}
-		body, err := PositionDeletes("s3://bucket/data.parquet", rows)
+		body, err := PositionDeletesBy(&rowset.Encoder{}, "s3://bucket/data.parquet", rows)
 		if got := xxhash.Sum64(body); got != want || err != nil {
 			t.Errorf("%d rows: got the hash %#x, want %#x: %v", count, got, want, err)
 		}

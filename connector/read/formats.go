@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
 	"nyala/connector/arrowio"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -53,27 +52,23 @@ func (r *Reader) newRowWriter(format string, columns []schema.Column, w io.Write
 const groupRowsMax = 500_000
 
 // parquetRows writes one Parquet file, row group by row group.
-type parquetRows struct{ file *rowset.Stream }
+type parquetRows struct{ file *parquetout.Writer }
 
 func newParquetRows(columns []schema.Column, w io.Writer, groupBytes int64) (query.RowWriter, error) {
-	s := rowset.JSONAsString(&schema.Schema{Version: 1, Columns: columns, Buckets: 1})
-	file, err := rowset.NewStreamTo(w, s, rowset.Options{GroupBytes: groupBytes, GroupRows: int(min(groupBytes/16, groupRowsMax))})
+	file, err := parquetout.NewWriter(w, columns, parquetout.Options{
+		Decimals:   parquetout.Int64Decimals,
+		Fast:       true,
+		GroupBytes: groupBytes,
+		GroupRows:  int(min(groupBytes/16, groupRowsMax)),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
 	return parquetRows{file}, nil
 }
 
-// Write implements query.RowWriter. It copies b, because the file retains it until the row group is
-// full, and merges, filters and aggregates reuse their batches.
-func (p parquetRows) Write(b *batch.Batch) error {
-	b = query.JSONAsStrings(b)
-	for i := range b.Columns {
-		c := &b.Columns[i]
-		c.Valid, c.Values, c.Offsets = slices.Clone(c.Valid), slices.Clone(c.Values), slices.Clone(c.Offsets)
-	}
-	return p.file.Append(b, nil)
-}
+// Write implements query.RowWriter.
+func (p parquetRows) Write(b *batch.Batch) error { return p.file.Append(b, nil) }
 
 // Close implements query.RowWriter.
 func (p parquetRows) Close() error {

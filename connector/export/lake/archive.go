@@ -12,7 +12,6 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -77,25 +76,7 @@ func (a *attempt) readExported(ctx context.Context, columns []schema.Column, gen
 			names = append(names, f.Name)
 		}
 	}
-	stored := rowset.JSONAsString(&schema.Schema{Columns: columns}).Columns
-	return retyped{watched{export.ReadFiles(ctx, a.Place, names, stored), a}, columns}
-}
-
-// retyped is a stream of exported rows whose JSON columns have their type again.
-type retyped struct {
-	query.Stream
-	columns []schema.Column
-}
-
-// Next implements query.Stream.
-func (r retyped) Next() (*batch.Batch, error) {
-	b, err := r.Stream.Next()
-	for i, c := range r.columns {
-		if err == nil && c.Type.Kind == schema.JSON {
-			b.Columns[i].Type = c.Type
-		}
-	}
-	return b, err
+	return watched{export.ReadFiles(ctx, a.Place, names, columns), a}
 }
 
 // surviving is a stream of the rows of a generation that are neither dead nor purged.

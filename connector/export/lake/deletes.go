@@ -12,6 +12,7 @@ import (
 	"nyala/connector/iceberg"
 	"nyala/connector/read"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -154,7 +155,7 @@ func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 		if n := int64(len(dead)); n == f.Rows {
 			continue
 		} else if n != f.dead() {
-			body, err := iceberg.PositionDeletes(a.uri(f.Name), dead)
+			body, err := a.encodeDeletes(a.uri(f.Name), dead)
 			if err != nil {
 				return err
 			}
@@ -168,4 +169,12 @@ func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 	}
 	s.Files = kept
 	return nil
+}
+
+// encodeDeletes returns a delete file for some rows of a data file.
+func (a *attempt) encodeDeletes(uri string, rows []uint32) ([]byte, error) {
+	if a.TabletEncodings {
+		return iceberg.PositionDeletesBy(&rowset.Encoder{}, uri, rows)
+	}
+	return iceberg.PositionDeletes(uri, rows)
 }

@@ -37,6 +37,11 @@ type Options struct {
 	FileBytes int64         // a file ends with the row group that reaches this size
 	Keep      time.Duration // how long a snapshot is kept after it is superseded
 
+	TextUUID bool // export UUIDs as strings
+	// TabletEncodings writes files that release 0.6.0 can read, but old engines cannot. It is set while
+	// a node of that release may take the export over.
+	TabletEncodings bool
+
 	KeepDropped bool // keep the tablets that the table no longer has
 	Purge       *Purge
 	Known       catalog.Export // read from the catalog before the call
@@ -167,6 +172,9 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	}
 	if s.Timestamp <= a.last.Timestamp || int(s.Schema.Version) < lastSchema(&a.table) {
 		return a.notPast()
+	}
+	if err := a.checkUUIDs(); err != nil {
+		return err
 	}
 	var random [8]byte
 	rand.Read(random[:])

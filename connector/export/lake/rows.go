@@ -11,9 +11,9 @@ import (
 	"slices"
 
 	"nyala/connector/export/place"
+	"nyala/connector/internal/parquetout"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -64,19 +64,29 @@ func (a *attempt) writeStream(ctx context.Context, in query.Stream) (files []fil
 	return files, err
 }
 
+// fileOptions returns the options of the data files.
+func (a *attempt) fileOptions() parquetout.Options {
+	return parquetout.Options{
+		Table:           a.snapshot.Schema,
+		TextUUID:        a.TextUUID,
+		Decimals:        parquetout.IcebergDecimals,
+		GroupBytes:      min(groupBytes, a.FileBytes/2),
+		TabletEncodings: a.TabletEncodings,
+	}
+}
+
 // fill writes b and further batches to a file until it is full. It returns the first unwritten
 // batch, or nil if there is none.
 func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*batch.Batch, error) {
 	s := a.snapshot.Schema
-	o := rowset.Options{Level: rowset.Default, GroupBytes: min(groupBytes, a.FileBytes/2), Int32Decimals: true}
-	out, err := rowset.NewStreamTo(w, rowset.JSONAsString(s), o)
+	out, err := parquetout.NewWriter(w, s.Columns, a.fileOptions())
 	for err == nil && b != nil && out.Size() < a.FileBytes && out.Rows() < fileRowsMax {
 		if !slices.EqualFunc(b.Columns, s.Columns, func(got batch.Column, want schema.Column) bool {
 			return got.ID == want.ID && got.Type == want.Type
 		}) {
 			return nil, errors.New("a column was widened or replaced during the export")
 		}
-		if err = out.Append(query.JSONAsStrings(b), nil); err == nil {
+		if err = out.Append(b, nil); err == nil {
 			a.meter.Add(int64(b.Rows))
 			b, err = nextRows(in)
 		}

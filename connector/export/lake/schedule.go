@@ -46,6 +46,8 @@ type SchedulerOptions struct {
 	// records a commit. Both are nil without a catalog.
 	Known func(ctx context.Context, table, location string) (catalog.Export, error)
 	Note  func(context.Context, *export.Snapshot, catalog.NoteExport) error
+	// HasOldNodes, unless nil, reports whether the cluster may still run release 0.6.0.
+	HasOldNodes func() bool
 	// Archived, unless nil, is called after each commit of an export with KeepDropped.
 	Archived func(context.Context, configs.Export, *export.Snapshot) error
 	// CompleteThrough returns the time through which a table is complete now, or 0. It must not wait. If
@@ -302,7 +304,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 	}
 	done, err := Export(ctx, Options{
 		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
-		Known: known, Frozen: frozen,
+		Known: known, Frozen: frozen, TextUUID: j.TextUUID, TabletEncodings: s.HasOldNodes != nil && s.HasOldNodes(),
 		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) error {
 			if s.Note == nil {
 				return nil

@@ -39,7 +39,7 @@ func (a *attempt) measure(ctx context.Context) error {
 		return nil
 	}
 	s := a.snapshot
-	first, err := sample.Take(s.Schema, slices.Sorted(maps.Keys(sinceOf)), func(id uint64) (query.Stream, error) {
+	first, err := sample.Take(s.Schema, a.fileOptions(), slices.Sorted(maps.Keys(sinceOf)), func(id uint64) (query.Stream, error) {
 		return a.read(ctx, s.Request(id, s.Schema.Columns, sinceOf[id]))
 	})
 	if err != nil {

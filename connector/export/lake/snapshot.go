@@ -22,7 +22,7 @@ const snapshotsMax = 200
 // writeSnapshot writes the manifests and the state of a.next, the successor of before, and adds
 // their version to a.pending. sameRows means that only the files differ.
 func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows bool) error {
-	columns, base := iceberg.SchemaOf(a.snapshot.Schema), metadataDir+a.prefix
+	columns, base := iceberg.SchemaOf(a.exportedSchema()), metadataDir+a.prefix
 	data, deletes := a.entries(before)
 	s := iceberg.Snapshot{ID: a.id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000,
 		SchemaID: columns.ID, List: a.uri(base + "list.avro"), Summary: summary(data, deletes)}
@@ -103,9 +103,10 @@ func completeThroughOf(t *iceberg.Table) (through api.Instant) {
 func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
 	all, now := before.files(), a.next.files()
 	maps.Copy(all, now)
+	s := a.exportedSchema()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		f := all[name]
-		e := iceberg.File{Path: a.uri(name), Size: f.Bytes, Rows: f.Rows, Columns: a.bounds(f.Stats)}
+		e := iceberg.File{Path: a.uri(name), Size: f.Bytes, Rows: f.Rows, Columns: boundsOf(s, f.Stats)}
 		if f.Number != a.next.Number {
 			e.Snapshot, e.Sequence = f.Timestamp, f.Number
 		}
@@ -122,11 +123,10 @@ func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
 	return data, deletes
 }
 
-// bounds returns the column bounds for a file's manifest entry. A column that was widened after the
+// boundsOf returns the column bounds for a file's manifest entry. A column that was widened after the
 // file was written gets none. ClickHouse reads bounds in the old type while the file's snapshot is
 // listed, and in the new type afterwards, so either encoding would cause it to skip rows.
-func (a *attempt) bounds(stats []rowset.ColumnStats) []iceberg.Bounds {
-	s := a.snapshot.Schema
+func boundsOf(s *schema.Schema, stats []rowset.ColumnStats) []iceberg.Bounds {
 	stats = slices.Clone(stats)
 	for i, c := range stats {
 		if now := s.ByID(c.ID); now != nil && now.At(0).Type != now.Type && now.Type != c.Type {

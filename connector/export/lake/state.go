@@ -75,10 +75,11 @@ func numberIn(pattern *regexp.Regexp, name string) int64 {
 // state describes a table as of one export.
 type state struct {
 	Format    int                     `json:"format"`
-	Number    int64                   `json:"number"`    // of the export, from 1; Iceberg's sequence number
-	Timestamp int64                   `json:"timestamp"` // microseconds since 1970; all rows written up to then are included
-	Schema    uint32                  `json:"schema"`    // schema version
-	Tablets   map[uint64][]generation `json:"tablets"`   // oldest first
+	Number    int64                   `json:"number"`              // of the export, from 1; Iceberg's sequence number
+	Timestamp int64                   `json:"timestamp"`           // microseconds since 1970; all rows written up to then are included
+	Schema    uint32                  `json:"schema"`              // schema version
+	Tablets   map[uint64][]generation `json:"tablets"`             // oldest first
+	TextUUID  bool                    `json:"text_uuid,omitempty"` // see Options
 	// Retired maps each file that later exports do not use to the number of the last export that
 	// does. State files are not listed.
 	Retired map[string]int64 `json:"retired"`

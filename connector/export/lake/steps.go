@@ -115,7 +115,7 @@ func (a *attempt) writeAppend(ctx context.Context) error {
 // startStep starts the snapshot with the given sequence number and id.
 func (a *attempt) startStep(number, id int64) {
 	a.next = state{Format: stateFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
-		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}}
+		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}, TextUUID: a.TextUUID}
 	if a.KeepDropped {
 		a.next.Format = archiveFormat
 	}

@@ -23,9 +23,10 @@ const (
 // Sample is the size of some rows.
 type Sample struct{ Rows, Plain, Encoded int64 }
 
-// Take encodes the first rows of some tablets.
-func Take(s *schema.Schema, tablets []uint64, open func(tablet uint64) (query.Stream, error)) (got Sample, _ error) {
-	out, err := parquetout.NewWriter(io.Discard, s.Columns, parquetout.Options{Decimals: parquetout.Int64Decimals})
+// Take encodes the first rows of some tablets, as a file with these options would have them.
+func Take(s *schema.Schema, o parquetout.Options, tablets []uint64, open func(tablet uint64) (query.Stream, error)) (Sample, error) {
+	var got Sample
+	out, err := parquetout.NewWriter(io.Discard, s.Columns, o)
 	for i := 0; err == nil && i < len(tablets) && got.Plain < bytesMax; i++ {
 		var in query.Stream
 		if in, err = open(tablets[i]); err == nil {

@@ -40,6 +40,7 @@ func New(h *feature.Host, completeness *complete.Service) *Service {
 		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: place.Options{FS: h.ExportFS, Env: os.LookupEnv}, Now: h.Clocks.Timestamp, Logger: h.Logger,
+		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeaturePortableExports) },
 	})
 	return s
 }
