@@ -478,6 +478,21 @@ type TableDetail struct {
 	Cold         *Cold `json:"cold,omitempty"`          // absent if the table has no such setting
 	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // as in Table
 	PendingBytes int64 `json:"pending_bytes,omitempty"` // as in Table
+
+	// ParquetExports is absent for a client that may only write to the table.
+	ParquetExports []ParquetExport `json:"parquet_exports,omitempty"`
+}
+
+// ParquetExport is what a reader must know about an export with format: parquet.
+type ParquetExport struct {
+	To       string   `json:"to"`
+	Location string   `json:"location"`          // To, with a directory as an absolute path on the node that responds
+	Path     string   `json:"path"`              // of a folder below Location, with placeholders
+	By       string   `json:"by,omitempty"`      // absent if each folder is a full copy
+	Columns  []string `json:"columns,omitempty"` // in the order of the files; absent for all
+	TextUUID bool     `json:"text_uuid,omitempty"`
+	Int96    bool     `json:"int96,omitempty"`
+	Snappy   bool     `json:"snappy,omitempty"`
 }
 
 // HashRule is one of a table's hash rules after the first.

@@ -62,15 +62,24 @@ func tablesGrid(tables []api.Table, format func(int) string, withTimes bool) gri
 
 func (p *program) tableDescribeCommand() *cobra.Command {
 	var asJSON bool
+	var sql ddlOptions
 	c := &cobra.Command{
-		Use:     "describe TABLE",
-		Short:   "Show a table's columns, key, partitions and connectors",
-		Long:    "Shows a table's columns, primary key, partitions and replicas, and the connectors that write to it.",
-		Example: "  nyala table describe events",
+		Use:   "describe TABLE",
+		Short: "Show a table's columns, key, partitions and connectors",
+		Long: `Shows a table's columns, primary key, partitions and replicas, and the connectors that write to it.
+
+With --ddl, it prints the SQL statements that declare the table's export with format: parquet as a
+table of that engine. Notes about them go to standard error.`,
+		Example: "  nyala table describe events\n  nyala table describe events --ddl spark > events.sql",
 		Args:    arguments("TABLE"),
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print the table as JSON, with all of its partitions")
+	c.Flags().StringVar(&sql.engine, "ddl", "", "print the statements that declare its Parquet export to this `engine`: "+
+		"hive, spark, impala or athena")
+	c.Flags().StringVar(&sql.export, "export", "", "with --ddl, the `destination` of the export, if the table has several")
+	c.MarkFlagsMutuallyExclusive("json", "ddl")
+	c.PreRunE = func(c *cobra.Command, _ []string) error { return sql.check(c.Flags().Changed("ddl")) }
 	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		var d api.TableDetail
 		text, err := get(ctx, client, "/api/v1/tables/"+args[0], &d)
@@ -79,6 +88,9 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 		}
 		if asJSON {
 			return p.printJSON(text)
+		}
+		if sql.engine != "" {
+			return p.printDDL(&d, sql)
 		}
 		var s api.Status
 		_, err = get(ctx, client, "/api/v1/status", &s)

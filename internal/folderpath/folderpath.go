@@ -127,10 +127,13 @@ func (t Template) String() string { return t.text }
 func (t Template) Unit() Unit { return t.unit }
 
 // Folder returns the folder for what the clock shows at a time, in that time's own zone.
-func (t Template) Folder(at time.Time) string {
+func (t Template) Folder(at time.Time) string { return Fill(t.text, at) }
+
+// Fill replaces the placeholders in a part of a path.
+func Fill(text string, at time.Time) string {
 	return strings.NewReplacer(
 		"{yyyy}", at.Format("2006"), "{MM}", at.Format("01"), "{dd}", at.Format("02"), "{HH}", at.Format("15"),
-	).Replace(t.text)
+	).Replace(text)
 }
 
 // Partition is a folder of the form KEY=VALUE, which engines read as a column. Value may have

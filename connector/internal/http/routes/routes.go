@@ -253,6 +253,9 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
 	reports := func() map[string]api.Local { return s.SharedCluster.Nodes(r.Context()).Said }
 	d.ColdBytes, d.PendingBytes = status.ColdSizes(view, t, catalog.Micros(s.Writer.Now().UnixMicro()), reports)
+	if access.Allows(r.Context(), "read:"+t.Name) {
+		d.ParquetExports = parquetExports(s.Definition.At(view).Config.Exports, t.Name)
+	}
 	return web.WriteJSON(w, d)
 }
 
