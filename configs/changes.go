@@ -92,7 +92,7 @@ func flatten(n *yamldoc.Node, path string) (leaves []leaf) {
 		for _, e := range n.Entries {
 			leaves = append(leaves, flatten(e.Value, yamldoc.JoinPath(path, e.Key.Text))...)
 		}
-	case path == "columns":
+	case path == "columns" && isListOfMappings(n): // those of an export are only names
 		return flattenColumns(n, "column ")
 	case path == "hash":
 		leaves = flatten(n.Items[0], path)
