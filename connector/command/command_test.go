@@ -103,6 +103,8 @@ func TestUsageErrors(t *testing.T) {
 		{"scan a --limit -1", "want a number of rows"},
 		{"scan a --order x", `--order "x": want key`},
 		{"scan a --format xml", "want one of table, csv, csv-safe, ndjson, parquet"},
+		{"scan a --format parquet --uuid hex", "want binary or text"},
+		{"scan a --uuid text", "applies only to --format parquet"},
 		{"scan a --at yesterday", `--at "yesterday": want a time, as '2026-11-20 10:00'`},
 		{"scan a --where tenant=", "want a value after ="},
 		{"scan a --limit 0x3", "want an integer"},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/internal/folderpath"
 )
@@ -63,7 +64,7 @@ func locationOf(engine Engine, to string) (string, error) {
 		return "", errors.New("it is not in S3, the only store that Athena reads: export to s3://BUCKET/PREFIX")
 	case isS3:
 		return "s3a://" + bucket, nil
-	case isHDFS(to):
+	case configs.IsHDFS(to):
 		// The destination has the NameNode's HTTP port, and engines need another one. So leave the
 		// address to the engine's default file system.
 		_, rest, _ := strings.Cut(to, "://")
@@ -71,10 +72,6 @@ func locationOf(engine Engine, to string) (string, error) {
 		return "hdfs:///" + path, nil
 	}
 	return "file://" + to, nil
-}
-
-func isHDFS(to string) bool {
-	return strings.HasPrefix(to, "webhdfs://") || strings.HasPrefix(to, "swebhdfs://")
 }
 
 // firstProjected begins the dates that Athena projects. The export's start would hide the older folders

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"nyala/configs"
 	"nyala/store/schema"
 )
 
@@ -31,7 +32,7 @@ func (t *table) notes() []string {
 			"Set its query option PARQUET_FALLBACK_SCHEMA_RESOLUTION=name.")
 
 	// Where the engine looks for the files.
-	add(isHDFS(t.export.Location),
+	add(configs.IsHDFS(t.export.Location),
 		"The location is in the engine's default file system. If that is another one, write the NameNode's RPC address after hdfs://.")
 	add(strings.HasPrefix(t.folders.location, "file://"),
 		"The location is a directory of the nodes. The engine's machines need it at the same path.")

@@ -5,7 +5,6 @@ package routes
 import (
 	"os"
 	"path/filepath"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -35,7 +34,7 @@ func parquetExports(all []configs.Export, table string) (list []api.ParquetExpor
 // the export says why.
 func absoluteLocation(e configs.Export) string {
 	location, _, err := e.OnThisMachine(os.LookupEnv)
-	if err == nil && !strings.Contains(location, "://") {
+	if err == nil && configs.IsDirectory(location) {
 		location, err = filepath.Abs(location)
 	}
 	if err != nil {
