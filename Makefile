@@ -228,6 +228,10 @@ test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs
 	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
 	$(GOTEST) -tags foreign -run 'BackupAndRestore|ExportsThrough' -count 1 -timeout 15m ./test/interop/s3
 
+.PHONY: test-old-readers
+test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
+	$(GOTEST) -tags foreign -run OldSpark -count 1 -timeout 20m ./test/interop/parquet
+
 .PHONY: test-cold bench-cold
 test-cold: ## cold ranges with MinIO and DuckDB, through outages; needs python3 with venv, micromamba and unshare; ARGS='-run /lost'
 	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 10 -timeout 30m -v ./test/interop/s3 $(ARGS)
