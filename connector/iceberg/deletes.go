@@ -38,7 +38,8 @@ func PositionColumn() schema.Column { return deleteSchema.Columns[1] }
 // positions are 0-based and must be ascending.
 func PositionDeletes(dataPath string, rows []uint32) ([]byte, error) {
 	var file bytes.Buffer
-	out, err := parquetout.NewWriter(&file, deleteSchema.Columns, parquetout.Options{Table: deleteSchema, Fast: true, GroupBytes: groupBytes})
+	o := parquetout.Options{Table: deleteSchema, Fast: true, GroupBytes: groupBytes}
+	out, err := parquetout.NewWriter(&file, deleteSchema.Columns, o)
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,8 @@ func checkPortable(t *testing.T, file []byte) {
 					t.Fatalf("column %s: got the page %+v", meta.PathInSchema, h)
 				}
 			}
-			if used = slices.Compact(used); !slices.Equal(used, meta.Encoding) {
+			used = slices.Compact(used)
+			if !slices.Equal(used, meta.Encoding) {
 				t.Errorf("column %s: the footer lists %v, but the pages have %v", meta.PathInSchema, meta.Encoding, used)
 			}
 		}

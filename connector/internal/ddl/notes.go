@@ -22,7 +22,8 @@ func (t *table) notes() []string {
 	// What the engine cannot read, at least in the versions that are common.
 	timestamp, unicode := firstWith(t.columns, schema.Timestamp), firstUnicodeName(t.columns)
 	add(t.engine == Hive && timestamp != "" && !t.export.Int96,
-		"Hive before version 4 cannot read the timestamps of column %s. For those versions, add timestamps: int96 to the export.", timestamp)
+		"Hive before version 4 cannot read the timestamps of column %s. For those versions, add timestamps: int96 to the export.",
+		timestamp)
 	add(t.engine == Hive && !t.export.Snappy,
 		"Hive 2 cannot read files that are compressed with zstd. For that version, add compression: snappy to the export.")
 	add((t.engine == Impala || t.engine == Athena) && unicode != "",
@@ -43,7 +44,8 @@ func (t *table) notes() []string {
 	add(t.engine == Hive, "Run the last statement again to find new folders, unless your metastore discovers partitions itself.")
 	add(t.engine == Impala, "Run the last statement again to find new folders, and REFRESH after a folder has changed.")
 	add(t.engine == Athena,
-		"The projected dates begin in %d. Change that to your oldest folder, because a query without a condition on the date lists them all.",
+		"The projected dates begin in %d. Change that to your oldest folder, "+
+			"because a query without a condition on the date lists them all.",
 		firstProjected.Year())
 	return notes
 }

@@ -101,7 +101,8 @@ func Start(t testing.TB, v Version, settings Settings) *Session {
 // javaOptions returns the options of a JVM that starts quickly, and has its temporary files in dir.
 func javaOptions(v Version, settings Settings, dir string) []string {
 	options := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx2g", "-Djava.io.tmpdir=" + dir}
-	for _, opened := range []string{"java.lang", "java.lang.invoke", "java.net", "java.nio", "java.util", "sun.nio.ch", "sun.util.calendar"} {
+	packages := []string{"java.lang", "java.lang.invoke", "java.net", "java.nio", "java.util", "sun.nio.ch", "sun.util.calendar"}
+	for _, opened := range packages {
 		options = append(options, "--add-opens=java.base/"+opened+"=ALL-UNNAMED")
 	}
 

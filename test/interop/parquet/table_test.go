@@ -128,7 +128,8 @@ func (c *table) post(route string, body io.Reader) {
 	response, err := http.Post("http://"+c.Nodes[0].HTTP+"/api/v1/"+route, "application/x-ndjson", body)
 	rig.Check(c.t, err)
 	defer response.Body.Close()
-	if text := rig.Must(io.ReadAll(response.Body)); response.StatusCode != http.StatusOK {
+	text := rig.Must(io.ReadAll(response.Body))
+	if response.StatusCode != http.StatusOK {
 		c.t.Fatalf("%s: %s: %s", route, response.Status, text)
 	}
 }
