@@ -19,9 +19,9 @@ import (
 	"nyala/tools/exported"
 )
 
-// withExport runs a test once the table events has been exported for the first time. edits are pairs of
+// onceExported runs a test once the table events has been exported for the first time. edits are pairs of
 // old and new text in clustertest.Config.
-func withExport(t *testing.T, nodes int, every time.Duration, test func(c *clustertest.Cluster), edits ...string) {
+func onceExported(t *testing.T, nodes int, every time.Duration, test func(c *clustertest.Cluster), edits ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.NewReplacer(edits...).Replace(clustertest.Config)
 		config += fmt.Sprintf("exports: [{table: events, to: /lake, every: %s}]\n", every)
@@ -46,7 +46,7 @@ func nextMultiple(every time.Duration) time.Time { return time.Now().Truncate(ev
 
 //nyala:quick
 func TestExportHasTheRecordsUpToItsScheduledTime(t *testing.T) {
-	withExport(t, 1, 20*time.Second, func(c *clustertest.Cluster) {
+	onceExported(t, 1, 20*time.Second, func(c *clustertest.Cluster) {
 		due := nextMultiple(20 * time.Second)
 		time.Sleep(time.Until(due) - time.Millisecond)
 		c.Produce(0, 10)
@@ -67,7 +67,7 @@ func TestExportHasTheRecordsUpToItsScheduledTime(t *testing.T) {
 }
 
 func TestExportRunsAgainWhenItsTableHasCaughtUp(t *testing.T) {
-	withExport(t, 1, 2*time.Minute, func(c *clustertest.Cluster) {
+	onceExported(t, 1, 2*time.Minute, func(c *clustertest.Cluster) {
 		time.Sleep(10 * time.Second)
 		c.SetDesired(catalog.Paused)
 		c.Produce(0, 10)
@@ -102,7 +102,7 @@ func wantUnhealthyAfterRestart(c *clustertest.Cluster, text string) {
 }
 
 func TestExportThatIsBehindIsUnhealthy(t *testing.T) {
-	withExport(t, 1, 10*time.Second, func(c *clustertest.Cluster) {
+	onceExported(t, 1, 10*time.Second, func(c *clustertest.Cluster) {
 		time.Sleep(15 * time.Second)
 		c.SetDesired(catalog.Paused)
 		time.Sleep(time.Minute)
@@ -118,7 +118,7 @@ func TestExportThatIsBehindIsUnhealthy(t *testing.T) {
 }
 
 func TestExportWhoseTableWasNeverCompleteIsUnhealthy(t *testing.T) {
-	withExport(t, 1, 10*time.Second, func(c *clustertest.Cluster) {
+	onceExported(t, 1, 10*time.Second, func(c *clustertest.Cluster) {
 		c.AwaitStatusText(false, "topic later cannot be read")
 		time.Sleep(time.Minute)
 		c.AwaitStatusText(false, "because connector app reads the topic later, which does not exist")
@@ -128,7 +128,7 @@ func TestExportWhoseTableWasNeverCompleteIsUnhealthy(t *testing.T) {
 // The interval is so long that the export is not overdue.
 func TestFailingExportStaysUnhealthyThroughARestart(t *testing.T) {
 	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpList} { // with the former, a new writer finds the last export
-		withExport(t, 1, 2*time.Minute, func(c *clustertest.Cluster) {
+		onceExported(t, 1, 2*time.Minute, func(c *clustertest.Cluster) {
 			repair := c.Shared.Add(vfs.Rule{Op: op, Err: errors.New("the disk is broken")})
 			wantUnhealthyAfterRestart(c, "the disk is broken")
 			repair()
@@ -142,7 +142,7 @@ func TestFailingExportStaysUnhealthyThroughARestart(t *testing.T) {
 }
 
 func TestTimeOfAnExportOutlastsItsWriter(t *testing.T) {
-	withExport(t, 3, 30*time.Second, func(c *clustertest.Cluster) {
+	onceExported(t, 3, 30*time.Second, func(c *clustertest.Cluster) {
 		before := c.AwaitExport("n1", nextMultiple(30*time.Second))
 		time.Sleep(3 * time.Second)
 		c.Shared.Add(vfs.Rule{Op: vfs.OpList, Err: errors.New("the disk is broken")})
