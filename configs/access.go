@@ -55,6 +55,10 @@ func ReadText(path string) (string, error) { return yamldoc.Resolver{ReadFile: r
 // secrets.
 func ForClient() Option { return func(r *reader) { r.forClient = true } }
 
+// ForBackups is like ForClient, but also reads the sections node and backups, which have the settings
+// of destinations.
+func ForBackups() Option { return func(r *reader) { r.forBackups = true } }
+
 // OpenAccessWarning is the text for a configuration that is Exposed.
 const OpenAccessWarning = "the configuration has no access section, so anyone who can reach a node can read, change and delete " +
 	"all data: run nyala access init (docs/operate/security.md), or add `access: open` to accept this"

@@ -136,6 +136,10 @@ func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
 		return
 	}
 	c.Node, c.Destinations = r.readNode(top)
+	if r.forBackups {
+		c.Backups = r.readBackups(top, c.Cluster)
+		return
+	}
 	c.DeadLetters = r.readDeadLetters(top)
 	r.readKafkas(top, c)
 	r.readDefinition(top, c)

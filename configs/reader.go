@@ -13,15 +13,16 @@ import (
 // reader holds the state for reading a file.
 type reader struct {
 	*yamldoc.Reader
-	decoding  *DecodingChecks // nil skips these checks
-	onlyKafka bool
-	forClient bool
-	onWarning func(Fault)         // nil discards warnings
-	templates map[string]template // as in Config
-	creators  []Connector         // likewise
-	submitted bool                // the text is a Submission, and the other sections are in the node's file
-	running   []Connector         // those of the definition that the Submission changes
-	kafkas    map[string]*Kafka   // those of the file by name, valid or not; nil skips the checks against them
+	decoding   *DecodingChecks // nil skips these checks
+	onlyKafka  bool
+	forClient  bool
+	forBackups bool                // set by ForBackups
+	onWarning  func(Fault)         // nil discards warnings
+	templates  map[string]template // as in Config
+	creators   []Connector         // likewise
+	submitted  bool                // the text is a Submission, and the other sections are in the node's file
+	running    []Connector         // those of the definition that the Submission changes
+	kafkas     map[string]*Kafka   // those of the file by name, valid or not; nil skips the checks against them
 
 	defaultMemory int64 // set by MemoryLimit; 0 means defaultMemoryBytes
 

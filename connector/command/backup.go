@@ -101,7 +101,7 @@ func (p *program) withVault(c *cobra.Command, run func(context.Context, *vault.V
 			return usageError("%v", err)
 		}
 		if name := cmp.Or(*config, p.getenv("NYALA_CONFIG")); name != "" && !configs.IsDirectory(d.To) {
-			file, err := configs.Load(name, configs.ForClient())
+			file, err := configs.Load(name, configs.ForBackups())
 			if err != nil {
 				return err
 			}
