@@ -139,7 +139,7 @@ func (h *HDFS) nameNodeReplyLocked(r *http.Request) reply {
 	case op == "LISTSTATUS":
 		return reply{body: h.listingLocked(name, h.childrenLocked(name))}
 	case op == "LISTSTATUS_BATCH":
-		left := slices.DeleteFunc(h.childrenLocked(name), func(child string) bool { return child <= params.Get("startAfter") })
+		left := slices.DeleteFunc(h.childrenLocked(name), func(child string) bool { return child <= params.Get("startafter") })
 		page := left[:min(len(left), listingPage)]
 		return reply{body: object{"DirectoryListing": object{
 			"partialListing": h.listingLocked(name, page), "remainingEntries": len(left) - len(page)}}}

@@ -57,7 +57,8 @@ func (s *site) wantError(err error, parts ...string) {
 
 func TestHDFSConformsThroughFailoversAndLostResponses(t *testing.T) {
 	faults := []placetest.Fault{placetest.LoseResponse, placetest.Reset, placetest.Truncate,
-		placetest.Throw("RetriableException", "NameNode still not started"), placetest.Throw("SafeModeException", "Cannot delete")}
+		placetest.Throw("RetriableException", "NameNode still not started"), placetest.Throw("SafeModeException", "Cannot delete"),
+		placetest.Throw("NullPointerException", "")}
 	withSite(t, func(s *site) {
 		requests := 0
 		s.SetFaults(func(r *http.Request) placetest.Fault {
@@ -136,7 +137,7 @@ func TestLargeUploadToHDFSIsCompleteOrFails(t *testing.T) {
 		"stall":       {stall, "no progress for 2m"},
 		"no response": {placetest.Hang, "no progress for 2m"},
 		"lost byte":   {storeLess, "HDFS has stored"},
-		"quota":       {placetest.Throw("DSpaceQuotaExceededException", "over"), "setSpaceQuota"},
+		"quota":       {placetest.Throw("DSQuotaExceededException", "over"), "setSpaceQuota"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSite(t, func(s *site) {

@@ -28,6 +28,7 @@ public class Cluster {
       run(args);
     } catch (Throwable failure) {
       failure.printStackTrace();
+      System.out.println(failure);
     }
     Runtime.getRuntime().halt(1); // the servers' threads would keep the process alive
   }
@@ -50,6 +51,7 @@ public class Cluster {
     MiniDFSCluster cluster = builder.build();
     if (ports.length > 2) {
       cluster.transitionToActive(0);
+      conf.set("fs.defaultFS", "hdfs://" + NAMESERVICE); // the builder has set that of the last NameNode
     }
     cluster.waitActive();
 
@@ -88,6 +90,7 @@ public class Cluster {
       service.addNN(new MiniDFSNNTopology.NNConf(name).setIpcPort(ports[i]).setHttpPort(secure ? 0 : ports[i + 1]));
       conf.set("dfs.namenode.https-address." + NAMESERVICE + "." + name, "localhost:" + ports[i + 1]);
     }
+    conf.set("dfs.ha.tail-edits.rolledits.timeout", "1"); // or a standby waits a minute for a dead NameNode
     conf.set("fs.defaultFS", "hdfs://" + NAMESERVICE);
     conf.set("dfs.client.failover.proxy.provider." + NAMESERVICE,
         "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider");

@@ -52,7 +52,7 @@ func (e *exception) Is(target error) bool {
 var remedies = map[string]string{
 	"AccessControlException": "the user needs permission to read, write and delete there: see hdfs dfs -chown, " +
 		"and the user in node.destinations or HADOOP_USER_NAME",
-	"DSpaceQuotaExceededException":        spaceRemedy,
+	"DSQuotaExceededException":            spaceRemedy,
 	"QuotaByStorageTypeExceededException": spaceRemedy,
 	"NSQuotaExceededException":            "delete files, or raise the quota with hdfs dfsadmin -setQuota",
 	"MaxDirectoryItemsExceededException":  "raise dfs.namenode.fs-limits.max-directory-items",
@@ -64,11 +64,12 @@ var remedies = map[string]string{
 const spaceRemedy = "delete files, or raise the quota with hdfs dfsadmin -setSpaceQuota; an open file needs a full block for each replica"
 
 // isFailover reports whether a NameNode is not active, or not yet. While it checks a token, or on a
-// DataNode, Hadoop wraps that in another exception, of which only the message tells.
+// DataNode, Hadoop wraps that in another exception, of which only the message tells. A NameNode
+// that is stopping cannot issue tokens, and throws a NullPointerException.
 func (e *exception) isFailover() bool { return failoverPattern.MatchString(e.Name + " " + e.Message) }
 
 var (
-	failoverPattern = regexp.MustCompile(`\b(Standby|Retriable|SafeMode|ObserverRetryOnActive)Exception\b|` +
+	failoverPattern = regexp.MustCompile(`\b(Standby|Retriable|SafeMode|ObserverRetryOnActive|NullPointer)Exception\b|` +
 		`is not supported in state (standby|observer)|Name node is in safe mode|Namenode is in startup mode|Failed to find datanode`)
 	tokenPattern = regexp.MustCompile(`(?i)\b(delegation|token)=[^&\s"]+`)
 )

@@ -68,7 +68,9 @@ func (c *Client) List(ctx context.Context, dir string) (files []File, _ error) {
 		if out.DirectoryListing.RemainingEntries == 0 || len(page) == 0 {
 			return files, nil
 		}
-		params.Set("startAfter", page[len(page)-1].Name)
+
+		// If the name of a parameter has a capital, as in the documentation, Hadoop decodes its value twice.
+		params.Set("startafter", page[len(page)-1].Name)
 	}
 }
 
