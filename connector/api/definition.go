@@ -66,6 +66,7 @@ type Plan struct {
 	Changes  []configs.Change `json:"changes"`
 	Warnings []string         `json:"warnings,omitempty"`
 	Rebuild  string           `json:"rebuild,omitempty"` // the table to rebuild; its swap creates the next revision
+	Tested   []string         `json:"tested,omitempty"`  // a sentence for each new destination that nodes have probed successfully
 }
 
 // RevisionProgress is the state of the newest revision: GET /api/v1/definition/progress.

@@ -116,6 +116,9 @@ const FeatureHDFS Feature = "destinations in HDFS"
 // FeaturePortableExports: any node can continue an export whose files have the encodings for old readers.
 const FeaturePortableExports Feature = "exported files in plain encodings"
 
+// FeatureProbes: a node tests a destination when another one requests it.
+const FeatureProbes Feature = "probes of destinations"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -194,6 +197,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,
+	FeatureProbes:          10,
 	FeaturePortableExports: 10,
 }
 

@@ -184,6 +184,9 @@ func (p *program) showPlan(w io.Writer, plan api.Plan) {
 			fmt.Fprintf(w, "    %s\n", detail)
 		}
 	}
+	for _, text := range plan.Tested {
+		fmt.Fprintf(p.stderr, "tested: %s\n", text)
+	}
 	for _, text := range plan.Warnings {
 		fmt.Fprintf(p.stderr, "note: %s\n", text)
 	}

@@ -49,11 +49,16 @@ func (u *upload) Write(b []byte) (written int, _ error) {
 	return written, nil
 }
 
-func (u *upload) send() (err error) {
+func (u *upload) begin() (err error) {
+	o := minio.PutObjectOptions{ServerSideEncryption: u.s.encryption}
+	u.id, err = u.s.core.NewMultipartUpload(u.ctx, u.s.bucket, u.s.key(u.name), o)
+	return err
+}
+
+func (u *upload) send() error {
 	s, key := u.s, u.s.key(u.name)
 	if u.id == "" {
-		o := minio.PutObjectOptions{ServerSideEncryption: s.encryption}
-		if u.id, err = s.core.NewMultipartUpload(u.ctx, s.bucket, key, o); err != nil {
+		if err := u.begin(); err != nil {
 			return err
 		}
 	}

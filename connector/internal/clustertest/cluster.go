@@ -74,6 +74,9 @@ type Cluster struct {
 	ExtraFeature func(*feature.Host) feature.Feature
 	// WrapCold, if set, adds faults to a node's destinations of cold ranges.
 	WrapCold func(id string, p place.Place) place.Place
+	// DialDestination connects exports and backups to servers such as those of package placetest. Without
+	// it, they reach no server.
+	DialDestination func(ctx context.Context, network, address string) (net.Conn, error)
 
 	traps   traps
 	holding rebuildHold
@@ -151,7 +154,7 @@ func (c *Cluster) TryStart(id string) error {
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
 		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
-		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id),
+		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id), DialDestination: c.dialDestination,
 	})
 	if err == nil {
 		c.Nodes[id] = n
@@ -163,6 +166,13 @@ func (c *Cluster) TryStart(id string) error {
 		return c.TryStart(id)
 	}
 	return err
+}
+
+func (c *Cluster) dialDestination(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.DialDestination == nil {
+		return nil, errors.New("clustertest: the cluster has no DialDestination")
+	}
+	return c.DialDestination(ctx, network, address)
 }
 
 func (c *Cluster) wrapCold(id string) func(place.Place) place.Place {

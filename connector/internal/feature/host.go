@@ -8,10 +8,12 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/export/place"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/coldstore"
@@ -82,6 +84,18 @@ type Environment struct {
 
 	EntryRows int                // rows per log entry; only tests set it
 	Reached   func(point string) // called at each failpoint; nil outside of tests
+	// DialDestination connects to the servers of exports and backups; nil outside of tests.
+	DialDestination func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// ExportPlaces returns the options for the destinations of exports.
+func (e *Environment) ExportPlaces() place.Options {
+	return place.Options{FS: e.ExportFS, Env: os.LookupEnv, Dial: e.DialDestination}
+}
+
+// BackupPlaces returns the options for the destinations of backups.
+func (e *Environment) BackupPlaces() place.Options {
+	return place.Options{FS: e.FS, Env: os.LookupEnv, Dial: e.DialDestination, Private: true}
 }
 
 // Acquire waits for free disk space and for memory. All rows pass through it before they are written.

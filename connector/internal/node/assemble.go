@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
@@ -16,6 +17,7 @@ import (
 	"nyala/connector/internal/cluster/complete"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/probe"
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/feature"
@@ -41,6 +43,7 @@ func (n *Node) assemble(clock *clustertime.Clock, peaks *history.Peaks) {
 
 	n.peerCalls = peer.Handlers{}
 	n.peerCalls.Add(slices.Concat(n.membershipCalls(), n.Replicas.PeerCalls(), n.Clocks.PeerCalls(), n.Cluster.PeerCalls())...)
+	n.peerCalls.Add(n.Changes.Prober.Handler())
 	n.register(n.Connectors, reads)
 	n.register(n.newFeatures(engines)...)
 	if create := n.options.ExtraFeature; create != nil {
@@ -95,9 +98,13 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 		RecordsBytes: divideMemory(o.Config.Node.MemoryBytes).records, Heartbeat: o.Heartbeat, Crowd: o.Crowd,
 	})
 	n.OptionsOf = n.Connectors.OptionsOf
+	prober := &probe.Prober{
+		Raft: n.Raft, File: func() *configs.Config { return n.Definition.Now().File.Config },
+		Public: n.ExportPlaces(), Private: n.BackupPlaces(),
+	}
 	n.Changes = &definition.Server{
 		Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.Logger, OptionsOf: n.OptionsOf,
-		CheckCopy: rebuild.Planner{OptionsOf: n.OptionsOf}.Check,
+		CheckCopy: rebuild.Planner{OptionsOf: n.OptionsOf}.Check, Prober: prober,
 	}
 }
 

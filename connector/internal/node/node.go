@@ -88,6 +88,8 @@ type Options struct {
 
 	WrapCold     func(place.Place) place.Place       // adds faults to the destinations of cold ranges
 	ExtraFeature func(*feature.Host) feature.Feature // creates one more feature
+
+	DialDestination func(ctx context.Context, network, address string) (net.Conn, error) // of exports and backups
 }
 
 // logWriteTimeout limits a log write and its fsync. If the disk hangs for longer, the node exits
@@ -171,7 +173,7 @@ func Start(o Options) (*Node, error) {
 	nodes := directory.New(o.Node, o.Config.Cluster.Nodes)
 	environment := feature.Environment{
 		Self: self, StartConfig: o.Config, FS: o.FS, ExportFS: cmp.Or(o.ExportFS, o.FS), Dial: o.Dial, Entropy: o.Entropy,
-		EntryRows: o.EntryRows, Reached: o.Reached,
+		EntryRows: o.EntryRows, Reached: o.Reached, DialDestination: o.DialDestination,
 	}
 	n := &Node{
 		Host:    &feature.Host{Environment: environment, Logger: log, Failures: &status.Failures{}, Directory: nodes},

@@ -219,8 +219,12 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)
 		plan.Warnings = append(plan.Warnings, recreationWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
-		return slices.Concat(undone, rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
+		no := slices.Concat(undone, rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
 			backupRejections(s.At(view).File.Config, base.Config, next))
+		if len(no) > 0 { // only a valid definition may make nodes connect to a destination
+			return no
+		}
+		return s.probeDestinations(ctx, base.Config, next, &plan)
 	}, control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { plan.Warnings = append(plan.Warnings, f.Error()) }))
 	if err != nil {
 		return plan, "", err

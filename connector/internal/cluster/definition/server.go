@@ -13,6 +13,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/probe"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
@@ -25,6 +26,7 @@ type Server struct {
 	System *system.Group
 	Nodes  func(context.Context) control.Nodes
 	Logger *slog.Logger
+	Prober *probe.Prober
 	// OptionsOf returns the options with which a connector would connect to Kafka.
 	OptionsOf func(configs.Connector) (ingest.Options, error)
 	// CheckCopy is rebuild.Planner.Check.

@@ -6,14 +6,12 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"os"
 	"sync"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/export/place"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/vault"
@@ -71,7 +69,7 @@ func Open(h *feature.Host, to string) (*vault.Vault, error) {
 		return nil, web.Errorf(http.StatusBadRequest, "destination_not_allowed",
 			"node %s may not use %s: add it to node.destinations in the nodes' files, and reload them", h.System.Self.Node, to)
 	}
-	return vault.Open(configs.Destination{To: to, S3: s3, HDFS: file.HDFSAt(to)}, place.Options{FS: h.FS, Env: os.LookupEnv})
+	return vault.Open(configs.Destination{To: to, S3: s3, HDFS: file.HDFSAt(to)}, h.BackupPlaces())
 }
 
 // Latest returns a view with everything committed, of a cluster that is ready for backups.

@@ -6,14 +6,12 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/lake"
-	"nyala/connector/export/place"
 	"nyala/connector/internal/cluster/complete"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
@@ -39,7 +37,7 @@ func New(h *feature.Host, completeness *complete.Service) *Service {
 		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader, Completeness: completeness.Completeness}, Mine: s.writesExport,
 		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
-		Places: place.Options{FS: h.ExportFS, Env: os.LookupEnv}, Now: h.Clocks.Timestamp, Logger: h.Logger,
+		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger,
 		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeaturePortableExports) },
 	})
 	return s

@@ -46,7 +46,6 @@ func Open(d configs.Destination, o place.Options) (*Vault, error) {
 		return nil, err
 	}
 	o.S3, o.HDFS = s3, d.HDFS
-	o.Private = true
 	p, err := place.Open(to, o)
 	return &Vault{p}, err
 }

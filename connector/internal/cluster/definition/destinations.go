@@ -1,0 +1,79 @@
+package definition
+
+// Probes of the destinations that a change adds.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/export/place"
+	"nyala/connector/internal/cluster/probe"
+	"nyala/internal/wait"
+)
+
+const (
+	probesAtOnce = 8
+	probesLimit  = 45 * time.Second // for all destinations of a change; the rest get a warning
+)
+
+// newDestination is a location to which no export or backup of its kind writes yet.
+type newDestination struct {
+	probe.Request
+	section string // of the definition
+	node    string // that writes it; "" means any
+	outcome probe.Outcome
+}
+
+func newDestinations(current, next *configs.Config) (added []*newDestination) {
+	for _, e := range next.Exports {
+		if slices.ContainsFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() && o.Format == e.Format }) {
+			continue
+		}
+		need := place.Guarantees{Exclusive: true, Fenced: e.Format == configs.FormatParquet}
+		added = append(added, &newDestination{Request: probe.Request{Location: e.Location(), Need: need}, section: "exports", node: e.Node})
+	}
+
+	// A backup uses no conditional writes, so it also works with servers that have none.
+	for _, b := range next.Backups {
+		if !slices.ContainsFunc(current.Backups, func(o configs.Backup) bool { return o.To == b.To }) {
+			added = append(added, &newDestination{Request: probe.Request{Location: b.To, Private: true}, section: "backups", node: b.Node})
+		}
+	}
+	return added
+}
+
+// probeDestinations rejects the new destinations that deny access or lack a guarantee. It only warns of
+// one that cannot be tested now, because an outage must not block a change.
+func (s *Server) probeDestinations(ctx context.Context, current, next *configs.Config, plan *api.Plan) (no []configs.Rejection) {
+	added := newDestinations(current, next)
+	if added == nil {
+		return nil
+	}
+	nodes := s.Nodes(ctx)
+	ctx, cancel := context.WithTimeout(ctx, probesLimit)
+	defer cancel()
+	wait.Each(added, probesAtOnce, func(d *newDestination) { d.outcome = s.Prober.Probe(ctx, d.Request, d.node, nodes) })
+
+	for _, d := range added {
+		if d.outcome.Unfit != nil {
+			hint := "correct that, and apply again"
+			if d.node == "" && d.outcome.Passed != nil {
+				hint += ", or add node: " + d.outcome.Passed[0]
+			}
+			no = append(no, reject([]string{d.section, d.Location, "to"}, hint, "%s cannot be used %v", d.Location, d.outcome.Unfit))
+		}
+		if d.outcome.Unknown != nil {
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s could not be tested %v; check nyala status after its first run",
+				d.Location, d.outcome.Unknown))
+		}
+		if d.outcome.Passed != nil {
+			plan.Tested = append(plan.Tested, fmt.Sprintf("%s works on %s", d.Location, strings.Join(d.outcome.Passed, ", ")))
+		}
+	}
+	return no
+}

@@ -1,0 +1,168 @@
+package definition_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+	"nyala/internal/placetest"
+)
+
+const (
+	inHDFS   = "webhdfs://lake/nyala"
+	inBucket = "s3://" + placetest.Bucket
+)
+
+// withDestinations runs a test on a cluster that may write to HDFS, a bucket and /out.
+func withDestinations(t *testing.T, nodes int, formats map[string]int, test func(*clustertest.Cluster, *placetest.Network)) {
+	keys := filepath.Join(t.TempDir(), "keys")
+	if err := os.WriteFile(keys, []byte("[default]\naws_access_key_id = id\naws_secret_access_key = secret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("AWS_PROFILE", "default")
+	file := clustertest.Config + fmt.Sprintf(`node:
+  destinations:
+    - /out
+    - {to: '%s', hdfs: {user: nyala, namenodes: ['%s', '%s']}}
+    - {to: '%s', endpoint: 'http://%s', region: r, credentials_file: '%s'}
+`, inHDFS, placetest.NameNode2, placetest.NameNode1, inBucket, placetest.S3Server, keys)
+
+	synctest.Test(t, func(t *testing.T) {
+		network := placetest.NewNetwork(t)
+		placetest.StartHDFS(network)
+		placetest.StartS3(network)
+		replicas := 1
+		if nodes >= 3 {
+			replicas = 3
+		}
+		c := clustertest.NewOf(t, nodes, replicas, 1, file, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app", "idle"))
+		c.DialDestination, c.Formats = network.Dial, formats
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		test(c, network)
+	})
+}
+
+func always(fault placetest.Fault) func(*http.Request) placetest.Fault {
+	return func(*http.Request) placetest.Fault { return fault }
+}
+
+// wantDryRun checks the lines that a dry run has about destinations.
+func wantDryRun(c *clustertest.Cluster, text string, want ...string) {
+	c.T.Helper()
+	req := clustertest.Adding(text)
+	req.DryRun = true
+	plan, err := c.Submit("n1", req)
+	got := fmt.Sprintf("tested %q, warnings %q", plan.Tested, plan.Warnings)
+	for _, part := range want {
+		if err != nil || !strings.Contains(got, part) {
+			c.T.Errorf("%s: got %s, %v, want %s", text, got, err, part)
+		}
+	}
+}
+
+//nyala:quick
+func TestApplyProbesNewDestinations(t *testing.T) {
+	const iceberg, folders = "exports: [{table: events, to: " + inBucket + "/events", ", format: parquet}]"
+	const backup = "backups: [{to: " + inBucket + "/vault}]"
+	withDestinations(t, 2, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+		wantDryRun(c, iceberg+folders, `tested ["s3://bucket/events works on n1, n2"], warnings []`)
+		wantDryRun(c, "backups: [{to: /out/vault, node: n2}]", `["/out/vault works on n2"]`)
+
+		// Each kind of writer needs only the conditions that it uses.
+		network.SetFaults(always(placetest.IgnoreHeader("If-None-Match")))
+		c.WantRejection(clustertest.Adding(iceberg+"}]"), "text:1:31: s3://bucket/events cannot be used on nodes n1, n2; on n1: its server")
+		wantDryRun(c, backup, "vault works on n1, n2")
+		network.SetFaults(always(placetest.IgnoreHeader("If-Match")))
+		c.WantRejection(clustertest.Adding(iceberg+folders), "ignores If-Match")
+		wantDryRun(c, iceberg+"}]", "events works on n1, n2")
+
+		network.SetFaults(always(placetest.Throw("AccessControlException", "denied")))
+		c.WantRejection(clustertest.Adding("backups: [{to: "+inHDFS+"}]"), "the user needs permission")
+
+		// An outage does not block a change, and a destination of the definition is not tested again.
+		network.SetFaults(always(placetest.Hang))
+		plan := c.Apply(clustertest.Adding(backup))
+		if got := fmt.Sprint(plan.Warnings); !strings.Contains(got, "could not be tested on nodes n1, n2; on n1: it is unreachable") {
+			t.Errorf("got the warnings %s", got)
+		}
+		wantDryRun(c, strings.Replace(backup, "}", ", keep: 3d}", 1), "tested [], warnings []")
+	})
+}
+
+func TestProbeUsesEachNodesOwnFile(t *testing.T) {
+	const backup = "backups: [{to: " + inHDFS + "}]"
+	withDestinations(t, 3, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+		other := *c.Config
+		other.Destinations = slices.Clone(other.Destinations)
+		other.Destinations[1].HDFS.User = "stranger"
+		c.Reload(&other, "n2")
+		network.SetFaults(func(r *http.Request) placetest.Fault {
+			if r.URL.Query().Get("user.name") == "stranger" {
+				return placetest.Throw("AccessControlException", "denied")
+			}
+			return nil
+		})
+		c.WantRejection(clustertest.Adding(backup), "cannot be used on node n2: ")
+		c.WantRejection(clustertest.Adding(backup), "or add node: n1")
+
+		without := *c.Config
+		without.Destinations = without.Destinations[:1]
+		c.Reload(&without, "n2")
+		wantDryRun(c, backup, "works on n1, n3", "on node n2: add it to node.destinations")
+
+		c.Reload(c.Config, "n2")
+		c.Kill("n3", 0)
+		time.Sleep(10 * time.Second) // for an election
+		wantDryRun(c, backup, "works on n1, n2", "on node n3: the node is down")
+	})
+}
+
+func TestDestinationsDuringAnUpgrade(t *testing.T) {
+	withDestinations(t, 2, map[string]int{"n2": 9}, func(c *clustertest.Cluster, _ *placetest.Network) {
+		wantDryRun(c, "backups: [{to: "+inBucket+"}]", "works on n1", "on node n2: the node runs an earlier release")
+		for _, text := range []string{"backups: [{to: " + inHDFS + "}]", "exports: [{table: events, to: " + inHDFS + "}]"} {
+			c.WantRejection(clustertest.Adding(text), "a destination in HDFS needs data format 10")
+		}
+		c.WantNoRestore(api.RestoreRequest{From: inHDFS}, "a restore from HDFS needs data format 10")
+	})
+}
+
+func TestExportsAndBackupsReachHDFS(t *testing.T) {
+	withDestinations(t, 1, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+		c.Produce(0, 100)
+		c.Await("n1", 100)
+		c.Apply(clustertest.Adding("exports: [{table: events, to: " + inHDFS + ", every: 10s}]"))
+		time.Sleep(15 * time.Second)
+		if e := c.AwaitHealthy("n1").Exports[0]; e.Last == nil || e.Last.Rows != 100 {
+			t.Errorf("got the export %+v", e)
+		}
+
+		var public atomic.Bool
+		network.SetFaults(func(r *http.Request) placetest.Fault {
+			if params := r.URL.Query(); strings.Contains(r.URL.Path, "/vault/") && params.Get("op") == "CREATE" {
+				public.CompareAndSwap(false, params.Get("permission") != "600")
+			}
+			return nil
+		})
+		c.BackUp(inHDFS + "/vault")
+		if public.Load() {
+			t.Error("others may read a file of the backup")
+		}
+		c.WantNoRestore(api.RestoreRequest{From: inHDFS + "/vault", ColdTo: inHDFS}, "no cold ranges")
+		c.Restore(api.RestoreRequest{From: inHDFS + "/vault", Table: "events", As: "copy"})
+		c.AwaitRestored("copy", "id", 100)
+	})
+}
