@@ -226,7 +226,11 @@ test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
 	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
-	$(GOTEST) -tags foreign -run 'BackupAndRestore|ExportsThrough' -count 1 -timeout 15m ./test/interop/s3
+	$(GOTEST) -tags foreign -run 'BackupAndRestore|ExportsThrough|MinIOConforms' -count 1 -timeout 15m ./test/interop/s3
+
+.PHONY: test-hdfs
+test-hdfs: ## exports and backups in a real HDFS, with a failover, Kerberos and TLS; needs a JDK and mvn
+	$(GOTEST) -tags invariants,foreign -count 1 -timeout 20m -v ./test/interop/hdfs $(ARGS)
 
 .PHONY: test-old-readers
 test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
