@@ -3,6 +3,7 @@ package place
 // Probe, which tests what a destination guarantees.
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -61,11 +62,8 @@ func probe(ctx context.Context, to string, o Options, need Guarantees) error {
 		err = t.fencing()
 	}
 
-	// The removal is also the test of deletes. After a failure, it has no news.
-	if removal := t.removeAll(); err == nil {
-		return removal
-	}
-	return err
+	// The removal is also the test of deletes. After a failure, its error would add nothing.
+	return cmp.Or(err, t.removeAll())
 }
 
 // nearestExisting returns the destination, or the directory in which its first write would create one.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -103,10 +104,9 @@ func TestOneNameNode(t *testing.T) {
 			"spark.sql.catalog.lake":           "org.apache.iceberg.spark.SparkCatalog",
 			"spark.sql.catalog.lake.type":      "hadoop",
 			"spark.sql.catalog.lake.warehouse": server.URL + "/tables",
-
-			"spark.sql.iceberg.vectorization.enabled": "false",
 		})
-		for _, table := range []string{"lake.events", "parquet.`hdfs://" + server.RPC[0] + "/lake/once/events`"} {
+		overRPC := "parquet.`hdfs://" + server.RPC[0] + hdfsserver.Root
+		for _, table := range []string{"lake.events", overRPC + "/once/events`", overRPC + "/folders`"} {
 			got := session.Must(t, "select count(distinct text) as n from "+table)
 			if want := fmt.Sprintf(`{"n":%d}`, rows); len(got) != 1 || got[0] != want {
 				t.Errorf("Spark reads %s from %s, want %s", got, table, want)
@@ -134,9 +134,12 @@ func useFromACluster(t *testing.T, server *hdfsserver.Server) {
 	}
 	c.Nyala(t, "load", "events", write("rows.csv", csv))
 
-	c.Nyala(t, "apply", "--add", "--yes", write("export.yaml", "exports: [{table: events, to: '"+server.URL+"/tables', every: 10s}]"))
-	c.AwaitStatus(t, "the export", func(s api.Status) bool {
-		return len(s.Exports) == 1 && s.Exports[0].Last != nil && s.Exports[0].Last.Rows == rows
+	c.Nyala(t, "apply", "--add", "--yes", write("exports.yaml", fmt.Sprintf(`exports:
+  - {table: events, to: '%s/tables', every: 1h}
+  - {table: events, to: '%[1]s/folders', every: 1d, format: parquet}
+`, server.URL)))
+	c.AwaitStatus(t, "the exports", func(s api.Status) bool {
+		return len(s.Exports) == 2 && !slices.ContainsFunc(s.Exports, func(e api.Export) bool { return e.Last == nil })
 	})
 	c.Nyala(t, "export", "events", "--to", server.URL+"/once")
 	c.Nyala(t, "export", "events", "--to", server.URL+"/since", "--since", server.URL+"/once/events")

@@ -31,7 +31,8 @@ type newDestination struct {
 
 func newDestinations(current, next *configs.Config) (added []*newDestination) {
 	for _, e := range next.Exports {
-		if slices.ContainsFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() && o.Format == e.Format }) {
+		same := func(o configs.Export) bool { return o.Location() == e.Location() && o.Format == e.Format }
+		if slices.ContainsFunc(current.Exports, same) {
 			continue
 		}
 		need := place.Guarantees{Exclusive: true, Fenced: e.Format == configs.FormatParquet}
