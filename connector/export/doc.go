@@ -14,7 +14,7 @@
 // equal a column's name, _folder is appended, because engines would otherwise use the directory's
 // value for that column.
 //
-// The files have the format of package rowset, and contain no deleted rows. Each holds up to about
+// Package parquetout writes the files, which contain no deleted rows. Each holds up to about
 // 256 MiB of rows. Its footer has the keys nyala.cluster, table, timestamp, rows, min_key, max_key
 // (hex) and sources (JSON).
 //
