@@ -30,7 +30,8 @@ func hourly(change func(*api.ParquetExport)) api.ParquetExport {
 func TestStatementsOfEachEngine(t *testing.T) {
 	const columns = "(\n  `order` BIGINT,\n  `raw` BINARY,\n  `price` DECIMAL(9,2),\n" +
 		"  `items` ARRAY<STRUCT<`from`:TIMESTAMP,`sku`:STRING>>"
-	const external = "CREATE EXTERNAL TABLE `web_events` " + columns + "\n)\nPARTITIONED BY (`dt` STRING, `hr` STRING)\nSTORED AS PARQUET\n"
+	const external = "CREATE EXTERNAL TABLE `web_events` " + columns + "\n)\nPARTITIONED BY (`dt` STRING, `hr` STRING)\n" +
+		"STORED AS PARQUET\n"
 	for engine, want := range map[Engine]string{
 		Spark: "CREATE TABLE `web_events` " + columns + ",\n  `dt` STRING,\n  `hr` STRING\n)\nUSING parquet\nPARTITIONED BY (`dt`, `hr`)\n" +
 			"LOCATION 's3a://lake/events';MSCK REPAIR TABLE `web_events`",
