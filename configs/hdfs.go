@@ -65,13 +65,16 @@ func parseHDFS(scheme, rest string) (string, error) {
 		return "", errors.New(want + ": for several NameNodes, write their nameservice as the host, and list them in namenodes")
 	case !isAuthority(authority):
 		return "", errors.New(want + ", with a NameNode's HTTP address or a nameservice")
-	case leavesDirectory(dir), strings.Contains(dir, ":"):
+	case leavesDirectory(rest), strings.Contains(dir, ":"):
 		return "", errors.New(want + `, with a path without ".." and ":", which HDFS does not allow`)
 	}
 
 	dir = path.Clean("/" + dir)
-	if strings.HasPrefix(dir+"/", "/webhdfs/v1/") {
+	switch {
+	case strings.HasPrefix(dir+"/", "/webhdfs/v1/"):
 		return "", errors.New(want + ": omit /webhdfs/v1 from the path")
+	case strings.TrimSpace(dir) != dir: // it would be lost when the stored definition is read
+		return "", errors.New(want + ", with a path that does not end with a space")
 	}
 	return scheme + "://" + authority + strings.TrimSuffix(dir, "/"), nil
 }

@@ -83,3 +83,18 @@ func TestSettingsOfHDFSStayInTheNodesFile(t *testing.T) {
 		}
 	}
 }
+
+func FuzzDestinationInHDFSIsNormalizedOnce(f *testing.F) {
+	for _, rest := range []string{"nn:9870/a b/./c", "[::1]:1//x/", "lake/a/../b", "nn/a /"} {
+		f.Add(rest)
+	}
+	f.Fuzz(func(t *testing.T, rest string) {
+		to, err := ParseDestination("webhdfs://" + rest)
+		if err != nil {
+			return
+		}
+		if again, err := ParseDestination(to); again != to || err != nil || !IsHDFS(to) || leavesDirectory(to) {
+			t.Errorf("%q becomes %q, and then %q, %v", rest, to, again, err)
+		}
+	})
+}

@@ -3,10 +3,14 @@ package place_test
 import (
 	"bytes"
 	"context"
+	"encoding/pem"
 	"errors"
 	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -282,4 +286,19 @@ func TestEnvironmentCompletesTheSettingsOfHDFS(t *testing.T) {
 		_, err = place.Open(inHDFS, s.options)
 		s.wantError(err, "NYALA_HDFS_NAMENODES")
 	})
+}
+
+func TestSecureHDFSNeverSendsATokenWithoutTLS(t *testing.T) {
+	dataNode := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the client has followed") }))
+	defer dataNode.Close()
+	nameNode := httptest.NewTLSServer(http.RedirectHandler(dataNode.URL+"/file?delegation=secret", http.StatusTemporaryRedirect))
+	defer nameNode.Close()
+
+	s := &site{T: t}
+	s.options.HDFS = configs.HDFS{User: "nyala", CAFile: filepath.Join(t.TempDir(), "ca.crt")}
+	s.options.Env = func(string) (string, bool) { return "", false }
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: nameNode.Certificate().Raw})
+	s.must(os.WriteFile(s.options.HDFS.CAFile, authority, 0o644))
+	p := s.open("swebhdfs://" + nameNode.Listener.Addr().String())
+	s.wantError(p.Put(t.Context(), "file", nil), "without TLS")
 }

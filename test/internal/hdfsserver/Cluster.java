@@ -90,7 +90,6 @@ public class Cluster {
       service.addNN(new MiniDFSNNTopology.NNConf(name).setIpcPort(ports[i]).setHttpPort(secure ? 0 : ports[i + 1]));
       conf.set("dfs.namenode.https-address." + NAMESERVICE + "." + name, "localhost:" + ports[i + 1]);
     }
-    conf.set("dfs.ha.tail-edits.rolledits.timeout", "1"); // or a standby waits a minute for a dead NameNode
     conf.set("fs.defaultFS", "hdfs://" + NAMESERVICE);
     conf.set("dfs.client.failover.proxy.provider." + NAMESERVICE,
         "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider");
