@@ -49,7 +49,8 @@ func jobs() []feature {
 		{name: "a restore", kinds: kinds(catalog.JobRestore), point: "job.restore.stage_restore", request: restore,
 			prepare: prepareRestore},
 		{name: "an export", kinds: kinds(catalog.JobExport), point: "job.export.ask_fates", request: export, prepare: checkExportAtTheEnd,
-			config: []string{"connectors:", "exports: [{table: events, to: /lake/out, every: 1m}]\nconnectors:"}},
+			config: []string{"connectors:", "exports: [{table: events, to: /lake/out, every: 1m}, " +
+				"{table: events, to: /lake/parquet, every: 1m, format: parquet, keep: 1m}]\nconnectors:"}},
 		{name: "a drop", kinds: kinds(catalog.JobClear), point: "job.clear.drop_table", request: dropAndCreate, prepare: addSecondTable},
 		{name: "a start at latest", kinds: kinds(catalog.JobGaps), point: "job.gaps.ask_fates", request: readOldTopic,
 			prepare: addOldTopic},
@@ -250,6 +251,7 @@ func checkExportAtTheEnd(w *world) {
 		if wrong := w.differences(w.table(), rows, w.model()); wrong != nil {
 			w.T.Errorf("the export: %q", wrong)
 		}
+		w.Must(w.CompareFolders(w.T.Context(), w.node(), w.table(), done[1].To))
 	})
 }
 

@@ -195,7 +195,7 @@ func (d *definition) sections() object {
 	}
 	all := object{"tables": []any{table}, "connectors": connectors}
 	if d.on["export"] {
-		all["exports"] = []any{object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}}
+		all["exports"] = []any{object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}, d.foldersSection()}
 	}
 	return all
 }

@@ -154,6 +154,9 @@ func (s *sequence) erasePerson(t *rapid.T) {
 		for _, node := range slices.Sorted(maps.Keys(c.Nodes)) {
 			searchPerson(c.Disks[node].Mem, "data")
 		}
+		if _, err := c.Shared.List(c.want.foldersTo()); err == nil {
+			searchPerson(c.Shared, c.want.foldersTo())
+		}
 		for _, to := range coldDestinations {
 			if c.ColdObjects(to) != nil {
 				searchPerson(c.Shared, to)

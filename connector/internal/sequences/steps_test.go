@@ -267,6 +267,7 @@ func (c *cluster) export() {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		check(fmt.Errorf("the export has %q, want %q", got, want))
 	}
+	c.compareFolders()
 	time.Sleep(time.Second) // a snapshot is of the last full second
 	ids := c.IDs()
 	live, err := c.RowsForDuckDB(c.T.Context(), ids[0], ids[len(ids)-1], table.Name, columns)

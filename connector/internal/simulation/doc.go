@@ -3,7 +3,7 @@
 //
 // The seed selects the features. One seed in seven has one-minute ranges, and cuts the power while
 // they are compacted, put to sleep, woken and dropped. More than half add a Debezium table with
-// truncations, schema evolution, direct writes, live reads and a scheduled export. One in four is
+// truncations, schema evolution, direct writes, live reads and exports of both formats. One in four is
 // upgraded from an older release during the faults, and two in five use TLS and tokens. Two in
 // eleven add a Kafka cluster that loses records, and fails over to a mirror. Up to two in seven add
 // a table with a drawn row size and key skew. Two in thirteen move their old ranges to a cold storage

@@ -75,7 +75,9 @@ tables:
     history: 1m
 connectors:
   - {name: orders, topics: [orders], table: orders, format: debezium-json, on_unknown_field: evolve, fields: {shard: source.table}}
-exports: [{table: orders, to: /lake, every: 30s}]
+exports:
+  - {table: orders, to: /lake, every: 30s}
+  - {table: orders, to: /lake/parquet, every: 30s, format: parquet, by: at, time_zone: '-00:01', wait: 0s}
 `
 
 // prepareOrders adds the table to two thirds of the seeds whose nodes do not start with an older
@@ -114,6 +116,7 @@ func (s *simulation) useOrders() {
 			s.Happened("live read")
 		}
 	}
+	s.readFoldersDuringFaults()
 }
 
 func (s *simulation) produceOrders(values ...string) {

@@ -43,6 +43,12 @@ func (s *simulation) withOrdersLayout(id string, next configs.Config) api.ApplyR
 	next.Tables = slices.Clone(next.Tables)
 	t := &next.Tables[slices.IndexFunc(next.Tables, func(t configs.Table) bool { return t.Name == ordersTable })]
 	t.PrimaryKey, t.RenamedFrom = []string{"id", "at"}, s.orders.formerName
+	next.Exports = slices.Clone(next.Exports)
+	for i, e := range next.Exports {
+		if e.Format == configs.FormatParquet { // its folders cannot follow another key
+			next.Exports[i].To = rekeyedFolders
+		}
+	}
 	if s.orders.layout > 1 {
 		t.Hash.More = []configs.Hash{{Columns: []string{"at"}, Buckets: 2}}
 	}
