@@ -314,4 +314,25 @@ func (p *page) exports(exports []api.Export) {
 		g.add(append(cells, instantText(e.CompleteThrough))...)
 	}
 	p.section("Exports", g)
+
+	for _, e := range exports {
+		if e.Last != nil && e.Last.Folders != nil {
+			p.folders(e.To, e.Last.Folders)
+		}
+	}
+}
+
+// folders adds a line about an export with format: parquet.
+func (p *page) folders(to string, f *api.ExportFolders) {
+	text := fmt.Sprintf("  %s has %s", to, plural(f.Published, "folder"))
+	if f.Newest != "" {
+		text += ", up to " + f.Newest
+	}
+	if f.LackingChanges > 0 {
+		text += "; they lack at least " + plural(f.LackingChanges, "later change")
+	}
+	if f.AwaitingRewrite > 0 {
+		text += fmt.Sprintf("; %s will be rewritten", count(f.AwaitingRewrite))
+	}
+	p.sentence(text)
 }

@@ -169,7 +169,7 @@ interface Export {
   state: string;
   reason?: string;
   lag_seconds: number;
-  last?: { rows: Int };
+  last?: { rows: Int; folders?: { lacking_changes: number } };
   complete_through?: string;
 }
 

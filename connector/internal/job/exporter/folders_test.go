@@ -231,3 +231,33 @@ func TestFullCopyWaitsForItsTable(t *testing.T) {
 		}
 	})
 }
+
+func TestRunWithoutChangesOpensNoSleepingTablet(t *testing.T) {
+	withFolders(t, 1, "every: 1d, ahead: 0", hourlyFolders, func(c foldersCluster) {
+		c.produce(time.Now().Add(-72*time.Hour), 0, 10)
+		c.produce(time.Now().Add(-48*time.Hour), 0, 1) // which leaves a tablet empty
+		c.AwaitThat("the old ranges sleep", func() bool {
+			asleep, _ := c.Asleep("n1")
+			return asleep == 4 && len(c.folders()) == 2
+		})
+		c.exportNow()
+		c.Stop("n1")
+		c.Start("n1")
+		c.AwaitHealthy("n1")
+
+		for _, tablet := range c.Nodes["n1"].Catalog.Snapshot().Tablets {
+			if tablet.Asleep != nil {
+				c.Disks["n1"].Add(vfs.Rule{Op: vfs.OpOpen, Path: fmt.Sprint("data/n1/tablets/", tablet.ID, "/*"), Err: vfs.ErrCrashed})
+			}
+		}
+		c.exportNow()
+		if got := c.export().Last; got.WrittenBytes != 0 || got.Rows != 11 {
+			c.T.Errorf("got %+v", got)
+		}
+
+		// The rules do catch a read.
+		if c.CompareFolders(c.T.Context(), "n1", "events", foldersTo) == nil {
+			c.T.Error("the table is readable without its files")
+		}
+	})
+}

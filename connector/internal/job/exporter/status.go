@@ -26,6 +26,8 @@ var (
 			"complete in it. Otherwise 0.", "table", "to")
 	gaugeExportComplete = status.DescribeGauge("cluster_export_complete_through_timestamp_seconds",
 		"The time through which the export is complete, in seconds since 1970. Absent while unknown.", "table", "to")
+	gaugeLackingChanges = status.DescribeGauge("cluster_export_lacking_changes",
+		"A lower bound of the late rows, updates and deletes that the Parquet folders lack. Absent while unknown.", "table", "to")
 	descExportLag = status.Describe("export_lag_seconds", "Age of the last export, reported by the node that writes it.", "table", "to")
 )
 
@@ -188,6 +190,9 @@ func nodeMetrics(l api.Local, gauge status.NodeGauge) {
 func clusterMetrics(s api.Status, gauge status.ClusterGauge) {
 	for _, e := range s.Exports {
 		gauge(gaugeExportOverdue, float64(e.OverdueSeconds), e.Table, e.To)
+		if e.Last != nil && e.Last.Folders != nil {
+			gauge(gaugeLackingChanges, float64(e.Last.Folders.LackingChanges), e.Table, e.To)
+		}
 		if e.CompleteThrough != 0 {
 			gauge(gaugeExportComplete, e.CompleteThrough.Seconds(), e.Table, e.To)
 		}

@@ -229,7 +229,7 @@ function definition(d) {
 /** @param {Export[]} exports */
 function exportList(exports) {
   if (!exports.length)
-    return empty("No scheduled export", "An ", h("code", null, "exports"), " entry in the definition keeps an Iceberg copy.");
+    return empty("No scheduled export", "An ", h("code", null, "exports"), " entry in the definition keeps a copy in a lake.");
   const rows = exports.map((e) => [
     e.to,
     state(e.state),
@@ -237,9 +237,15 @@ function exportList(exports) {
     e.last ? `${duration(e.lag_seconds)} ago` : soft("never"),
     e.last && count(e.last.rows),
     completeThrough(e.complete_through),
-    e.reason,
+    e.reason || lackingChanges(e),
   ]);
   return table(["*Destination", "State", "#Every", "#Last", "#Rows", "Complete through (UTC)", "*Reason"], rows);
+}
+
+/** @param {Export} e */
+function lackingChanges(e) {
+  const changes = e.last?.folders?.lacking_changes;
+  return changes ? `The folders lack at least ${plural(changes, "later change")}` : undefined;
 }
 
 /** @param {string} name */
