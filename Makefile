@@ -243,6 +243,10 @@ test-cold: ## cold ranges with MinIO and DuckDB, through outages; needs python3 
 bench-cold: ## scans of a cold range with 30 ms of latency, against a local range; needs python3 with venv and micromamba
 	$(GOTEST) -tags foreign -run '^$$' -bench ColdScan -benchtime 1x -timeout 30m ./test/interop/s3 $(ARGS)
 
+.PHONY: bench-folders
+bench-folders: ## publishing 10 million rows beside a one-time export, and a quiet year of folders; needs Linux, python3 with venv and micromamba
+	$(GOTEST) -tags foreign -run '^$$' -bench 'PublishPeriod|QuietYear' -benchtime 1x -timeout 2h ./test/interop/s3 $(ARGS)
+
 .PHONY: test-online test-spark test-trino tpch bench-live bench-engines
 test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/faults/tablechanges $(ARGS)

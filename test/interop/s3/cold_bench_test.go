@@ -47,8 +47,8 @@ const visitsTable = `tables:
 func BenchmarkColdScan(b *testing.B) {
 	const local, cold = 1, 10
 	s := startLake(b).startSite(b, rig.Options{Definition: visitsTable})
-	s.loadVisits(local)
-	s.loadVisits(cold)
+	s.loadVisits(local, *benchRows)
+	s.loadVisits(cold, *benchRows)
 	s.run("tablet compact events")
 	s.offload()
 	s.AwaitStatus(b, "compacted", func(status api.Status) bool { return len(status.Jobs) == 0 })
@@ -94,13 +94,13 @@ func BenchmarkColdScan(b *testing.B) {
 }
 
 // loadVisits fills a day with page views. All days get the same ones.
-func (s *coldSite) loadVisits(age int) {
+func (s *coldSite) loadVisits(age, rows int) {
 	random, start := rand.New(rand.NewPCG(1, 1)), today.AddDate(0, 0, -age).UnixMilli()
-	for first := 0; first < *benchRows; first += 50_000 {
+	for first := 0; first < rows; first += 50_000 {
 		body := []byte("time,id,tenant,user_id,session,kind,url,referrer,country,millis,revenue\n")
-		for n := first; n < min(first+50_000, *benchRows); n++ {
+		for n := first; n < min(first+50_000, rows); n++ {
 			body = fmt.Appendf(body, "%d,%d,%d,%d,%016x%016x,kind%d,/products/%d/reviews,https://example.com/search?q=%x,c%d,%d,%.2f\n",
-				start+int64(n)*86_400_000/int64(*benchRows), random.Int64(), random.IntN(100), random.IntN(10_000_000), random.Uint64(),
+				start+int64(n)*86_400_000/int64(rows), random.Int64(), random.IntN(100), random.IntN(10_000_000), random.Uint64(),
 				random.Uint64(), random.IntN(10), random.IntN(100_000), random.Uint32(), random.IntN(50),
 				random.IntN(5000), 100*random.Float64())
 		}
