@@ -1,5 +1,5 @@
 // Package tutorial follows the manual's step-by-step pages in a shell: docs/start/tutorial.md, each
-// page that continues it, and docs/start/application.md.
+// page that continues it, docs/start/application.md and docs/query/etl.md.
 //
 // A page's fenced blocks are its steps:
 //
@@ -13,7 +13,7 @@
 // A block of any language after "Save this as `FILE`:" is that file. Only the ports differ from the
 // pages.
 //
-// By default, the test binary acts as nyala, DuckDB is not run, and the application is skipped.
+// By default, the test binary acts as nyala, DuckDB is not run, and the last two are skipped.
 // make test-application runs everything. To test an installed release, pass -tutorial.nyala,
 // -tutorial.docs and -tutorial.python.
 package tutorial
