@@ -71,7 +71,34 @@ func (d *pageDecoder) fromVersion1(h *pageHeader, stored []byte, codec format.Co
 	if h.encoding == format.PlainDictionary {
 		h.encoding = format.RLEDictionary
 	}
+	if h.encoding == format.RLEDictionary {
+		return body, checkIDRuns(values, h.values-h.nulls)
+	}
 	return body, nil
+}
+
+// checkIDRuns rejects runs that claim more than n dictionary ids and their padding. parquet-go's
+// decoder would allocate memory for all of them.
+func checkIDRuns(b []byte, n int) error {
+	if len(b) == 0 {
+		return nil
+	}
+	width, left := uint64(b[0]), uint64(n)+7
+
+	for b = b[1:]; len(b) > 0; {
+		header, used := binary.Uvarint(b)
+		ids, size := header>>1, (width+7)/8
+		if isPacked := header&1 == 1; isPacked && ids <= left {
+			size = ids * width
+			ids *= 8
+		}
+		if used <= 0 || ids > left || size > uint64(len(b)-used) {
+			return corrupt("dictionary ids: got a run that exceeds the page or its %d values", n)
+		}
+		left -= ids
+		b = b[used+int(size):]
+	}
+	return nil
 }
 
 // cutPrefixed splits off the bytes that follow a length.

@@ -166,6 +166,7 @@ func FuzzPortablePage(f *testing.F) {
 		f.Add(leaf, int16(3), false, slices.Concat(prefixed(3, 5), batch.BytesOf(make([]int32, 6))))
 		f.Add(leaf, int16(2), true, slices.Concat(prefixed(4, 1), []byte{1, 4, 1}))
 	}
+	f.Add(uint8(2), int16(3), true, []byte("\x00\x05\xff\xff\xff\xff\f")) // a run of billions of ids
 	f.Fuzz(func(t *testing.T, leaf uint8, values int16, hasIDs bool, content []byte) {
 		stored, encoding := snappy.Encode(nil, content), format.Plain
 		if hasIDs {
