@@ -164,8 +164,21 @@ func (c conformance) largeFile() {
 	_, err = upload.Write(data)
 	c.must(errors.Join(err, upload.Abort()))
 	c.wantMissing("large/aborted")
-	c.must(c.p.(place.Aborter).AbortUploads(ctx, "large", func(string) bool { return true }))
-	c.wantFiles("large", "file")
+
+	// A server may still be working on the aborted request, and create its temporary file only later.
+	for range 100 {
+		c.must(c.p.(place.Aborter).AbortUploads(ctx, "large", func(string) bool { return true }))
+		entries, err := place.Walk(ctx, c.p, "large", 1)
+		c.must(err)
+		if slices.ContainsFunc(entries, func(e place.Entry) bool { return e.Unfinished }) {
+			continue
+		}
+		if len(entries) != 1 {
+			c.Errorf("got %+v, want only the committed file", entries)
+		}
+		return
+	}
+	c.Error("an aborted upload stays")
 }
 
 func (c conformance) listingAndSweeping() {

@@ -99,6 +99,13 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 		o.Added = s.Added(j.Location())
 	}
 
+	o.Probe = func(ctx context.Context) error {
+		to, options, err := s.destinationOf(j)
+		if err != nil {
+			return err
+		}
+		return place.Probe(ctx, to, options, place.Guarantees{Exclusive: true, Fenced: true})
+	}
 	o.Check = func(id string, at int64) error { return checkCopy(table, known, id, at) }
 	o.Note = func(ctx context.Context, of *export.Snapshot, state folders.State) error {
 		if s.Note == nil {

@@ -232,13 +232,19 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 	return err
 }
 
+// destinationOf returns the location of an export on this machine, and how to reach it.
+func (s *Scheduler) destinationOf(j *job) (to string, o place.Options, err error) {
+	o = s.Places
+	o.HDFS = j.HDFS
+	to, o.S3, err = j.OnThisMachine(o.Env)
+	return to, o, err
+}
+
 func (s *Scheduler) withDestination(ctx context.Context, j *job, do step) (*api.ExportRun, error) {
-	o := s.Places
-	to, s3, err := j.OnThisMachine(o.Env)
+	to, o, err := s.destinationOf(j)
 	if err != nil {
 		return nil, err
 	}
-	o.S3, o.HDFS = s3, j.HDFS
 	p, err := place.Open(to, o)
 	if err != nil {
 		return nil, err

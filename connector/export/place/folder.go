@@ -32,6 +32,9 @@ const writerMark = "~"
 
 // finalName returns the name that a file has after its upload.
 func finalName(name string) (_ string, isTemporary bool) {
+	if final, isStaged := stagedFor(name); isStaged {
+		return final, true
+	}
 	name, isTemporary = strings.CutSuffix(name, tempSuffix)
 	if i := strings.LastIndex(name, writerMark); isTemporary && i >= 0 && !strings.Contains(name[i:], "/") {
 		name = name[:i]

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"os/user"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -121,9 +120,6 @@ func (h *hdfs) failed(doing, name string, err error) error {
 	return fmt.Errorf("%s %s: %w", doing, h.URI(name), err)
 }
 
-// stagedPattern matches what stagedName returns. Its group is the file's final name.
-var stagedPattern = regexp.MustCompile(`(?s)^\.(.+)` + writerMark + `[A-Z2-7]{26,}` + regexp.QuoteMeta(tempSuffix) + `$`)
-
 // hdfsEntry is an entry of a directory. An upload has the Name that it will get.
 type hdfsEntry struct {
 	Entry
@@ -138,8 +134,8 @@ func (h *hdfs) entries(ctx context.Context, dir string) (entries []hdfsEntry, _ 
 	}
 	for _, f := range files {
 		e := hdfsEntry{Entry: Entry{Name: f.Name, Size: f.Size}, stored: f.Name, isDir: f.IsDir()}
-		if match := stagedPattern.FindStringSubmatch(f.Name); match != nil && !e.isDir {
-			e.Entry = Entry{Name: match[1], Unfinished: true}
+		if final, isStaged := stagedFor(f.Name); isStaged && !e.isDir {
+			e.Entry = Entry{Name: final, Unfinished: true}
 		}
 		entries = append(entries, e)
 	}

@@ -48,7 +48,9 @@ func (h *hdfs) readRange(ctx context.Context, name string, off int64, into [][]b
 		length += len(b)
 	}
 	data, err := h.client.Read(ctx, h.path(name), off, int64(length))
-	if err == nil && len(data) < length || h.endsBefore(ctx, name, off, err) {
+	if err == nil && len(data) < length {
+		err = ErrShort
+	} else if h.endsBefore(ctx, name, off, err) {
 		err = ErrShort
 	}
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strings"
+	"regexp"
 	"syscall"
 
 	"github.com/minio/minio-go/v7"
@@ -55,9 +55,15 @@ func stagedName(name string) string {
 	return path.Join(path.Dir(name), "."+path.Base(name)+writerMark+rand.Text()+tempSuffix)
 }
 
-// isStaged reports whether stagedName can have returned a base name for the file name.
-func isStaged(base, name string) bool {
-	return strings.HasPrefix(base, "."+path.Base(name)+writerMark) && strings.HasSuffix(base, tempSuffix)
+var stagedPattern = regexp.MustCompile(`(?s)^\.(.+)` + writerMark + `[A-Z2-7]{26,}` + regexp.QuoteMeta(tempSuffix) + `$`)
+
+// stagedFor is the inverse of stagedName.
+func stagedFor(staged string) (name string, ok bool) {
+	match := stagedPattern.FindStringSubmatch(path.Base(staged))
+	if match == nil {
+		return "", false
+	}
+	return path.Join(path.Dir(staged), match[1]), true
 }
 
 func (f *folder) startReplacement(_ context.Context, name string, allowed func() error) (Upload, error) {
@@ -108,7 +114,8 @@ func (s *stagedFile) removeRivals() error {
 	}
 
 	for _, name := range names {
-		if rival := path.Join(dir, name); rival != s.temp && isStaged(name, s.final) {
+		rival := path.Join(dir, name)
+		if final, _ := stagedFor(rival); final == s.final && rival != s.temp {
 			if err := s.folder.remove(rival); err != nil {
 				return err
 			}

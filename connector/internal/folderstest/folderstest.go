@@ -100,8 +100,8 @@ func Read(ctx context.Context, p place.Place, columns []schema.Column) (Folders,
 
 	all := Folders{}
 	for _, e := range entries {
-		dir, name := path.Dir(e.Name), path.Base(e.Name)
-		if e.Unfinished || strings.HasPrefix(name, ".") || strings.HasPrefix(dir, "_") {
+		dir := path.Dir(e.Name)
+		if e.Unfinished || strings.Contains("/"+e.Name, "/.") || strings.HasPrefix(dir, "_") {
 			continue
 		}
 		if all[dir] == nil {

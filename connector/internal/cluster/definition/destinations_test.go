@@ -166,3 +166,15 @@ func TestExportsAndBackupsReachHDFS(t *testing.T) {
 		c.AwaitRestored("copy", "id", 100)
 	})
 }
+
+func TestFoldersProbeADestinationThatApplyCouldNotReach(t *testing.T) {
+	withDestinations(t, 1, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+		network.SetFaults(always(placetest.Hang))
+		c.Apply(clustertest.Adding("exports: [{table: events, to: " + inBucket + "/events, format: parquet}]"))
+
+		network.SetFaults(always(placetest.IgnoreHeader("If-Match")))
+		c.AwaitThat("the export fails", func() bool {
+			return strings.Contains(c.Nodes["n1"].Cluster.Status(c.T.Context()).Exports[0].Reason, "ignores If-Match")
+		})
+	})
+}

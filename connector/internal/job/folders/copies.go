@@ -4,6 +4,7 @@ package folders
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -92,10 +93,7 @@ func (r *round) removeFolder(ctx context.Context, f *folder) error {
 			return err
 		}
 	}
-	err = r.Place.Sweep(ctx, dir, func(name string) bool {
-		staged, isStaged := strings.CutPrefix(name, ".")
-		return r.isOwnFile(staged) || (isStaged && staged == markerName)
-	})
+	err = errors.Join(r.abortUploads(ctx, dir), r.Place.Sweep(ctx, dir, r.isOwnFile))
 
 	for ; err == nil && dir != ""; dir = dir[:max(0, strings.LastIndex(dir, "/"))] {
 		err = place.RemoveDir(ctx, r.Place, dir)

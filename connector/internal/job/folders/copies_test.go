@@ -8,6 +8,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/store/vfs"
 )
 
 func newWorldOfCopies(t *testing.T) *world {
@@ -60,6 +61,23 @@ func TestLastCopyStaysWhileTheTableIsNotComplete(t *testing.T) {
 	done := must(w.runEagerly(w.disk))
 	if got := w.folders().Names(); !slices.Equal(got, []string{"2027/01/04"}) || done.TableThrough != through {
 		t.Errorf("got %v, %+v", got, done)
+	}
+}
+
+func TestUnfinishedCopyIsRemoved(t *testing.T) {
+	w := newWorldOfCopies(t)
+	w.write(midnight, 0, 300)
+	crash := []vfs.Rule{
+		{Op: vfs.OpRename, Path: "*part-*", After: 1, Err: vfs.ErrCrashed},
+		{Op: vfs.OpRemove, Path: ".part*", Err: vfs.ErrCrashed},
+	}
+	_, err := w.runEagerly(vfs.NewFaulty(w.disk, crash...))
+	wantError(t, err, "power loss")
+
+	w.now += day
+	w.run()
+	if got := must(w.disk.List("/lake/events/2027/01")); !slices.Equal(got, []string{"05"}) {
+		t.Errorf("got %v", got)
 	}
 }
 

@@ -39,6 +39,9 @@ type Options struct {
 	DueBelow int64 // retention waits for the ranges below this time; math.MinInt64 without retention
 	Eager    bool  // changes do not wait, and a full copy is written at once
 
+	// Probe tests the guarantees of a new destination. nyala apply does too, but it cannot during an
+	// outage, and an export in the nodes' files is never applied.
+	Probe func(context.Context) error
 	// Check may reject the destination, which is as of a timestamp. Both values are zero for a new one.
 	Check func(id string, at int64) error
 	// Note records the state of the destination in the catalog.
@@ -135,6 +138,9 @@ func (r *round) begin(ctx context.Context) error {
 		return err
 	}
 	if r.index == nil {
+		if err := r.Probe(ctx); err != nil {
+			return err
+		}
 		if err := r.createIndex(); err != nil {
 			return err
 		}

@@ -151,3 +151,9 @@ func (r *round) replace(ctx context.Context, f *folder, name string) (place.Uplo
 		return r.index.checkNewest(ctx, r.Place)
 	})
 }
+
+// abortUploads removes what crashed or stalled writers have begun in a folder. Those files may have
+// purged rows.
+func (r *round) abortUploads(ctx context.Context, dir string) error {
+	return r.Place.(place.Aborter).AbortUploads(ctx, dir, func(name string) bool { return name == markerName || r.isOwnFile(name) })
+}

@@ -225,6 +225,12 @@ func (r *round) filterFolder(ctx context.Context, f *folder, selected []int, rep
 		return err
 	}
 
+	if replacesAll {
+		if err := r.abortUploads(ctx, r.calendar.folderOf(f.span)); err != nil {
+			return err
+		}
+	}
+
 	files := make([]dataFile, f.fileCount())
 	if found.marker != nil {
 		copy(files, found.marker.Files)

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"slices"
 
-	"nyala/connector/export/place"
 	"nyala/connector/internal/parquetout"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -135,8 +134,8 @@ func (r *round) sample(ctx context.Context, t *task) error {
 // write replaces the files of a folder that differ from the table, and then its marker.
 func (r *round) write(ctx context.Context, t *task) error {
 	f := r.index.Folders[t.Start]
-	if aborter, ok := r.Place.(place.Aborter); ok && t.wasBegun {
-		if err := aborter.AbortUploads(ctx, r.calendar.folderOf(f.span), r.isOwnFile); err != nil {
+	if t.wasBegun {
+		if err := r.abortUploads(ctx, r.calendar.folderOf(f.span)); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/connector/export/place"
 	"nyala/connector/internal/folderstest"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -39,6 +40,16 @@ func (w *world) wantNoRowTwiceOrMissing(before folderstest.Folders, after []stri
 	for key := range keysOf(w.t, before.Rows()) {
 		if stays[key] && !found[key] {
 			w.t.Fatalf("a reader misses the row %s", key)
+		}
+	}
+}
+
+// wantNoUploads checks that no folder has a file that was never completed.
+func (w *world) wantNoUploads() {
+	w.t.Helper()
+	for _, e := range must(place.Walk(w.t.Context(), on(w.disk), "", 3)) {
+		if e.Unfinished && !strings.HasPrefix(e.Name, indexDir) {
+			w.t.Fatalf("an upload of %s stays", e.Name)
 		}
 	}
 }
@@ -81,6 +92,7 @@ func TestFoldersSurvivePowerFailures(t *testing.T) {
 				must(w.runEagerly(w.disk))
 			}
 			w.wantTable(dropped...)
+			w.wantNoUploads()
 
 			if below := min(w.noted.FinalBelow, w.now-2*day) / day * day; below > w.keptFrom {
 				dropped = append(dropped, w.drop(below)...)
