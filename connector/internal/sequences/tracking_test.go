@@ -67,7 +67,8 @@ type trackedCluster struct {
 func (s *tracking) play(t *testing.T) (err error) {
 	config, _, _ := strings.Cut(clustertest.Config, "tables:")
 	c := &trackedCluster{highest: "1970-01-01T00:00:00Z", timed: map[string]bool{},
-		cluster: &cluster{want: &model{definition: definition{table: "events"}}, ends: map[string]int64{}}}
+		cluster: &cluster{want: &model{definition: definition{table: "events"}},
+			ends: map[string]int64{}, lastSent: map[string]sent{}}}
 	c.Cluster = clustertest.NewOf(t, s.nodes, s.nodes, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 	c.AllowVault()
 	c.StartAll()
