@@ -33,8 +33,8 @@ func TestStatementsOfEachEngine(t *testing.T) {
 	const external = "CREATE EXTERNAL TABLE `web_events` " + columns + "\n)\nPARTITIONED BY (`dt` STRING, `hr` STRING)\n" +
 		"STORED AS PARQUET\n"
 	for engine, want := range map[Engine]string{
-		Spark: "CREATE TABLE `web_events` " + columns + ",\n  `dt` STRING,\n  `hr` STRING\n)\nUSING parquet\nPARTITIONED BY (`dt`, `hr`)\n" +
-			"LOCATION 's3a://lake/events';MSCK REPAIR TABLE `web_events`",
+		Spark: "CREATE TABLE `web_events` " + columns + ",\n  `dt` STRING,\n  `hr` STRING\n)\nUSING parquet\n" +
+			"PARTITIONED BY (`dt`, `hr`)\nLOCATION 's3a://lake/events';MSCK REPAIR TABLE `web_events`",
 		Hive: external + "LOCATION 's3a://lake/events'\nTBLPROPERTIES ('discover.partitions' = 'true');MSCK REPAIR TABLE `web_events`",
 		Impala: strings.Replace(external, "BINARY", "STRING", 1) +
 			"LOCATION 's3a://lake/events';ALTER TABLE `web_events` RECOVER PARTITIONS",
