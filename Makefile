@@ -255,6 +255,10 @@ test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; 
 test-connect: ## the Kafka Connect interface beside a real worker, and with three clients; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/interop/kafkaconnect
 
+.PHONY: test-etl
+test-etl: ## Parquet folders in HDFS and MinIO, with Apache Kafka, kills and Spark 3.3; needs python3 with venv, micromamba, a JDK and mvn
+	$(GOTEST) -tags invariants,foreign -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
+
 .PHONY: test-hbase
 test-hbase: ## docs/ingest/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/hbase $(ARGS)
