@@ -98,10 +98,15 @@ type writtenChunk struct {
 	hasLast               bool
 }
 
-// writeChunk writes rows [0, n) of w.take as a column chunk.
-func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
+func (w *parquetWriter) newChunk(p *columnPlan) *writtenChunk {
 	c := &writtenChunk{plan: p, ascending: true, descending: true}
 	c.meta = format.ColumnMetaData{Type: p.leaf.storedType(), PathInSchema: p.leaf.pathInSchema(), Codec: w.codec()}
+	return c
+}
+
+// writeChunk writes rows [0, n) of w.take as a column chunk.
+func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
+	c := w.newChunk(p)
 	w.bloom.begin(p.leaf.Column, n)
 	if p.leaf.legacyWidth > 0 {
 		w.bloom.begin(&schema.Column{}, n) // no filter, because readers would hash the legacy form
@@ -110,7 +115,9 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	if p.dict {
 		at = w.dictPages(c, n)
 		if at > 0 {
-			w.putDictionary(c)
+			w.putDictionaryPage(c)
+			w.placeHeldPages(c)
+			w.out.put(w.held)
 			w.bloom.add(p.kind, &span{rows: w.dict.n, data: w.dict.data, off: w.dict.off})
 		}
 	}
@@ -118,17 +125,7 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	if at == 0 {
 		c.meta.DataPageOffset = w.out.size()
 	}
-	for at < n {
-		rows, bytes := w.nextPage(c, at)
-		s := w.take(at, min(rows, n-at), bytes)
-		w.bloom.add(p.kind, &s)
-		if w.portable {
-			w.portablePage(c, &s)
-		} else {
-			w.plainPage(c, &s)
-		}
-		at += s.rows
-	}
+	w.plainPages(c, at, n)
 	w.putBloom(c)
 	if w.portable {
 		c.finishPortable()
@@ -136,6 +133,21 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 		c.finish()
 	}
 	return c
+}
+
+// plainPages writes rows [at, n) of w.take without a dictionary.
+func (w *parquetWriter) plainPages(c *writtenChunk, at, n int) {
+	for at < n {
+		rows, bytes := w.nextPage(c, at)
+		s := w.take(at, min(rows, n-at), bytes)
+		w.bloom.add(c.plan.kind, &s)
+		if w.portable {
+			w.portablePage(c, &s)
+		} else {
+			w.plainPage(c, &s)
+		}
+		at += s.rows
+	}
 }
 
 // plainPage encodes a span without a dictionary. parquet-go's Encode functions overwrite their
@@ -191,10 +203,15 @@ func hexText(data []byte) bool {
 func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	w.dict.reset()
 	w.held, c.hold = w.held[:0], true
-	t, empty := dictTally{}, *c
+	return w.continueDictPages(c, &dictTally{}, n)
+}
+
+// continueDictPages is dictPages for a dictionary that may have values already.
+func (w *parquetWriter) continueDictPages(c *writtenChunk, t *dictTally, n int) int {
+	empty := *c
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
-		s := w.takeIDs(c, &t, at, n, page)
+		s := w.takeIDs(c, t, at, n, page)
 		// Small pages are judged by as many rows as the first large one.
 		if end := at + s.rows; !t.judged && (w.format != SmallPages || end >= min(dictRows, n) || t.full) {
 			if end == 0 || !c.plan.dictAlways && !t.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n) {
@@ -206,7 +223,7 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 		if s.rows > 0 {
 			w.body = appendIDRuns(w.body[:0], w.ids)
 			if w.portable {
-				w.putPortablePage(c, format.PlainDictionary, s, w.body)
+				w.putPortablePage(c, plainDictionary, s, w.body)
 			} else {
 				w.putPage(c, format.RLEDictionary, s, w.body)
 			}
@@ -278,9 +295,9 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 	return p
 }
 
-// putDictionary writes the dictionary page, followed by the buffered pages. A dictionary page is
-// always compressed, because it has no flag to say otherwise.
-func (w *parquetWriter) putDictionary(c *writtenChunk) {
+// putDictionaryPage writes w.dict. Such a page is always compressed, because it has no flag to say
+// otherwise.
+func (w *parquetWriter) putDictionaryPage(c *writtenChunk) {
 	if leaf := c.plan.leaf; leaf.legacyWidth > 0 {
 		w.body = leaf.appendLegacy(w.body[:0], w.dict.data)
 	} else {
@@ -288,7 +305,7 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	}
 	enc := format.Plain
 	if w.portable {
-		enc = format.PlainDictionary
+		enc = plainDictionary
 	}
 	body := w.body
 	if w.level != levelNone {
@@ -305,11 +322,14 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 	c.meta.TotalUncompressedSize += int64(len(header) + len(w.body))
 	c.meta.TotalCompressedSize += int64(len(header) + len(body))
 	c.meta.EncodingStats = append(c.meta.EncodingStats, format.PageEncodingStats{PageType: format.DictionaryPage, Encoding: enc, Count: 1})
+}
+
+// placeHeldPages records that the buffered pages of a chunk are written next.
+func (w *parquetWriter) placeHeldPages(c *writtenChunk) {
 	c.meta.DataPageOffset = w.out.size()
 	for i := range c.oix.PageLocations {
 		c.oix.PageLocations[i].Offset += c.meta.DataPageOffset
 	}
-	w.out.put(w.held)
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

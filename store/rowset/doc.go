@@ -78,7 +78,8 @@
 // compressed, with ZSTD or SNAPPY. Values are PLAIN, or ids in PLAIN_DICTIONARY, and levels are RLE.
 // Chunks of numbers also have the deprecated statistics. Timestamps may be INT96, and decimals
 // FIXED_LEN_BYTE_ARRAY of the fewest bytes; such a leaf has no column index and no Bloom filter. The
-// footer has nyala.format 2, and its schema needs no key. A File reads both kinds.
+// footer has nyala.format 2, and its schema needs no key. A File reads both kinds. With
+// Options.Spill, the file has one row group of any size (one_group.go).
 //
 // # Bloom filters
 //

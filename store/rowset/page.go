@@ -373,7 +373,7 @@ func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.Compression
 	if err != nil {
 		return nil, err
 	}
-	isPlain := h.encoding == format.Plain || h.encoding == format.PlainDictionary
+	isPlain := h.encoding == format.Plain || h.encoding == plainDictionary
 	if h.kind != format.DictionaryPage || !isPlain || h.values < 0 {
 		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s",
 			h.kind, h.encoding, h.values, format.DictionaryPage, format.Plain)

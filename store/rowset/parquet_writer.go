@@ -59,6 +59,11 @@ type Options struct {
 	Snappy        bool // compress with Snappy instead of zstd
 	Int96         bool // write timestamps as INT96
 	FixedDecimals bool // write decimals as FIXED_LEN_BYTE_ARRAY of the fewest bytes; not with Int32Decimals
+
+	// Spill makes a portable Stream write one row group, so that the file can be replaced under the
+	// readers that split it. GroupRows and GroupBytes then bound only the memory. A file that exceeds
+	// them passes through Spill, and has no Bloom filters.
+	Spill Spill
 }
 
 const (
@@ -76,8 +81,8 @@ func (o *Options) fill() error {
 	if o.GroupRows < 0 || o.GroupBytes < 0 {
 		return fmt.Errorf("rowset: options: got row groups of %d rows and %d bytes, want 0 or more", o.GroupRows, o.GroupBytes)
 	}
-	if needsPortable := o.Snappy || o.Int96 || o.FixedDecimals; needsPortable && !o.Portable {
-		return errors.New("rowset: options: Snappy, Int96 and FixedDecimals need Portable")
+	if needsPortable := o.Snappy || o.Int96 || o.FixedDecimals || o.Spill != nil; needsPortable && !o.Portable {
+		return errors.New("rowset: options: Snappy, Int96, FixedDecimals and Spill need Portable")
 	}
 	if o.FixedDecimals && o.Int32Decimals {
 		return errors.New("rowset: options: got both FixedDecimals and Int32Decimals, want at most one")
@@ -100,6 +105,7 @@ type parquetWriter struct {
 	declared []schema.Column
 	portable bool // see Options.Portable
 	snappy   bool
+	long     *longGroup // nil unless a row group is being written in parts
 
 	out    *output
 	groups []format.RowGroup
@@ -261,39 +267,58 @@ func (w *parquetWriter) writeGroup(batches []*batch.Batch, refs []Ref) error {
 
 // writeColumns writes n rows as a row group.
 func (w *parquetWriter) writeColumns(rows columns, n int) error {
-	defer func() { w.take, w.shredder.cell = nil, nil }()
-	g := format.RowGroup{NumRows: int64(n), FileOffset: w.out.size(), Ordinal: int16(len(w.groups)),
+	g := w.newGroup(int64(n))
+	err := w.eachLeaf(rows, func(i int) error { return w.addChunk(&g, w.writeChunk(&w.plans[i], n)) })
+	if err != nil {
+		return err
+	}
+
+	w.groups = append(w.groups, g)
+	w.rows += g.NumRows
+	return w.err
+}
+
+// newGroup returns a row group that starts here, and has no chunks yet.
+func (w *parquetWriter) newGroup(rows int64) format.RowGroup {
+	g := format.RowGroup{NumRows: rows, FileOffset: w.out.size(), Ordinal: int16(len(w.groups)),
 		Columns: make(thrift.Slice[format.ColumnChunk], 0, len(w.plans))}
 	for _, k := range w.schema.Key {
 		g.SortingColumns = append(g.SortingColumns, format.SortingColumn{ColumnIdx: int32(w.layout.columns[k].first)})
 	}
+	return g
+}
+
+// eachLeaf calls write with the index of each plan, while w.take has the values of that leaf.
+func (w *parquetWriter) eachLeaf(rows columns, write func(i int) error) error {
+	defer func() { w.take, w.shredder.cell = nil, nil }()
 	for i := range w.plans {
-		p := &w.plans[i]
-		if err := rows.reset(p.leaf.path()[0].Column); err != nil {
+		leaf := w.plans[i].leaf
+		if err := rows.reset(leaf.path()[0].Column); err != nil {
 			return err
 		}
 		w.take = rows.take
-		if p.leaf.parent != nil {
-			cell, same := rows.cells(p.leaf)
-			w.shredder.begin(p.leaf, cell, same)
+		if leaf.parent != nil {
+			cell, same := rows.cells(leaf)
+			w.shredder.begin(leaf, cell, same)
 			w.take = w.shredder.take
 		}
-		c := w.writeChunk(p, n)
-		if err := rows.finish(); err != nil {
+
+		err := write(i)
+		if err := cmp.Or(rows.finish(), err); err != nil {
 			return err
 		}
-		w.sums = append(w.sums, c.sums...)
-		w.chunks = append(w.chunks, c)
-		g.Columns = append(g.Columns, format.ColumnChunk{MetaData: c.meta})
-		g.TotalByteSize += c.meta.TotalUncompressedSize
-		g.TotalCompressedSize += c.meta.TotalCompressedSize
-		if w.out.err != nil {
-			return w.out.err
-		}
 	}
-	w.groups = append(w.groups, g)
-	w.rows += g.NumRows
-	return w.err
+	return nil
+}
+
+// addChunk adds a chunk that has been written to its row group.
+func (w *parquetWriter) addChunk(g *format.RowGroup, c *writtenChunk) error {
+	w.sums = append(w.sums, c.sums...)
+	w.chunks = append(w.chunks, c)
+	g.Columns = append(g.Columns, format.ColumnChunk{MetaData: c.meta})
+	g.TotalByteSize += c.meta.TotalUncompressedSize
+	g.TotalCompressedSize += c.meta.TotalCompressedSize
+	return w.out.err
 }
 
 // end writes the indexes and the footer. Afterwards, w.sums holds the checksums of every page and

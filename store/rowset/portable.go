@@ -16,6 +16,11 @@ import (
 // pages, and would otherwise report it as corrupt.
 const portableVersion = "2"
 
+// plainDictionary is the encoding of a dictionary and of its ids in a version 1 page.
+//
+//lint:ignore SA1019 old readers know no other name for it
+const plainDictionary = format.PlainDictionary
+
 // lengthBytes is the size of the length that precedes a plain text, or the levels of a version 1 page.
 const lengthBytes = 4
 
@@ -143,7 +148,7 @@ func (c *writtenChunk) finishPortable() {
 	// Readers conclude from this list whether the dictionary has all values of the chunk. So it names
 	// PLAIN only for data pages.
 	c.meta.Encoding = append(c.meta.Encoding, format.RLE)
-	for _, e := range []format.Encoding{format.PlainDictionary, format.Plain} {
+	for _, e := range []format.Encoding{plainDictionary, format.Plain} {
 		if pages := c.counts[e]; pages > 0 {
 			c.meta.Encoding = append(c.meta.Encoding, e)
 			c.meta.EncodingStats = append(c.meta.EncodingStats,

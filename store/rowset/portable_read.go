@@ -68,7 +68,7 @@ func (d *pageDecoder) fromVersion1(h *pageHeader, stored []byte, codec format.Co
 	h.size = len(body)
 	h.repBytes = len(rep)
 	h.defBytes = len(def)
-	if h.encoding == format.PlainDictionary {
+	if h.encoding == plainDictionary {
 		h.encoding = format.RLEDictionary
 	}
 	if h.encoding == format.RLEDictionary {

@@ -52,8 +52,8 @@ func checkPortable(t *testing.T, file []byte) {
 				must(0, thrift.NewDecoder(new(thrift.CompactProtocol).NewReader(pages)).Decode(&h))
 				must(pages.Seek(int64(h.CompressedPageSize), io.SeekCurrent))
 				switch e := h.DataPageHeader.V.Encoding; {
-				case h.Type == format.DictionaryPage && h.DictionaryPageHeader.V.Encoding == format.PlainDictionary:
-				case h.Type == format.DataPage && (e == format.Plain || e == format.PlainDictionary):
+				case h.Type == format.DictionaryPage && h.DictionaryPageHeader.V.Encoding == plainDictionary:
+				case h.Type == format.DataPage && (e == format.Plain || e == plainDictionary):
 					used = append(used, e)
 				default:
 					t.Fatalf("column %s: got the page %+v", meta.PathInSchema, h)
@@ -170,7 +170,7 @@ func FuzzPortablePage(f *testing.F) {
 	f.Fuzz(func(t *testing.T, leaf uint8, values int16, hasIDs bool, content []byte) {
 		stored, encoding := snappy.Encode(nil, content), format.Plain
 		if hasIDs {
-			encoding = format.PlainDictionary
+			encoding = plainDictionary
 		}
 		header := must(thrift.Marshal(new(thrift.CompactProtocol), &format.PageHeader{
 			Type: format.DataPage, UncompressedPageSize: int32(len(content)), CompressedPageSize: int32(len(stored)),

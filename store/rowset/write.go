@@ -268,7 +268,7 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 		s.refs = append(s.refs, Ref{Batch: uint32(len(s.batches) - 1), Row: row})
 		s.bytes += b.RowBytes(int(row)) + s.parquet.levelBytesOf(b, row)
 		if len(s.refs) >= s.options.GroupRows || s.bytes >= s.options.GroupBytes {
-			if err := s.flush(); err != nil {
+			if err := s.flush(s.options.Spill != nil); err != nil {
 				return err
 			}
 			s.batches = append(s.batches, b)
@@ -277,12 +277,35 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 	return nil
 }
 
-func (s *Stream) flush() error {
+// flush writes the buffered rows as a row group, or as a part of the only one.
+func (s *Stream) flush(asPart bool) (err error) {
 	if len(s.refs) == 0 {
 		return nil
 	}
-	err := s.parquet.writeGroup(s.batches, s.refs)
+
+	w := s.parquet
+	if asPart {
+		w.src.batches, w.src.refs = s.batches, s.refs
+		err = w.writePart(s.options.Spill, &w.src, len(s.refs))
+		w.src.forget()
+	} else {
+		err = w.writeGroup(s.batches, s.refs)
+	}
 	s.batches, s.refs, s.bytes = nil, s.refs[:0], 0
+	return err
+}
+
+// endGroups writes the remaining rows.
+func (s *Stream) endGroups() error {
+	w := s.parquet
+	err := s.flush(w.long != nil)
+	if err == nil && w.long != nil {
+		err = w.endLongGroup()
+	}
+
+	if s.options.Spill != nil && len(w.groups) > 0 {
+		w.groups[0].TotalCompressedSize = declaredGroupBytes
+	}
 	return err
 }
 
@@ -293,7 +316,7 @@ func (s *Stream) Rows() int64 { return s.parquet.rows + int64(len(s.refs)) }
 // the directory. A file without rows is valid.
 func (s *Stream) Finish(footer ...Pair) (FileInfo, error) {
 	s.parquet.footer = append(s.parquet.footer, footer...)
-	err := s.flush()
+	err := s.endGroups()
 	var info FileInfo
 	if err == nil {
 		s.stats = s.parquet.stats()

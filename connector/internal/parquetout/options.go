@@ -25,6 +25,8 @@ type Options struct {
 	// Writer. 0 means 128 MiB.
 	GroupBytes int64
 	GroupRows  int // the most rows of a row group; 0 means 500,000
+	// Spill, if not nil, gives the file a single row group, as rowset.Options.Spill does.
+	Spill rowset.Spill
 
 	// Table, if not nil, is a schema with exactly the columns of the file, by whose key the rows are
 	// sorted. The file then declares that order, and has the schema in its footer.
@@ -74,6 +76,7 @@ func (o *Options) encoding() rowset.Options {
 		Level:         level,
 		GroupBytes:    o.GroupBytes,
 		GroupRows:     o.GroupRows,
+		Spill:         o.Spill,
 		SHA256:        true,
 		Portable:      !o.TabletEncodings,
 		Snappy:        o.Snappy,

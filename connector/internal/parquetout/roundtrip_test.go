@@ -246,3 +246,13 @@ func TestRowsThatDoNotFitAreRejected(t *testing.T) {
 		t.Error("a row after the end of the batch was accepted")
 	}
 }
+
+func TestNestedRowsAreReadBackFromOneRowGroup(t *testing.T) {
+	for seed := range uint64(4) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		columns := everyType(r)
+		rows := randomRows(r, columns, 500, []int{20, math.MaxInt}[seed%2])
+		o := Options{GroupRows: 90, Int96: seed > 1, Spill: must(vfs.NewMem().Create("spill"))}
+		checkRows(t, write(columns, o, rows...), columns, rows...)
+	}
+}
