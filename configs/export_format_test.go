@@ -81,3 +81,11 @@ func TestExportKeysWithoutEffectAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeOfFoldersIsNamedByTheirLocation(t *testing.T) {
+	before, _ := parseExports("")
+	after, _ := parseExports("{table: events, format: parquet, to: s3://lake/views}")
+	if got := Changes(before.StoredDefinition(), after.StoredDefinition()); len(got) != 1 || got[0].Name != "s3://lake/views" {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -244,7 +244,7 @@ func (r *reader) nameOf(n *yamldoc.Node) string {
 	if n.Get("table") == nil {                                            // a backup
 		return to
 	}
-	return Export{Table: r.TextOf(n.Get("table")), To: to}.Location()
+	return Export{Table: r.TextOf(n.Get("table")), To: to, Format: r.TextOf(n.Get("format"))}.Location()
 }
 
 // child returns the value of a mapping's key, or the element of a list that has this name.
