@@ -88,9 +88,9 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 	if err != nil {
 		return folders.Options{}, err
 	}
-	o := folders.Options{Source: s.Source, Export: j.Export, Place: p, DueBelow: math.MinInt64}
+	o := folders.Options{Source: s.Source, Export: j.Export, Place: p, DueBelow: math.MinInt64, CreateTemp: s.CreateTemp}
 
-	// Folders that outlive the table's ranges are an archive: retention waits for them, and they cannot start over.
+	// Folders that outlive the table's ranges are an archive, for which retention waits.
 	isArchive := false
 	if s.Retention != nil && j.By != "" {
 		o.DueBelow, isArchive = s.Retention(table)
@@ -106,6 +106,10 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 		}
 		return place.Probe(ctx, to, options, place.Guarantees{Exclusive: true, Fenced: true})
 	}
+
+	// A volume that is not mounted looks like a new destination. Starting over there would leave the real
+	// folders out of the next purge, so that needs the operator's release, as for an archive.
+	known.Archive = known.UUID != ""
 	o.Check = func(id string, at int64) error { return checkCopy(table, known, id, at) }
 	o.Note = func(ctx context.Context, of *export.Snapshot, state folders.State) error {
 		if s.Note == nil {

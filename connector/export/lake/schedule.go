@@ -22,6 +22,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/internal/job/restcatalog"
 	"nyala/internal/wait"
+	"nyala/store/vfs"
 )
 
 const (
@@ -57,6 +58,8 @@ type SchedulerOptions struct {
 	// Added returns when the export to a location was added, or 0. Both may be nil.
 	Retention func(table string) (dueBelow int64, retains bool)
 	Added     func(location string) int64
+	// CreateTemp returns a local file that vanishes when it is closed. Exports of folders require it.
+	CreateTemp func() (vfs.File, error)
 }
 
 // Scheduler has the state of a node's exports. One is due whenever the time has crossed a multiple of

@@ -6,10 +6,11 @@ package definition
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/job/folders"
+	"nyala/store/schema"
 )
 
 // folderRejections lists the changes after which a reader of a destination would find rows twice.
@@ -21,7 +22,7 @@ func folderRejections(current, next *configs.Config) (list []configs.Rejection) 
 		}
 		if key := changedFolderKey(current.Exports[i], e, next); key != "" {
 			list = append(list, reject([]string{"exports", e.Location(), key},
-				"change to as well; or remove the export, delete its files, and add it again",
+				"change to as well; or remove the export, delete its files, run nyala table release-archive, and add it again",
 				"the export to %s cannot change its %s, because its existing files would stay beside the new ones", e.Location(), key))
 		}
 	}
@@ -57,13 +58,21 @@ func changedFolderKey(before, after configs.Export, next *configs.Config) string
 
 // folderKeyRejections rejects a rebuild that would move rows between the files of a folder.
 func folderKeyRejections(e configs.Export, t *catalog.Table, spec catalog.TableSpec) []configs.Rejection {
-	before, after := folders.KeyText(t.Schema), folders.KeyText(spec.Schema)
+	before, after := keyText(t.Schema), keyText(spec.Schema)
 	if before == after {
 		return nil
 	}
 	return []configs.Rejection{reject([]string{"exports", e.Location(), "to"}, "export to another destination; this one stays as it is",
 		"table %s cannot change its primary key from %s to %s with this export, in which the key decides a row's file",
 		t.Name, before, after)}
+}
+
+func keyText(s *schema.Schema) string {
+	var columns []string
+	for _, position := range s.Key {
+		columns = append(columns, s.Columns[position].Name+" "+s.Columns[position].Type.String())
+	}
+	return "(" + strings.Join(columns, ", ") + ")"
 }
 
 // formerlyAwaitedFolders lists the exports that stay while their table loses its retain. They are no longer

@@ -218,6 +218,21 @@ func TestFolderOfTheOldETLMakesTheClusterUnhealthy(t *testing.T) {
 	})
 }
 
+func TestEmptyDestinationStartsOverOnlyAfterARelease(t *testing.T) {
+	withFolders(t, 1, "every: 1d, ahead: 0", hourlyFolders, func(c foldersCluster) {
+		c.produce(time.Now().Add(-2*time.Hour), 0, 5)
+		c.AwaitThat("the hour is published", func() bool { return len(c.folders().Rows()) == 5 })
+		c.Must(c.Shared.Rename(foldersTo, "/lake/unmounted"))
+		c.AwaitStatusText(false, "run nyala table release-archive events "+foldersTo)
+
+		if got := c.Request("n1", http.MethodPost, "/api/v1/tables/events/release-archive?location="+foldersTo); got.Code != http.StatusOK {
+			c.T.Fatal(got.Body)
+		}
+		c.AwaitHealthy("n1")
+		c.wantTable("events")
+	})
+}
+
 func TestFullCopyWaitsForItsTable(t *testing.T) {
 	const copies = "{table: events, format: parquet, to: " + foldersTo + ", time_zone: '-00:02', keep: 1m}"
 	withFolders(t, 1, "every: 1d, ahead: 0", copies, func(c foldersCluster) {

@@ -4,8 +4,11 @@ package exporter
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"math"
+	"path"
 	"time"
 
 	"nyala/configs"
@@ -17,6 +20,7 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/progress"
 	"nyala/connector/web"
+	"nyala/store/vfs"
 )
 
 const (
@@ -35,7 +39,7 @@ func New(h *feature.Host, completeness *complete.Service) *Service {
 	s := &Service{Host: h}
 	s.Scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader, Completeness: completeness.Completeness}, Mine: s.writesExport,
-		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added,
+		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added, CreateTemp: s.createTemp,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger,
 		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeaturePortableExports) },
@@ -86,6 +90,20 @@ func (s *Service) retention(table string) (dueBelow int64, retains bool) {
 func (s *Service) added(location string) int64 {
 	duty, _ := s.Catalog.Snapshot().Duty(dutyOf(location))
 	return int64(duty.Since)
+}
+
+// createTemp implements lake.SchedulerOptions.CreateTemp. The file has rows, so it is in the data directory,
+// and has no name under which it could outlast the node.
+func (s *Service) createTemp() (vfs.File, error) {
+	name := path.Join(s.Self.Data, "export-"+rand.Text()+".tmp")
+	file, err := s.FS.Create(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.FS.Remove(name); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
 }
 
 // knownExport implements lake.SchedulerOptions.Known.

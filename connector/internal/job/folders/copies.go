@@ -19,8 +19,8 @@ func (r *round) planCopy(ctx context.Context) ([]*task, error) {
 	period := r.calendar.periodOf(r.snapshot.Timestamp)
 	present, through := r.index.Folders[period.Start], r.snapshot.CompleteThrough
 
-	needsUpdate := present != nil && (present.Writing || r.purge != nil)
-	isDue := needsUpdate || r.Eager || through >= r.nextCopy()
+	isUnfinished := present != nil && present.Writing
+	isDue := isUnfinished || r.Eager || through >= r.nextCopy()
 	if !isDue || through < period.Start {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@
 // Readers list a folder and read what they find, so there is no commit that could switch them from
 // one set of files to another. A row therefore belongs to the same file for as long as its folder
 // exists (spread.go), and a change replaces that file under its name. Any mix of old and new files
-// then has each row once.
+// then has each row once. Each file is one row group, so that no reader mixes two versions of it.
 //
 // # Finding changes
 //

@@ -21,6 +21,7 @@ import (
 	"nyala/connector/internal/progress"
 	"nyala/connector/read/query"
 	"nyala/store/schema"
+	"nyala/store/vfs"
 )
 
 // Source provides the tables. It is a node, or a model of one in tests.
@@ -46,6 +47,8 @@ type Options struct {
 	Check func(id string, at int64) error
 	// Note records the state of the destination in the catalog.
 	Note func(context.Context, *export.Snapshot, State) error
+	// CreateTemp returns a local file that vanishes when it is closed.
+	CreateTemp func() (vfs.File, error)
 	// Progress is called whenever the run advances.
 	Progress func()
 }
@@ -76,7 +79,6 @@ type run struct {
 	rejected map[int64]error
 
 	writtenRows, writtenBytes int64
-	rowBytes                  float64 // the encoded size of a row in the last sample, or 0
 }
 
 func newRun(ctx context.Context, o Options, purge *Selection) *run {
@@ -283,6 +285,10 @@ func (r *round) followRetention() error {
 // writeDueFolders marks the due folders in the index, and writes them.
 func (r *round) writeDueFolders(ctx context.Context) error {
 	r.meter.Step("looking for changes")
+	if err := r.watchRecentFolders(ctx); err != nil {
+		return err
+	}
+
 	plan := r.planCopy
 	if r.index.hasPeriods() {
 		plan = r.planPeriods

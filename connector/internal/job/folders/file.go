@@ -15,20 +15,21 @@ import (
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
+	"nyala/store/vfs"
 )
 
 const (
-	// openBytes is about the memory of all files that an export writes at once. Each buffers a row group,
-	// and in a bucket a part of its upload.
-	openBytes     = 96 << 20
-	groupBytesMax = 16 << 20
+	// openBytes is about the memory of all files that an export writes at once. Each buffers some rows,
+	// their dictionaries, and in a bucket a part of its upload.
+	openBytes     = 128 << 20
+	groupBytesMax = 12 << 20
 	partBytes     = 8 << 20
-	writerBytes   = 4 << 20 // of a writer's own buffers
+	writerBytes   = 12 << 20 // of a writer's dictionaries and other buffers
 
 	schemaKey = "nyala.schema_version" // in a file's footer: the schema version of its layout
 )
 
-// groupBytes returns the size of a row group before it is encoded.
+// groupBytes returns the size of the rows that a file buffers before it encodes them.
 func (r *round) groupBytes() int64 { return min(groupBytesMax, max(r.Export.FileBytes, 1<<20)) }
 
 // filesAtOnce returns how many files one pass over the tablets writes.
@@ -41,6 +42,29 @@ type openFile struct {
 	*parquetout.Writer
 	number int
 	upload place.Upload // nil once it is finished or aborted
+	spill  *spill
+}
+
+// spill is the temporary file of a data file. It is created on the first write, which most never need.
+type spill struct {
+	vfs.File
+	create func() (vfs.File, error)
+}
+
+func (s *spill) WriteAt(b []byte, at int64) (_ int, err error) {
+	if s.File == nil {
+		if s.File, err = s.create(); err != nil {
+			return 0, err
+		}
+	}
+	return s.File.WriteAt(b, at)
+}
+
+func (s *spill) close() {
+	if s.File != nil {
+		_ = s.Close() // nothing in it is needed any more
+		s.File = nil
+	}
 }
 
 // createFile starts the replacement of a file, in the folder's layout.
@@ -50,12 +74,16 @@ func (r *round) createFile(ctx context.Context, f *folder, number int) (*openFil
 		return nil, err
 	}
 
+	// With more than one row group, Spark would misread a file that is replaced while it has it listed.
+	file := &openFile{number: number, upload: upload, spill: &spill{create: r.CreateTemp}}
 	l := r.index.Layouts[f.Layout]
-	writer, err := parquetout.NewWriter(upload, l.Columns, l.writerOptions(r.groupBytes()))
-	if err != nil {
-		return nil, errors.Join(err, upload.Abort())
+	o := l.writerOptions(r.groupBytes())
+	o.Spill = file.spill
+
+	if file.Writer, err = parquetout.NewWriter(upload, l.Columns, o); err != nil {
+		return nil, errors.Join(err, file.abort())
 	}
-	return &openFile{Writer: writer, number: number, upload: upload}, nil
+	return file, nil
 }
 
 // finishFile puts a file in its place.
@@ -71,6 +99,7 @@ func (r *round) finishFile(f *folder, file *openFile) (dataFile, error) {
 		return dataFile{}, errors.Join(err, file.abort())
 	}
 
+	file.spill.close()
 	upload := file.upload
 	file.upload = nil
 	if err := upload.Commit(); err != nil {
@@ -88,6 +117,7 @@ func (file *openFile) abort() error {
 	if upload == nil {
 		return nil
 	}
+	file.spill.close()
 	file.upload = nil
 	return upload.Abort()
 }

@@ -27,7 +27,7 @@ const (
 var ErrConcurrent = errors.New("another node wrote this export concurrently")
 
 // startOver is the remedy if a destination cannot be continued.
-const startOver = "export to another destination, or remove " + indexDir + " there and set start after the last folder"
+const startOver = "export to another destination, or see docs/query/folders.md#rare-cases to start over in this one"
 
 // index describes all folders of an export. It has no values of rows, so a purge can ignore it. All
 // times are in microseconds since 1970.

@@ -19,7 +19,7 @@ type layout struct {
 	Schema uint32 `json:"schema"` // the table's schema version
 	// FirstSchema is the version of the table's last rebuild, or 0. A rebuild gives all columns new ids.
 	FirstSchema uint32          `json:"first_schema,omitempty"`
-	Key         string          `json:"key"` // as KeyText returns it
+	Key         string          `json:"key"` // as keyTypes returns it
 	Columns     []schema.Column `json:"columns"`
 	fileOptions
 }
@@ -32,18 +32,19 @@ type fileOptions struct {
 	Snappy   bool   `json:"snappy,omitempty"`
 }
 
-// KeyText describes a primary key. A rebuild must keep it, because it decides the file of a row.
-func KeyText(s *schema.Schema) string {
-	var columns []string
+// keyTypes describes a primary key, which decides the file of a row, by what only a rebuild can change.
+// Its columns may be renamed and widened between two runs.
+func keyTypes(s *schema.Schema) string {
+	var types []string
 	for _, position := range s.Key {
-		columns = append(columns, s.Columns[position].Name+" "+s.Columns[position].Type.String())
+		types = append(types, s.Columns[position].Type.Widest().String())
 	}
-	return "(" + strings.Join(columns, ", ") + ")"
+	return "(" + strings.Join(types, ", ") + ")"
 }
 
 // layoutOf returns the layout in which an export writes a snapshot.
 func layoutOf(e configs.Export, s *export.Snapshot) (*layout, error) {
-	l := &layout{Schema: s.Schema.Version, FirstSchema: s.FirstSchema, Key: KeyText(s.Schema), Columns: s.Schema.Columns}
+	l := &layout{Schema: s.Schema.Version, FirstSchema: s.FirstSchema, Key: keyTypes(s.Schema), Columns: s.Schema.Columns}
 	l.fileOptions = fileOptions{Listed: e.Columns, TextUUID: e.TextUUID, Int96: e.Int96, Snappy: e.Snappy}
 	if e.Columns == "" {
 		return l, nil
@@ -80,13 +81,27 @@ func (l *layout) outdates(older *layout, s *export.Snapshot) bool {
 	return false
 }
 
-// hasColumns reports whether the files tell the values of some columns of a snapshot. They do for a
-// column that was added later, because all older rows have its default.
-func (l *layout) hasColumns(columns []schema.Column, s *export.Snapshot) bool {
-	isLeftOut := func(c schema.Column) bool {
-		return c.Since <= l.Schema && !slices.ContainsFunc(l.Columns, func(o schema.Column) bool { return o.ID == c.ID })
+// findColumns returns some columns of a snapshot as the files have them, or nil unless the files tell all
+// their values.
+func (l *layout) findColumns(columns []schema.Column, s *export.Snapshot) (found []schema.Column) {
+	for _, c := range columns {
+		// Older rows have the default of a column that was added later.
+		if l.FirstSchema == s.FirstSchema {
+			if c.Since <= l.Schema && !slices.ContainsFunc(l.Columns, func(o schema.Column) bool { return o.ID == c.ID }) {
+				return nil
+			}
+			found = append(found, c)
+			continue
+		}
+
+		// Only its name connects a column to that before a rebuild. Nested values contain the old ids.
+		i := slices.IndexFunc(l.Columns, func(o schema.Column) bool { return o.Name == c.Name && o.Type == c.Type })
+		if i < 0 || c.Type.Nested() {
+			return nil
+		}
+		found = append(found, l.Columns[i])
 	}
-	return l.FirstSchema == s.FirstSchema && !slices.ContainsFunc(columns, isLeftOut)
+	return found
 }
 
 func (l *layout) writerOptions(groupBytes int64) parquetout.Options {

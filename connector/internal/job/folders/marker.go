@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"strings"
 
 	"nyala/connector/api"
 	"nyala/connector/export/place"
@@ -81,7 +80,7 @@ func (r *round) inspect(ctx context.Context, period span) (content, error) {
 
 	for _, name := range names {
 		switch {
-		case strings.HasPrefix(name, "."): // readers skip it: a file in progress, or Hadoop's checksums
+		case isHidden(name):
 		case r.isOwnFile(name):
 			found.files[name] = true
 		case name != markerName:

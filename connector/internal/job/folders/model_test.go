@@ -248,8 +248,9 @@ func on(fsys vfs.FS) place.Place { return must(place.Open("/lake/events", place.
 func (w *world) options(fsys vfs.FS) Options {
 	return Options{
 		Source: &source{live: w}, Export: w.export, Place: on(fsys), DueBelow: w.dueBelow, Progress: func() {},
-		Probe: func(context.Context) error { return nil },
-		Check: func(string, int64) error { return nil },
+		CreateTemp: func() (vfs.File, error) { return vfs.NewMem().Create("temp") },
+		Probe:      func(context.Context) error { return nil },
+		Check:      func(string, int64) error { return nil },
 		Note: func(_ context.Context, _ *export.Snapshot, s State) error {
 			w.noted = s
 			return nil

@@ -181,6 +181,8 @@ func (r *round) needsRewrite(f *folder) bool {
 		return r.purge != nil && !r.canFilter(f)
 	case r.Eager || r.purge != nil || f.Start < r.DueBelow:
 		return true
+	case f.Outdated: // meanwhile, a reader of all folders would misread some
+		return true
 	}
 
 	now := r.snapshot.Timestamp

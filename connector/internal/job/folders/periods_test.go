@@ -212,7 +212,7 @@ func TestRunWithoutChangesReadsNoSleepingTablet(t *testing.T) {
 	clear(w.readRanges)
 	disk := &countingFS{FS: w.disk}
 	must(Export(t.Context(), w.options(disk)))
-	if len(w.readRanges) != 1 || !w.readRanges[midnight] || disk.calls > 3 {
+	if len(w.readRanges) != 1 || !w.readRanges[midnight] || disk.calls > 3+recentFolders {
 		t.Errorf("it has read the ranges %v, with %d requests", w.readRanges, disk.calls)
 	}
 
@@ -252,6 +252,33 @@ func TestFolderOfAnotherProgramIsRejected(t *testing.T) {
 			t.Errorf("%s: after the remedy, got %+v", name, done)
 		}
 	}
+}
+
+func TestProgramThatWritesAfterNyalaIsReportedUntilItsFilesAreGone(t *testing.T) {
+	w := newWorld(t)
+	w.export.IgnoreChanges = true
+	w.write(midnight+9*hour, 0, 10)
+	w.run()
+	foreign := []string{"dt=2027-01-04/hr=09/part-00000-c000.snappy.parquet", "dt=2027-01-04/hr=09/_SUCCESS"}
+	for _, name := range foreign {
+		if err := on(w.disk).Put(t.Context(), name, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, name := range foreign {
+		_, err := w.try()
+		wantError(t, err, "readers may find rows twice")
+		_, _, err = Purge(t.Context(), w.options(w.disk), w.selection("id = 100", false))
+		wantError(t, err, "readers may find rows twice")
+
+		w.now += 5 * hour
+		if err := w.disk.Remove("/lake/events/" + name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.run()
+	w.wantTable()
 }
 
 func TestDestinationKeepsItsTableAndItsFolders(t *testing.T) {
@@ -299,6 +326,10 @@ func TestFoldersFollowColumns(t *testing.T) {
 		{"a renamed column", func() { w.alter(func(s *schema.Schema) { s.Columns[2].Name = "words" }) }, 1010},
 		{"other options", func() { w.export.Int96, w.export.Snappy = true, true }, 1010},
 		{"more buckets", func() { w.rebuild(func(s *schema.Schema) { s.Buckets = 7 }) }, 1010},
+		{"a renamed key and a rebuild", func() {
+			w.alter(func(s *schema.Schema) { s.Columns[0].Name = "event_id" })
+			w.rebuild(func(*schema.Schema) {})
+		}, 1010},
 		{"another hash", func() { w.rebuild(func(s *schema.Schema) { s.Hash = []int{1, 0} }) }, 1010},
 	} {
 		step.change()
@@ -306,6 +337,16 @@ func TestFoldersFollowColumns(t *testing.T) {
 			t.Errorf("%s: got %d rows written, want %d", step.what, done.WrittenRows, step.written)
 		}
 		w.wantTable()
+	}
+}
+
+func TestRenamedColumnDoesNotWait(t *testing.T) {
+	w := newWorld(t)
+	w.write(midnight-100*day, 0, 10)
+	w.run()
+	w.alter(func(s *schema.Schema) { s.Columns[2].Name = "words" })
+	if done := w.run(); done.WrittenRows != 10 {
+		t.Errorf("got %+v", done)
 	}
 }
 

@@ -94,13 +94,20 @@ func (r *round) differsFromTable(f *folder) bool {
 
 // canFilter reports whether filtering a folder's files removes all that the purge must erase.
 func (r *round) canFilter(f *folder) bool {
-	mayHaveEarlierVersions := r.purge.ByValue && (f.Lacks > 0 || !r.index.hasPeriods())
-	return !mayHaveEarlierVersions && r.index.Layouts[f.Layout].hasColumns(r.purge.Columns, r.snapshot)
+	// The changes around a rebuild are not counted, and a folder that the table has dropped has none.
+	isStale := f.Lacks > 0 || (f.Outdated && f.End > r.index.KeptFrom)
+	mayHaveEarlierVersions := r.purge.ByValue && (isStale || !r.index.hasPeriods())
+	return !mayHaveEarlierVersions && r.searchedColumns(f) != nil
+}
+
+// searchedColumns returns the columns of a folder that the purge tests, or nil if it lacks one.
+func (r *round) searchedColumns(f *folder) []schema.Column {
+	return r.index.Layouts[f.Layout].findColumns(r.purge.Columns, r.snapshot)
 }
 
 // filterFolders removes the selected rows from the files of some folders.
 func (r *round) filterFolders(ctx context.Context, mayHaveRows func(*folder) bool) (outOfReach []string, _ error) {
-	var unreadable, partial []*folder
+	var unreadable, partial, shared []*folder
 	selected := map[int64][]int{} // the files with such rows, by folder
 
 	r.meter.Step("searching the folders")
@@ -112,11 +119,14 @@ func (r *round) filterFolders(ctx context.Context, mayHaveRows func(*folder) boo
 		if err != nil {
 			return nil, err
 		}
+		if found.foreign != "" {
+			shared = append(shared, f)
+		}
 		if len(found.files) == 0 { // its owner has removed it
 			continue
 		}
 
-		if !r.index.Layouts[f.Layout].hasColumns(r.purge.Columns, r.snapshot) {
+		if r.searchedColumns(f) == nil {
 			unreadable = append(unreadable, f)
 			continue
 		}
@@ -131,9 +141,11 @@ func (r *round) filterFolders(ctx context.Context, mayHaveRows func(*folder) boo
 	if err := r.filterFiles(ctx, selected); err != nil {
 		return nil, err
 	}
+	if len(shared) > 0 {
+		outOfReach = append(outOfReach, "the files of another program in "+r.nameFolders(shared))
+	}
 	if len(unreadable) > 0 {
-		outOfReach = append(outOfReach, r.nameFolders(unreadable)+
-			", because the files lack a column of the condition, or have the columns from before a rebuild")
+		outOfReach = append(outOfReach, r.nameFolders(unreadable)+", because the files lack a column of the condition")
 	}
 	if len(partial) > 0 {
 		outOfReach = append(outOfReach, "earlier versions of the rows that do not match the condition, in "+r.nameFolders(partial)+
@@ -174,7 +186,11 @@ func (r *round) selectedRows(ctx context.Context, f *folder, number int) (positi
 	}
 
 	var read int64
-	err := r.readFile(ctx, f, number, r.purge.Columns, func(b *batch.Batch) error {
+	err := r.readFile(ctx, f, number, r.searchedColumns(f), func(b *batch.Batch) error {
+		for i, c := range r.purge.Columns {
+			b.Columns[i].ID = c.ID
+		}
+
 		bitmap := r.purge.Rows(b)
 		for row := range b.Rows {
 			if bitmap[row/64]>>(row%64)&1 != 0 {

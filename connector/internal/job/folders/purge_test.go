@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"nyala/connector/internal/folderstest"
 	"nyala/store/schema"
 )
 
@@ -75,14 +76,25 @@ func TestPurgeReachesOlderCopies(t *testing.T) {
 	w.run()
 	want := without(w.folders().Rows(), "7")
 
+	w.write(midnight, 200, 400) // the newest copy must not get these rows
 	outOfReach := w.purge(7, 8)
 	if all := w.folders(); outOfReach != "" || all.Check() != nil || !slices.Equal(all.Rows(), want) {
 		t.Errorf("got %q, and %d rows, want %d", outOfReach, len(all.Rows()), len(want))
 	}
 
 	_, notes, err := Purge(t.Context(), w.options(w.disk), w.selection("text = 'x'", true))
-	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "earlier versions") || !strings.Contains(notes[0], "2027/01/04") {
+	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "earlier versions") || !strings.Contains(notes[0], "2 folders") {
 		t.Errorf("got %q, %v", notes, err)
+	}
+}
+
+func TestPurgeNamesTheFilesOfAnotherProgram(t *testing.T) {
+	w, _ := newWorldWithDroppedDays(t)
+	if err := on(w.disk).Put(t.Context(), "dt=2026-12-31/copy.parquet", nil); err != nil {
+		t.Fatal(err)
+	}
+	if got := w.purge(7, 8); got != "the files of another program in the folder /lake/events/dt=2026-12-31" {
+		t.Errorf("got %q", got)
 	}
 }
 
@@ -98,7 +110,23 @@ func TestPurgeNamesTheFoldersThatItCannotSearch(t *testing.T) {
 
 	w, _ = newWorldWithDroppedDays(t)
 	w.rebuild(func(*schema.Schema) {})
-	if got := w.purge(7, 8); !strings.Contains(got, "3 folders of /lake/events, from dt=2026-12-31 to dt=2027-01-02") {
-		t.Errorf("got %q", got)
+	w.alter(func(s *schema.Schema) { s.Columns[2].Name = "words" })
+	_, notes, err := Purge(t.Context(), w.options(w.disk), w.selection("words = 'x'", true))
+	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "3 folders of /lake/events, from dt=2026-12-31 to dt=2027-01-02") {
+		t.Errorf("got %q, %v", notes, err)
+	}
+}
+
+func TestPurgeReachesFoldersFromBeforeARebuild(t *testing.T) {
+	w, _ := newWorldWithDroppedDays(t)
+	oldColumns := w.schema.Columns
+	oldest := func() *folderstest.Folder {
+		return must(folderstest.Read(t.Context(), on(w.disk), oldColumns))["dt=2026-12-31"]
+	}
+	want := without(oldest().Rows, "7")
+
+	w.rebuild(func(*schema.Schema) {})
+	if outOfReach := w.purge(7, 8); outOfReach != "" || oldest().Check() != nil || !slices.Equal(oldest().Rows, want) {
+		t.Errorf("got %q, and %d rows, want %d", outOfReach, len(oldest().Rows), len(want))
 	}
 }

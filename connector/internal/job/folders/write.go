@@ -69,6 +69,9 @@ func (r *round) keepsRows(f *folder) bool { return f.Start < r.index.KeptFrom &&
 func (r *round) checkContent(f *folder, found content) error {
 	dir := r.Place.URI(r.calendar.folderOf(f.span))
 	switch {
+	case found.foreign != "" && len(found.files) > 0:
+		return fmt.Errorf("another program has written %q beside Nyala's files in %s, so readers may find rows twice: "+
+			"stop that program, and remove its files", found.foreign, dir)
 	case found.foreign != "" && r.index.hasPeriods():
 		return fmt.Errorf("another program has written %q in %s: if that is the ETL which Nyala replaces, set start to the first period "+
 			"that it does not write; otherwise remove the file", found.foreign, dir)
@@ -90,26 +93,22 @@ func (r *round) chooseSpread(ctx context.Context, t *task) (spread, error) {
 		return newSpread(r.snapshot.Schema, 1, 1), nil
 	}
 
-	// A backlog of small folders needs only one sample.
-	const safety = 16
-	if r.rowBytes == 0 || r.rowBytes*float64(t.rows)*safety > float64(r.Export.FileBytes) {
-		if err := r.sample(ctx, t); err != nil {
-			return spread{}, err
-		}
+	rowBytes, err := r.sample(ctx, t)
+	if err != nil {
+		return spread{}, err
 	}
-
-	files := int(r.rowBytes*float64(t.rows)/float64(r.Export.FileBytes)) + 1
+	files := int(rowBytes*float64(t.rows)/float64(r.Export.FileBytes)) + 1
 	return newSpread(r.snapshot.Schema, t.tablets[0].buckets, files), nil
 }
 
 var errSampled = errors.New("the sample is complete")
 
-// sample sets r.rowBytes.
-func (r *round) sample(ctx context.Context, t *task) error {
+// sample returns the encoded size of a row.
+func (r *round) sample(ctx context.Context, t *task) (float64, error) {
 	l := r.index.Layouts[r.index.Current]
 	out, err := parquetout.NewWriter(io.Discard, l.Columns, l.writerOptions(r.groupBytes()))
 	if err != nil {
-		return err
+		return 0, err
 	}
 
 	for _, tablet := range t.tablets {
@@ -122,13 +121,12 @@ func (r *round) sample(ctx context.Context, t *task) error {
 		if errors.Is(err, errSampled) {
 			break
 		} else if err != nil {
-			return err
+			return 0, err
 		}
 	}
 
 	info, err := out.Finish()
-	r.rowBytes = float64(info.Size) / float64(max(out.Rows(), 1))
-	return err
+	return float64(info.Size) / float64(max(out.Rows(), 1)), err
 }
 
 // write replaces the files of a folder that differ from the table, and then its marker.
