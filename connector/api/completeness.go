@@ -21,6 +21,11 @@ type ExportCompleteness struct {
 	CompleteThrough Instant `json:"complete_through,omitempty"`
 	State           string  `json:"state,omitempty"`  // as in Export; only with explain=true
 	Reason          string  `json:"reason,omitempty"` // likewise
+
+	// ByPeriod is set for Parquet folders with by. A period is published once the table is complete through
+	// its end plus WaitSeconds.
+	ByPeriod    bool    `json:"by_period,omitempty"`
+	WaitSeconds float64 `json:"wait_seconds,omitempty"`
 }
 
 // Hold is why the time through which a table is complete is unknown, or does not advance.

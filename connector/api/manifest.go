@@ -184,4 +184,7 @@ type ExportFolders struct {
 	AwaitingRewrite int64 `json:"awaiting_rewrite"`
 	// LackingChanges is a lower bound of the late rows, updates and deletes that the folders lack.
 	LackingChanges int64 `json:"lacking_changes"`
+	// SkippedRows are in a period that gets no folder, because retention had dropped a part of it when the
+	// export was added.
+	SkippedRows int64 `json:"skipped_rows,omitempty"`
 }

@@ -334,5 +334,8 @@ func (p *page) folders(to string, f *api.ExportFolders) {
 	if f.AwaitingRewrite > 0 {
 		text += fmt.Sprintf("; %s will be rewritten", count(f.AwaitingRewrite))
 	}
+	if f.SkippedRows > 0 {
+		text += "; it skips " + plural(f.SkippedRows, "row") + " of an older period, which retention had partly dropped"
+	}
 	p.sentence(text)
 }

@@ -254,6 +254,9 @@ func reasonToWait(through api.Instant, got *api.Completeness, export *api.Export
 		return "the export is running"
 	case got.HeldBy != nil: // an export of whole periods needs a later time of its table
 		return got.HeldBy.String()
+	case export.ByPeriod:
+		return fmt.Sprintf("its period is not published yet, which happens %s after the period's end, from the export's start on",
+			time.Duration(export.WaitSeconds*float64(time.Second)))
 	}
 	return fmt.Sprintf("the table is complete, and the export runs every %s", time.Duration(export.EverySeconds*float64(time.Second)))
 }

@@ -82,6 +82,7 @@ func TestWaitNamesTheStepThatIsMissing(t *testing.T) {
 		"has not come yet":          reasonToWait(onJanuary4(13, 0), &got, nil),
 		"has not caught up":         reasonToWait(onJanuary4(12, 0), &got, &api.ExportCompleteness{}),
 		"the export is running":     reasonToWait(onJanuary4(11, 0), &got, &api.ExportCompleteness{State: api.ExportRunning}),
+		"10m0s after the period's":  reasonToWait(onJanuary4(11, 0), &got, &api.ExportCompleteness{ByPeriod: true, WaitSeconds: 600}),
 		"the export runs every 10m": reasonToWait(onJanuary4(11, 0), &got, &api.ExportCompleteness{EverySeconds: 600}),
 	} {
 		if !strings.Contains(reason, want) {

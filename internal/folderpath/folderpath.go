@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -29,12 +30,17 @@ func (u Unit) String() string { return [...]string{Month: "month", Day: "day", H
 // Placeholders are ordered from the year to the hour, so a path of unit u has those up to index u.
 var Placeholders = []string{"{yyyy}", "{MM}", "{dd}", "{HH}"}
 
+// Padded replaces the placeholders without a leading zero, {M}, {d} and {H}, by those with one.
+var Padded = strings.NewReplacer("{M}", "{MM}", "{d}", "{dd}", "{H}", "{HH}").Replace
+
 // lengthMax leaves room for a destination and a file name within S3's keys of 1,024 bytes.
 const lengthMax = 200
 
 var (
 	inBraces = regexp.MustCompile(`\{[^{}]*\}`)
 	unsafe   = regexp.MustCompile(`[^A-Za-z0-9_=./-]`)
+	// runTogether matches a number of varying length that is next to another, as in {M}{d}.
+	runTogether = regexp.MustCompile(`\{[MdH]\}[0-9{]|[0-9}]\{[MdH]\}`)
 )
 
 // Template is a valid path.
@@ -50,9 +56,12 @@ func Parse(text string) (Template, error) {
 		return Template{}, fmt.Errorf("got %d bytes, want at most %d", len(text), lengthMax)
 	}
 
-	unit, err := unitOf(text)
+	unit, err := unitOf(Padded(text))
 	if err != nil {
 		return Template{}, err
+	}
+	if runTogether.MatchString(text) {
+		return Template{}, errors.New("{M}, {d} and {H} must not touch another number, because two periods could then share a folder")
 	}
 
 	t := Template{text: text, unit: unit}
@@ -72,7 +81,8 @@ func unitOf(text string) (Unit, error) {
 	for _, found := range inBraces.FindAllString(text, -1) {
 		i := slices.Index(Placeholders, found)
 		if i < 0 {
-			return 0, fmt.Errorf("got the placeholder %q, want {yyyy}, {MM} (the month), {dd} or {HH}", found)
+			return 0, fmt.Errorf("got the placeholder %q, want {yyyy}, {MM} (the month), {dd} or {HH}, or {M}, {d} or {H} without a leading zero",
+				found)
 		}
 		unit = max(unit, Unit(i))
 	}
@@ -133,6 +143,7 @@ func (t Template) Folder(at time.Time) string { return Fill(t.text, at) }
 func Fill(text string, at time.Time) string {
 	return strings.NewReplacer(
 		"{yyyy}", at.Format("2006"), "{MM}", at.Format("01"), "{dd}", at.Format("02"), "{HH}", at.Format("15"),
+		"{M}", at.Format("1"), "{d}", at.Format("2"), "{H}", strconv.Itoa(at.Hour()),
 	).Replace(text)
 }
 

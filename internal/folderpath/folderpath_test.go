@@ -16,6 +16,7 @@ func TestPathsNameTheirFolders(t *testing.T) {
 	}{
 		{"dt={yyyy}-{MM}-{dd}/hr={HH}", "dt=2027-01-04/hr=09", Hour},
 		{" v2/{yyyy}/{MM}/{dd}/ ", "v2/2027/01/04", Day},
+		{"year={yyyy}/month={M}/day={d}/hour={H}", "year=2027/month=1/day=4/hour=9", Hour},
 		{"source=web/month={yyyy}{MM}", "source=web/month=202701", Month},
 	} {
 		template, err := Parse(c.path)
@@ -41,6 +42,7 @@ func TestWrongPathsAreRejected(t *testing.T) {
 		`a\{yyyy}-{MM}`:            "character",
 		"_tmp/{yyyy}-{MM}":         "skip it",
 		"/lake/{yyyy}-{MM}":        "relative",
+		"{yyyy}-{M}{d}":            "another number",
 		"{yyyy}//{MM}":             "two in a row",
 		"dt={yyyy}/DT={MM}":        "twice",
 		"={yyyy}-{MM}":             "NAME=VALUE",

@@ -115,8 +115,10 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 		if s.Note == nil {
 			return nil
 		}
+
+		// A range that has become due during the run waits for the next one, which lists its folders.
 		return s.Note(ctx, of, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: state.ID,
-			At: catalog.Micros(state.At), Archive: isArchive, Below: state.FinalBelow})
+			At: catalog.Micros(state.At), Archive: isArchive, Below: min(state.FinalBelow, o.DueBelow)})
 	}
 	return o, nil
 }

@@ -108,7 +108,7 @@ type setting struct{ key, value string }
 func projectionOf(p folderpath.Partition) ([]setting, error) {
 	var has []string
 	for _, placeholder := range folderpath.Placeholders {
-		if strings.Contains(p.Value, placeholder) {
+		if strings.Contains(folderpath.Padded(p.Value), placeholder) {
 			has = append(has, placeholder)
 		}
 	}
@@ -135,7 +135,7 @@ func projectionOf(p folderpath.Partition) ([]setting, error) {
 func valuesOf(value string) (values []string) {
 	for i := range 31 {
 		at := time.Date(2000, time.January, 1+i, i%24, 0, 0, 0, time.UTC)
-		if strings.Contains(value, "{MM}") {
+		if strings.Contains(folderpath.Padded(value), "{MM}") {
 			at = firstProjected.AddDate(0, i%12, 0)
 		}
 		values = append(values, folderpath.Fill(value, at))

@@ -53,7 +53,7 @@ func (s *Service) getCompleteness(w http.ResponseWriter, r *http.Request) error 
 		if e.Table == name {
 			duty, _ := view.Duty(catalog.DutyID{Kind: catalog.DutyExport, Subject: e.Location()})
 			out.Exports = append(out.Exports, api.ExportCompleteness{To: e.To, Location: e.Location(), EverySeconds: e.Every.Seconds(),
-				CompleteThrough: api.Instant(duty.Delivery.ThroughOf(t))})
+				CompleteThrough: api.Instant(duty.Delivery.ThroughOf(t)), ByPeriod: e.By != "", WaitSeconds: e.Wait.Seconds()})
 		}
 	}
 	if explained {

@@ -285,7 +285,7 @@ func (r *round) followRetention() error {
 // writeDueFolders marks the due folders in the index, and writes them.
 func (r *round) writeDueFolders(ctx context.Context) error {
 	r.meter.Step("looking for changes")
-	if err := r.watchRecentFolders(ctx); err != nil {
+	if err := r.watchFolders(ctx); err != nil {
 		return err
 	}
 

@@ -221,7 +221,12 @@ func (r *round) describePeriods(out *Result) {
 	}
 	if r.Export.Start.IsZero() && tableThrough != 0 { // the older periods without rows need no marker
 		ready := r.calendar.periodOf(tableThrough - r.Export.Wait.Microseconds()).Start
-		out.CompleteThrough = max(out.CompleteThrough, api.Instant(min(ready, unpublished[0].Start)))
+		if through := min(ready, unpublished[0].Start); through > r.followedFrom {
+			out.CompleteThrough = max(out.CompleteThrough, api.Instant(through))
+		}
+	}
+	if r.Export.Start.IsZero() {
+		out.Folders.SkippedRows = r.rowsBefore(r.followedFrom)
 	}
 
 	// The export is as far behind as its oldest period that should have been written.
@@ -241,4 +246,16 @@ func (r *round) describePeriods(out *Result) {
 	if tableThrough == 0 { // the result has no times, so another run follows as soon as it can have them
 		out.NextDue = 1
 	}
+}
+
+// rowsBefore counts the table's rows in the periods that start before a time.
+func (r *round) rowsBefore(at int64) (rows int64) {
+	for _, t := range r.index.Tablets {
+		for start, count := range t.Rows {
+			if start < at {
+				rows += count
+			}
+		}
+	}
+	return rows
 }

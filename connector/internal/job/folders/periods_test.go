@@ -404,6 +404,27 @@ func TestRetentionWaitsForFinalRows(t *testing.T) {
 	wantError(t, err, "lacks a file with rows that the table has dropped")
 }
 
+func TestLostFileIsWrittenAgainBeforeItsRangeIsDropped(t *testing.T) {
+	w := newWorld(t)
+	for at := midnight - day; at < midnight; at += 4 * hour {
+		w.write(at, 0, 10)
+	}
+	w.run()
+	remove := func(folder string, names ...string) {
+		for _, name := range append(names, w.folders()[folder].Files[0].Path) {
+			must(0, w.disk.Remove("/lake/events/"+folder+"/"+name))
+		}
+	}
+	remove("dt=2027-01-03/hr=00")
+	remove("dt=2027-01-03/hr=04", markerName) // as its owner would
+
+	w.dueBelow = midnight
+	w.run()
+	if all := w.folders(); all.Check() != nil || len(all) != 5 || len(all.Rows()) != 50 {
+		t.Errorf("got %v, %v", all.Names(), all.Check())
+	}
+}
+
 func TestPeriodWithDroppedRowsGetsNoMarker(t *testing.T) {
 	w := newWorld(t)
 	w.export.Path, w.export.TimeZone = "dt={yyyy}-{MM}-{dd}", "Europe/Berlin"
@@ -411,6 +432,12 @@ func TestPeriodWithDroppedRowsGetsNoMarker(t *testing.T) {
 		w.write(at-minute, 0, 10)
 	}
 	w.drop(midnight - 2*day)
+	w.paused = midnight - day
+	if done := w.run(); done.CompleteThrough != 0 || done.Folders.SkippedRows != 30 {
+		t.Errorf("got %+v, %+v", done, done.Folders)
+	}
+
+	w.paused = 0
 	w.run()
 	if got := w.folders().Names(); !slices.Equal(got, []string{"dt=2027-01-03"}) {
 		t.Errorf("got %v", got)
