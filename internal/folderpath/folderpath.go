@@ -81,8 +81,7 @@ func unitOf(text string) (Unit, error) {
 	for _, found := range inBraces.FindAllString(text, -1) {
 		i := slices.Index(Placeholders, found)
 		if i < 0 {
-			return 0, fmt.Errorf("got the placeholder %q, want {yyyy}, {MM} (the month), {dd} or {HH}, or {M}, {d} or {H} without a leading zero",
-				found)
+			return 0, fmt.Errorf("got the placeholder %q, want {yyyy}, {MM} (the month), {dd}, {HH}, {M}, {d} or {H}", found)
 		}
 		unit = max(unit, Unit(i))
 	}

@@ -47,6 +47,8 @@ type Options struct {
 	Known       catalog.Export // read from the catalog before the call
 	// Frozen treats all rows as archived, and adds none. It is for the purge of a former archive.
 	Frozen bool
+	// CheckNew, unless nil, may reject a destination that has no export yet.
+	CheckNew func(context.Context) error
 	// Note records the commit in the cluster's catalog. An error has the same effect as that of Committed.
 	Note func(ctx context.Context, s *export.Snapshot, uuid string) error
 	// Committed is called with the URI of the new metadata file. After an error, the export fails and
@@ -156,6 +158,11 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	}
 	if err := checkArchive(a.Table, a.Known, &a.table); err != nil {
 		return err
+	}
+	if a.last.Number == 0 && a.CheckNew != nil {
+		if err := a.CheckNew(ctx); err != nil {
+			return err
+		}
 	}
 	if a.snapshot, err = a.Source.Snapshot(ctx, a.Table, 0); err != nil {
 		return err

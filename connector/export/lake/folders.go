@@ -5,7 +5,10 @@ package lake
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"path"
+	"strings"
 	"time"
 
 	"nyala/configs"
@@ -100,6 +103,12 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 	}
 
 	o.Probe = func(ctx context.Context) error {
+		for _, dir := range []string{"", table} {
+			if _, err := place.Read(ctx, p, path.Join(dir, claimName)); err == nil {
+				return mixedFormats(p.URI(dir), "an Iceberg export")
+			}
+		}
+
 		to, options, err := s.destinationOf(j)
 		if err != nil {
 			return err
@@ -121,6 +130,32 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 			At: catalog.Micros(state.At), Archive: isArchive, Below: min(state.FinalBelow, o.DueBelow)})
 	}
 	return o, nil
+}
+
+// checkOutsideFolders rejects a new Iceberg export in the destination of former Parquet folders. A node
+// may lack the right to list the directory above the table, so an error is not a reason to reject it.
+func (s *Scheduler) checkOutsideFolders(ctx context.Context, j *job) error {
+	location, o, err := s.destinationOf(j)
+	if err != nil {
+		return err
+	}
+
+	for _, to := range []string{location, location[:max(0, strings.LastIndex(location, "/"))]} {
+		p, err := place.Open(to, o)
+		if err != nil {
+			continue
+		}
+		found, _ := folders.Exists(ctx, p)
+		p.Close()
+		if found {
+			return mixedFormats(to, "an export with format: parquet")
+		}
+	}
+	return nil
+}
+
+func mixedFormats(location, what string) error {
+	return fmt.Errorf("%s has the files of %s, and readers would find the rows of both: export to another destination", location, what)
 }
 
 // hasFolders reports whether an export has format: parquet. Only its destination tells that of a former one.

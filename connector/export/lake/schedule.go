@@ -314,6 +314,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 	done, err := Export(ctx, Options{
 		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
 		Known: known, Frozen: frozen, TextUUID: j.TextUUID, TabletEncodings: s.HasOldNodes != nil && s.HasOldNodes(),
+		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
 		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) error {
 			if s.Note == nil {
 				return nil

@@ -233,6 +233,18 @@ func TestEmptyDestinationStartsOverOnlyAfterARelease(t *testing.T) {
 	})
 }
 
+func TestFormatsDoNotShareADirectoryOneAfterTheOther(t *testing.T) {
+	const iceberg = "{table: events, to: " + foldersTo + "}"
+	for first, second := range map[string]string{hourlyFolders: iceberg, iceberg: hourlyFolders} {
+		withFolders(t, 1, "every: 1d, ahead: 0", first, func(c foldersCluster) {
+			c.AwaitExport("n1", time.Now().Add(-time.Minute))
+			definition, _, _ := strings.Cut(c.Config.StoredDefinition(), "exports:")
+			c.Apply(clustertest.Replacing(definition + "exports: [" + second + "]"))
+			c.AwaitThat("the export fails", func() bool { return strings.Contains(c.export().Reason, "the rows of both") })
+		})
+	}
+}
+
 func TestFullCopyWaitsForItsTable(t *testing.T) {
 	const copies = "{table: events, format: parquet, to: " + foldersTo + ", time_zone: '-00:02', keep: 1m}"
 	withFolders(t, 1, "every: 1d, ahead: 0", copies, func(c foldersCluster) {

@@ -77,8 +77,8 @@ func checkStatus(s *status.Builder) {
 		}
 		for _, location := range s.View.AwaitedArchives(t, s.Wanted.Archives[t.Name]...) {
 			s.WarnOf(status.OfTable(t.Name),
-				"table %s: retention is held for the archive in %s, which is not in the definition: add an export with "+
-					"keep_dropped, or run nyala table release-archive %[1]s %[2]s", t.Name, location)
+				"table %s: retention is held for the archive in %s, which is not in the definition: add that export "+
+					"again as it was, or run nyala table release-archive %[1]s %[2]s", t.Name, location)
 		}
 	}
 	for _, wanted := range s.Config.Exports {

@@ -85,21 +85,19 @@ func (l *layout) outdates(older *layout, s *export.Snapshot) bool {
 // their values.
 func (l *layout) findColumns(columns []schema.Column, s *export.Snapshot) (found []schema.Column) {
 	for _, c := range columns {
-		// Older rows have the default of a column that was added later.
-		if l.FirstSchema == s.FirstSchema {
-			if c.Since <= l.Schema && !slices.ContainsFunc(l.Columns, func(o schema.Column) bool { return o.ID == c.ID }) {
-				return nil
-			}
-			found = append(found, c)
-			continue
-		}
+		hasID := slices.ContainsFunc(l.Columns, func(o schema.Column) bool { return o.ID == c.ID })
+		namesake := slices.IndexFunc(l.Columns, func(o schema.Column) bool { return o.Name == c.Name })
+		isAddedLater := l.FirstSchema == s.FirstSchema && c.Since > l.Schema
 
-		// Only its name connects a column to that before a rebuild. Nested values contain the old ids.
-		i := slices.IndexFunc(l.Columns, func(o schema.Column) bool { return o.Name == c.Name && o.Type == c.Type })
-		if i < 0 || c.Type.Nested() {
+		switch {
+		case hasID, isAddedLater && namesake < 0: // older rows have the default of an added column
+			found = append(found, c)
+		case namesake >= 0 && l.Columns[namesake].Type == c.Type && !c.Type.Nested():
+			// It is from before a rebuild, or was dropped and added again. Readers know only its name.
+			found = append(found, l.Columns[namesake])
+		default:
 			return nil
 		}
-		found = append(found, l.Columns[i])
 	}
 	return found
 }

@@ -130,3 +130,18 @@ func TestPurgeReachesFoldersFromBeforeARebuild(t *testing.T) {
 		t.Errorf("got %q, and %d rows, want %d", outOfReach, len(oldest().Rows), len(want))
 	}
 }
+
+func TestPurgeSearchesAColumnWhoseNameIsReused(t *testing.T) {
+	w, dropped := newWorldWithDroppedDays(t)
+	oldColumns, text := w.schema.Columns, strings.Split(dropped[0], "|")[2]
+	w.alter(func(s *schema.Schema) {
+		s.Columns[2].ID = s.LastID() + 1
+		s.Columns[2].Since = s.Version
+	})
+
+	_, _, err := Purge(t.Context(), w.options(w.disk), w.selection("text = '"+text+"'", true))
+	rows := must(folderstest.Read(t.Context(), on(w.disk), oldColumns)).Rows()
+	if err != nil || slices.Contains(rows, dropped[0]) || !slices.Contains(rows, dropped[1]) {
+		t.Errorf("got %v, and %d rows", err, len(rows))
+	}
+}
