@@ -212,7 +212,7 @@ func TestRunWithoutChangesReadsNoSleepingTablet(t *testing.T) {
 	clear(w.readRanges)
 	disk := &countingFS{FS: w.disk}
 	must(Export(t.Context(), w.options(disk)))
-	if len(w.readRanges) != 1 || !w.readRanges[midnight] || disk.calls > 3+recentFolders {
+	if len(w.readRanges) != 1 || !w.readRanges[midnight] || disk.calls > 3+recentFolders+foldersInTurn {
 		t.Errorf("it has read the ranges %v, with %d requests", w.readRanges, disk.calls)
 	}
 
@@ -279,6 +279,23 @@ func TestProgramThatWritesAfterNyalaIsReportedUntilItsFilesAreGone(t *testing.T)
 	}
 	w.run()
 	w.wantTable()
+}
+
+func TestOldFoldersAreListedInTurn(t *testing.T) {
+	w := newWorld(t)
+	w.export.Every = 10 * time.Second
+	for at := midnight; at < w.now-hour; at += hour {
+		w.write(at, 0, 1)
+	}
+	w.run()
+	must(0, on(w.disk).Put(t.Context(), "dt=2027-01-04/hr=03/theirs.parquet", nil))
+
+	var err error
+	for range 10 / foldersInTurn {
+		w.now += w.export.Every.Microseconds()
+		_, err = w.try()
+	}
+	wantError(t, err, "theirs.parquet")
 }
 
 func TestDestinationKeepsItsTableAndItsFolders(t *testing.T) {

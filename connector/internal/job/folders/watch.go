@@ -1,6 +1,6 @@
 package folders
 
-// Looks again at the published folders in which damage is most likely, or would be final.
+// Looks again at published folders, because other programs can change them.
 
 import (
 	"context"
@@ -9,18 +9,25 @@ import (
 	"strings"
 )
 
-// recentFolders is how many of the newest folders each run lists. An ETL that still runs writes to each
-// folder in turn, usually within an hour or two after Nyala. Listing all would cost a request for each.
-const recentFolders = 3
+// Listing all folders would cost a request for each, so a run lists only a few.
+const (
+	// An ETL that still runs writes to each folder, usually within an hour or two after Nyala.
+	recentFolders = 3
+	// The others take turns.
+	foldersInTurn = 2
+)
 
-// watchFolders lists the newest folders, and those whose rows retention is about to drop. It marks a
-// folder as unfinished if it has lost or gained a file. So each later run inspects that folder, rejects
-// it while it has foreign files, and then writes it again.
+// watchFolders lists those folders, and all whose rows retention is about to drop. It marks a folder as
+// unfinished if it has lost or gained a file. So each later run inspects that folder, rejects it while it
+// has foreign files, and then writes it again.
 func (r *round) watchFolders(ctx context.Context) error {
-	all := slices.SortedFunc(maps.Values(r.index.Folders), compareFolders)
+	all := slices.DeleteFunc(slices.SortedFunc(maps.Values(r.index.Folders), compareFolders), r.isSealed)
+	turn := int(r.snapshot.Timestamp/r.Export.Every.Microseconds()) * foldersInTurn
+
 	for i, f := range all {
 		isRecent := i >= len(all)-recentFolders
-		if (!isRecent && f.Start >= r.DueBelow) || f.Writing || r.isSealed(f) || r.handled(f.span) {
+		isWatched := isRecent || (turn+i)%len(all) < foldersInTurn || f.Start < r.DueBelow
+		if !isWatched || f.Writing || r.handled(f.span) {
 			continue
 		}
 
