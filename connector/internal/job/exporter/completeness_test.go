@@ -15,6 +15,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/status"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
 )
@@ -139,6 +140,26 @@ func TestFailingExportStaysUnhealthyThroughARestart(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node restarts within a second, so the record must not be younger than what its writer has reported.
+func TestExportBecomesUnhealthyByItsRecord(t *testing.T) {
+	onceExported(t, 1, 2*time.Minute, func(c *clustertest.Cluster) {
+		time.Sleep(700 * time.Millisecond)
+		c.Must(c.CallNode("n1", "POST", "/api/v1/exports", nil, new([]api.Export)))
+		c.Shared.Add(vfs.Rule{Op: vfs.OpList, Err: errors.New("the disk is broken")})
+
+		time.Sleep(time.Until(nextMultiple(2 * time.Minute).Add(status.FailingLimit - 3*time.Second)))
+		for i := 0; i < 60 && c.Nodes["n1"].Cluster.Status(c.T.Context()).Healthy; i++ {
+			time.Sleep(100 * time.Millisecond)
+		}
+
+		duty, _ := c.Nodes["n1"].Catalog.Snapshot().Duty(catalog.DutyID{Kind: catalog.DutyExport, Subject: "/lake/events"})
+		failing := time.Since(time.UnixMicro(int64(duty.Failure.Since)))
+		if failing < status.FailingLimit || failing > status.FailingLimit+time.Second {
+			c.T.Errorf("the cluster has become unhealthy %s after the recorded start of the failure", failing)
+		}
+	})
 }
 
 func TestTimeOfAnExportOutlastsItsWriter(t *testing.T) {

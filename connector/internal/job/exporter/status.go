@@ -94,14 +94,14 @@ func checkExport(s *status.Builder, wanted configs.Export) {
 	recorded, known := s.View.Duty(dutyOf(e.To))
 	recorded = recorded.After(deliveryOf(s.View, e))
 
-	// How long it has been failing, and why.
+	// How long it has been failing, and why. The record decides, so that a restart changes nothing.
 	var failing time.Duration
 	reason := e.Reason
 	if e.State == api.ExportFailed {
 		failing = max(exportOverdue(e, wanted.Every), failingFor(s, e))
 	}
 	if recorded.Failure.Since != 0 && !hasRecovered(e, recorded, s.Times.Timestamp) {
-		failing = max(failing, s.Since(recorded.Failure.Since))
+		failing = s.Since(recorded.Failure.Since)
 		if e.State != api.ExportFailed {
 			reason = recorded.Failure.Reason
 		}
