@@ -484,7 +484,9 @@ test("a token that may only read a table browses it, without a rejected request"
   const reader = await Window.open(origin);
   await reader.logIn(tokens.reader);
   reader.page.on("response", (r) => r.status() >= 400 && reader.faults.push(`${r.status()} from ${r.url()}`));
-  await reader.see(/^Tables Table Rows Size Tablets orders [\d,]+ [\d.]+ \w+ 1 Browse rows On the command line/);
+  await reader.see(
+    /^Tables Table Rows Size Tablets Complete through \(UTC\) orders [\d,]+ [\d.]+ \w+ 1 [\d-]+ [\d:]+ Browse rows On the command line/,
+  );
   assert.deepEqual(await reader.page.locator(".bar nav a").allInnerTexts(), ["Tables"]);
   assert.doesNotMatch(await reader.seeIn(".bar", "reader"), /tracking|Healthy|Degraded|Unknown/);
   await reader.inspect("reader-tables");
