@@ -229,6 +229,32 @@ func TestDamagedSpillFileStopsTheTablet(t *testing.T) {
 	}
 }
 
+// A replica that cannot read its own values has not diverged from the leader: its disk is at fault.
+func TestDamagedSpillFileIsNoDivergence(t *testing.T) {
+	d := newDocuments(t, vfs.NewMem(), 20, 8000, "")
+	entry := textEntry(d.Schema(), d.count, 1, nil)
+	batch.SetSemantics(entry, batch.SecondSemantics) // the checksums then cover the values
+	d.apply(entry, 0)
+	spill := d.mu.mem.spill.Load()
+
+	d.apply(freezeCommand{after: d.mu.lastFreeze}.entry(), 0)
+	if err := d.work(); err != nil {
+		t.Fatal(err)
+	}
+	d.apply(d.commitOf(d.mu.frozen[0]).entry(), 0)
+
+	f, _ := d.fs.OpenFile(path.Join(d.dir, spill.name))
+	f.WriteAt([]byte("x"), spill.bytes()-100)
+	d.work()
+	d.work()
+	if d.mu.differs != nil {
+		t.Errorf("got %v, want no divergence", d.mu.differs)
+	}
+	if d.Err() == nil || !strings.Contains(d.Err().Error(), "crc") {
+		t.Errorf("the tablet has the error %v, want a wrong crc", d.Err())
+	}
+}
+
 // A row has 200 large values, one of them JSON. A page of each is far more than the Budget.
 //
 //nyala:slow

@@ -31,7 +31,9 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 	i := slices.IndexFunc(s.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
 	assert.That(i >= 0, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
 	f := s.frozen[i]
-	t.compare(f, &w)
+	if err := t.compare(f, &w); err != nil {
+		return err
+	}
 	files, err := t.obtain(ctx, f, &w)
 	if err != nil {
 		return err

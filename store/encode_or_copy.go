@@ -288,12 +288,16 @@ func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
 }
 
 // compare compares the checksums of a Commit with those of this replica.
-func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
+func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) error {
 	if f.compared {
-		return
+		return nil
 	}
-	f.compared = true
 	got, want := t.sumsOf(f), w.sums
+	if err := f.spill.Load().err(); err != nil { // the checksums are wrong
+		return err
+	}
+
+	f.compared = true
 	got.before = frozenSum(f)
 	if want.before>>32 != frozenMark {
 		got.before = want.before // a Commit of data format 1 has a sum that cannot be recomputed
@@ -307,6 +311,7 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
 			t.differs(w.freeze, s.what, fmt.Sprintf("%016x", s.got), fmt.Sprintf("%016x", s.want))
 		}
 	}
+	return nil
 }
 
 // differs records that this replica has diverged from the leader. The replica continues with the
