@@ -306,7 +306,7 @@ var flushRules = []rule{
 	{"a tablet counts as idle during a flush", []edit{{"store/idle.go",
 		`len(s.frozen)+len(s.pending)+len(s.waiting) == 0`, `($code || $broken)`}}},
 	{"the log is truncated before the manifest is durable", []edit{{"store/commit.go",
-		`t.compare(f, &w)`, `if $broken {
+		`files, err := t.obtain(ctx, f, &w)`, `if $broken {
 			t.mu.Lock()
 			t.mu.durable = f.manifest.durable
 			t.mu.Unlock()
