@@ -35,7 +35,7 @@ exec cat
 `
 
 // replaceBetweenTasks holds a query up after its first task has opened the file. Spark divides a file
-// into splits, and the task of each split opens the file anew.
+// into splits, and the task of each split opens the file again.
 func (s *site) replaceBetweenTasks(t *testing.T, p *producer, lakes []*lake, hour time.Time) {
 	s.spark.Must(t, "set spark.sql.files.minPartitionNum = 8") // the default on eight cores
 	defer s.spark.Must(t, "reset spark.sql.files.minPartitionNum")

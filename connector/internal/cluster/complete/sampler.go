@@ -69,7 +69,7 @@ func (w *sampler) disconnect() {
 	}
 }
 
-// follow selects the connectors to sample. One whose input has changed starts anew.
+// follow selects the connectors to sample. One whose input has changed starts over.
 func (w *sampler) follow(view *catalog.Snapshot) {
 	before := w.followed
 	w.followed = nil

@@ -5,6 +5,7 @@ package complete
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -58,13 +59,12 @@ func (s *Service) Completeness() export.Completeness {
 // Through returns the time through which a table is complete by this node's catalog, or 0. It waits
 // for nothing.
 func (s *Service) Through(table string) int64 {
-	known, view := s.known(), s.Catalog.Snapshot()
+	through, view := s.Completeness(), s.Catalog.Snapshot()
 	t, exists := view.Table(table)
 	if !exists {
 		return 0
 	}
-	through, _ := known.through(view, t)
-	return int64(through)
+	return through(view, t)
 }
 
 // knowledge is what a node knows to be complete at one moment.
@@ -133,8 +133,6 @@ func inputOf(view *catalog.Snapshot, c *configs.Connector) (catalog.Input, *cata
 func (s *Service) report(out *api.Local) {
 	out.Holds = map[string]api.Hold{}
 	for _, holds := range s.holds.Range {
-		for connector, hold := range holds.(map[string]api.Hold) {
-			out.Holds[connector] = hold
-		}
+		maps.Copy(out.Holds, holds.(map[string]api.Hold))
 	}
 }
