@@ -126,7 +126,7 @@ func TestScrapesShareQueries(t *testing.T) {
 		for _, link := range clustertest.Links(from, to) {
 			c.Net.Partition(link[0], link[1])
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(15 * time.Second)                        // the bound for a broken link in docs/internals/replication.md
 		want(from, "healthy 0", `node_up{node="`+to+`"} 1`) // the link is broken, not the node
 
 		c.Isolate(leader, true)
