@@ -205,9 +205,31 @@ func TestRejectedConnectionIsNotAnExit(t *testing.T) {
 		if more := c.elections() - before; more > 0 {
 			t.Errorf("%v elections deposed a live leader", more)
 		}
-		c.Firewall("n1", "n3", false)
+	})
+}
+
+func TestNodeThatCannotDialIsQuarantined(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster) {
+		c.Firewall("n2", "n3", true)
 		time.Sleep(bound)
 		c.wantQuarantined("n2", codes.BrokenLink, "it cannot reach n3")
+	})
+}
+
+// Neither of two nodes can dial a third, which is therefore quarantined. When one link is repaired,
+// moving the verdict to the other end of the remaining link would move work for no gain.
+func TestVerdictStaysWhenOneOfTwoLinksIsRepaired(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster) {
+		c.Firewall("n1", "n3", true)
+		c.Firewall("n2", "n3", true)
+		time.Sleep(bound)
+		if c.Nodes["n3"].Ready() {
+			t.Fatal("n3 is ready, although no node can dial it")
+		}
+
+		c.Firewall("n1", "n3", false)
+		time.Sleep(bound)
+		c.wantQuarantined("n3", codes.BrokenLink, "n2 cannot reach it")
 	})
 }
 
