@@ -149,7 +149,10 @@ func (s *lifetimes) write(w timedWrite) {
 		}
 		return
 	}
-	if s.hasExpired(w.id) {
+
+	// An outdated write changes nothing. It leaves an expired row to the pass, which a dead letter may precede.
+	isOutdated := s.versioned() && w.version < s.keys[w.id].version
+	if s.hasExpired(w.id) && !isOutdated {
 		s.delete(w.id, true)
 		s.keys[w.id].deletedIn-- // before the dead letters of this turn
 	}
