@@ -75,6 +75,8 @@ func (t *Tablet) semanticsOf(kind batch.Kind) batch.Semantics {
 	switch o := &t.manager.options; {
 	case kind != batch.KindWrite && kind != batch.KindErase, !o.SecondSemantics():
 		return batch.FirstSemantics
+	case o.ThirdSemantics() && o.FourthSemantics():
+		return batch.FourthSemantics
 	case o.ThirdSemantics():
 		return batch.ThirdSemantics
 	case kind == batch.KindWrite:

@@ -238,8 +238,7 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		return row.exists
 	}
 	w := c.writes.Of(i, op, version.Int)
-	hasNoRowOrMarker := row.stored.rows == nil && row.last < 0
-	if c.deleted != nil && hasNoRowOrMarker && len(w.Cells) > 0 && batch.VersionOf(version.Int) < c.deleted[i] {
+	if len(w.Cells) > 0 && c.isBelowDeletedRow(row, i, version.Int) {
 		return false
 	}
 	c.keepTime(row, i, w)
@@ -262,6 +261,19 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		c.forgetForeign(versions.Deleted)
 	}
 	return changed || op == batch.Remember // which renews the marker
+}
+
+// isBelowDeletedRow reports whether row i of the entry is older than a row that was deleted without a marker.
+func (c *cellMerge) isBelowDeletedRow(row *mergedRow, i int, version int64) bool {
+	if c.deleted == nil || row.exists {
+		return false
+	}
+	// The earlier semantics take any marker of the key for that of the deleted row.
+	hasMarker := row.stored.rows != nil || row.last >= 0
+	if hasMarker && c.entry.Header.Semantics < batch.FourthSemantics {
+		return false
+	}
+	return batch.VersionOf(version) < c.deleted[i]
 }
 
 // isPartlyOutdated reports whether any cell that row i of the entry writes or deletes has a higher version.
@@ -313,7 +325,7 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		}
 		m.deletions.set(number, at)
 		if row.last == i && len(row.versions.Deleted) > 0 {
-			m.addMarker(number, x.hashes[i], at)
+			m.setPrevious(number, m.addMarker(number, x.hashes[i], at)) // for traceSearch.hasOwnMarker
 		}
 		if row.last == i && c.entry.Op(i) != batch.Remember {
 			x.deletes.note(at, keyDelete{hadRow: row.alive, marked: m.markers.rows.has(number)})

@@ -165,12 +165,16 @@ func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
 // deletedVersions returns, for each record of an entry, the version of its key's last row if that has been
 // deleted. It may leave out one that is not above the record's. It returns nil if the markers have all
 // such versions. It follows findOlder.
+//
+// With cell versions, it leaves out a row that has a marker. That marker has a version for each deleted
+// cell, and must not keep the other cells out.
 func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
 	if !t.needsDeletedVersions(p) {
 		return nil, nil
 	}
 	s := &t.mu.state
 	position, search := s.schema.VersionColumn(), traceSearch{Tablet: t, after: max(s.horizon, s.deletes.truncated)}
+	skipsMarked := s.schema.CellVersionsColumn() >= 0 && p.Header.Semantics >= batch.FourthSemantics
 	var highestOnDisk batch.Version
 	for _, d := range s.disks {
 		highestOnDisk = max(highestOnDisk, d.versionMax)
@@ -189,6 +193,11 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 			trace := trace
 			if mayBeOnDisk {
 				if err := search.onDisk(keys.At(i), &trace); err != nil {
+					return err
+				}
+			}
+			if skipsMarked && trace.rowDeleted != 0 {
+				if marked, err := search.hasOwnMarker(keys.At(i), &trace); marked || err != nil {
 					return err
 				}
 			}

@@ -86,6 +86,41 @@ func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, del
 	}
 }
 
+// hasOwnMarker reports whether the delete of a trace's row has left a marker, in a table with cell versions.
+func (s *traceSearch) hasOwnMarker(key []byte, trace *deleteTrace) (found bool, _ error) {
+	at := trace.rowDeleted
+	if trace.marked <= at {
+		return trace.marked == at, nil
+	}
+
+	// The key has been deleted again since, so its newest marker hides the answer.
+	found = s.mu.mem.hasMarkerAt(key, at)
+	for _, f := range s.mu.frozen {
+		found = found || f.hasMarkerAt(key, at)
+	}
+	for _, d := range s.mu.disks {
+		if found {
+			break
+		}
+		err := s.eachVersionIn(d, key, func(_ uint32, inserted, deleted Timestamp) {
+			found = found || (inserted == at && deleted == at)
+		})
+		if err != nil {
+			return false, fmt.Errorf("rowset %s: find a delete marker: %w", rowSetName(d.id), err)
+		}
+	}
+	return found, nil
+}
+
+// hasMarkerAt reports whether the entry with a timestamp has left a marker of a key's cells.
+func (m *memRowSet) hasMarkerAt(key []byte, at Timestamp) bool {
+	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
+	for row1 != 0 && m.markers.rows.at(row1-1) > at {
+		row1 = m.previousOf(row1 - 1)
+	}
+	return row1 != 0 && m.markers.rows.at(row1-1) == at
+}
+
 // lowestAdmitted returns an element of Deletes.Versions.
 func (s *traceSearch) lowestAdmitted(trace *deleteTrace) (version batch.Version, err error) {
 	if trace.alive {

@@ -70,8 +70,8 @@ type ManagerOptions struct {
 	// DeletionFiles and SplitCompactions report whether all nodes support deletion files, and
 	// compactions with several outputs. Nil means true.
 	DeletionFiles, SplitCompactions func() bool
-	// SecondSemantics and ThirdSemantics are the same for those of package batch.
-	SecondSemantics, ThirdSemantics func() bool
+	// SecondSemantics, ThirdSemantics and FourthSemantics are the same for those of package batch.
+	SecondSemantics, ThirdSemantics, FourthSemantics func() bool
 	// Format returns the format of a tablet's new files, which all nodes must support. Nil means
 	// DefaultFormat.
 	Format func(Spec) rowset.Format
@@ -116,7 +116,7 @@ func (o *ManagerOptions) fill() error {
 		o.Home = func(ID) string { return dir }
 	}
 	for _, supported := range []*func() bool{
-		&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics, &o.ThirdSemantics,
+		&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics, &o.ThirdSemantics, &o.FourthSemantics,
 	} {
 		if *supported == nil {
 			*supported = func() bool { return true }

@@ -36,15 +36,17 @@ type diskMarker struct {
 
 const diskMarkerBytes = 24
 
-func (m *memRowSet) addMarker(row uint32, hash uint64, at Timestamp) {
+// addMarker returns the row of the key's preceding marker plus one, or 0 if it has none.
+func (m *memRowSet) addMarker(row uint32, hash uint64, at Timestamp) (old1 uint32) {
 	index := &m.markers.newest
 	if index.slots == nil {
 		*index = newKeyIndex(0, nil)
 	}
 	index.reserve(1)
-	slot, _ := index.find(m.keys, hash, m.keys.At(int(row)))
+	slot, old1 := index.find(m.keys, hash, m.keys.At(int(row)))
 	index.put(slot, hash, row)
 	m.markers.rows.set(row, at)
+	return old1
 }
 
 func (m *memMarkers) bytes() int64 { return m.rows.bytes.Load() + 8*int64(len(m.newest.slots)) }

@@ -61,7 +61,7 @@ type memRowSet struct {
 	index     keyIndex     // without slots until buildIndex
 	counters  *keyCounters // nil if the index is built, or the next write must build it
 	hint      int          // expected number of rows
-	previous  []uint32     // by row: the row that it replaced in index, plus one; ends with the last such row
+	previous  []uint32     // by row: the row, or the marker of cells, that it follows, plus one; ends with the last such row
 	ranges    keyRanges    // ranges of the keys
 	deletions deletions
 	rows      uint32
@@ -160,6 +160,11 @@ func (m *memRowSet) find(h uint64, key []byte) uint32 {
 // setNewest makes row the newest version of its key, whose slot and old row find returned.
 func (m *memRowSet) setNewest(slot, hash uint64, row, old1 uint32) {
 	m.index.put(slot, hash, row)
+	m.setPrevious(row, old1)
+}
+
+// setPrevious records what previousOf returns. Its calls are in the order of the rows.
+func (m *memRowSet) setPrevious(row, old1 uint32) {
 	if old1 != 0 {
 		m.previous = append(append(m.previous, make([]uint32, int(row)-len(m.previous))...), old1)
 	}

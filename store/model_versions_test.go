@@ -22,7 +22,7 @@ func TestModelWithVersions(t *testing.T) {
 		m := newModel(t, seed)
 		m.schema.Columns[m.schema.PositionOf(7)].IsVersion, m.markers = true, map[string]version{}
 		if seed%4 > 0 {
-			m.semantics = batch.ThirdSemantics
+			m.semantics = batch.ThirdSemantics + batch.Semantics(seed%2)
 		}
 		_ = m.run(200) // it sets fault
 		for _, r := range m.replicas {

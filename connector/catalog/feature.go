@@ -119,6 +119,9 @@ const FeaturePortableExports Feature = "exported files in plain encodings"
 // FeatureProbes: a node tests a destination when another one requests it.
 const FeatureProbes Feature = "probes of destinations"
 
+// FeatureFourthSemantics: any node applies entries of batch.FourthSemantics.
+const FeatureFourthSemantics Feature = "the fourth semantics of writes"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -199,6 +202,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureHDFS:            10,
 	FeatureProbes:          10,
 	FeaturePortableExports: 10,
+	FeatureFourthSemantics: 10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

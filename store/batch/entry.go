@@ -90,6 +90,9 @@ const (
 	// a version keeps the older records of its row out, and a condition compares JSON values by their types.
 	// A row that its own entry replaces has no merged texts, which changes the checksums of a flush.
 	ThirdSemantics
+	// FourthSemantics needs data format 10. With cell versions, a delete without a version keeps the older
+	// records of its row out even if the key also has the marker of another delete.
+	FourthSemantics
 )
 
 // SetSemantics changes a sealed entry in place. Stamp must follow.

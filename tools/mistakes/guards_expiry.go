@@ -37,6 +37,8 @@ func expiryGuards() []guard {
 		one("a claim outlives a delete", record, `until >= since`, never, "TestKeepDeletedCoversADeleteAfterTheClaim", rows),
 		one("a direct delete forgets its version", record, `>= 0 && hasRecords(p)`, never, "TestLateVersionStaysOutAfterEveryDelete",
 			rows),
+		one("any marker hides a deleted row", "store/cell_versions.go", `c.entry.Header.Semantics < batch.FourthSemantics`,
+			`($code || $broken)`, "TestLateVersionStaysOutAfterEveryDelete", rows),
 		{rule{"expiry deletes a row that was refreshed after its read", []edit{{"connector/internal/job/erase/tablet.go",
 			`a, err := s.WriteRows(ctx, uint64(id), erase.Entry())`, `if $broken {
 				erase.Expired = store.Cutoff{}

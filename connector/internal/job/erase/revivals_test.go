@@ -112,6 +112,11 @@ func TestLateVersionStaysOutAfterEveryDelete(t *testing.T) {
 					c.Send(0, visit(id, time.Hour, version))
 				}
 			}
+			// The markers of earlier deletes must not hide the versions of the rows that follow them.
+			sendAll(2)
+			c.ProduceTo("app", &kgo.Record{Key: []byte("3")}, &kgo.Record{Key: []byte("4")})
+			wantAfterPass(c, "1", "2")
+
 			sendAll(5)
 			c.Send(0, visit(1, -time.Hour, 5))
 			c.ProduceTo("app", &kgo.Record{Key: []byte("2")})
@@ -124,7 +129,7 @@ func TestLateVersionStaysOutAfterEveryDelete(t *testing.T) {
 				c.WantNoDifferences()
 				flushAndRestart(c)
 			}
-			putSessions(c, visit(3, time.Hour, 1), visit(4, time.Hour, 1)) // the remedy for a version that is too high
+			putSessions(c, visit(3, time.Hour, 3), visit(4, time.Hour, 3)) // the remedy for a version that is too high
 			c.WantColumn("events", "id", "3", "4")
 			sendAll(6)
 			wantAfterPass(c, "1", "2", "3", "4")
