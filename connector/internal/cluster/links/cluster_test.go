@@ -189,8 +189,14 @@ func TestEvenNetworkQuarantinesNoNode(t *testing.T) {
 		if s := c.status("n1"); !s.Healthy {
 			t.Errorf("with a distant node, got %q", s.Reasons)
 		}
-		c.Net.SetLatency(time.Millisecond, 300*time.Millisecond) // all links delay unevenly
-		time.Sleep(bound)
+
+		// All links delay unevenly. The delays are random, so one node's links may be the only lossy ones for
+		// a while, and its quarantine is right until the others follow.
+		c.Net.SetLatency(time.Millisecond, 500*time.Millisecond)
+		for id, n := range c.Nodes {
+			c.AwaitThat("both links of "+id+" are lossy", func() bool { return len(n.Links.View().Lossy()) == 2 })
+		}
+		time.Sleep(3 * time.Second) // the nodes exchange their rows
 		wantNoVerdict()
 		c.AwaitStatusText(false, "the link from node n1 to n2 loses or delays packets")
 	})
