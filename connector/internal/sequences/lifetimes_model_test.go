@@ -129,6 +129,12 @@ func (s *lifetimes) hasExpired(id int) bool {
 	return s.keys[id].exists && s.keys[id].ends <= s.now() && !held
 }
 
+// expiredBeforeLetters reports whether a write starts a new row although dead letters hold the stored one.
+// A replay can create such a row, with a time that had expired before the remaining dead letters arrived.
+func (s *lifetimes) expiredBeforeLetters(id int) bool {
+	return s.keys[id].exists && len(s.letters) > 0 && s.keys[id].ends <= s.letters[0].turn
+}
+
 func (s *lifetimes) runPass() {
 	for id := range s.keys {
 		if s.hasExpired(id) {
@@ -152,7 +158,7 @@ func (s *lifetimes) write(w timedWrite) {
 
 	// An outdated write changes nothing. It leaves an expired row to the pass, which a dead letter may precede.
 	isOutdated := s.versioned() && w.version < s.keys[w.id].version
-	if s.hasExpired(w.id) && !isOutdated {
+	if (s.hasExpired(w.id) || s.expiredBeforeLetters(w.id)) && !isOutdated {
 		s.delete(w.id, true)
 		s.keys[w.id].deletedIn-- // before the dead letters of this turn
 	}
