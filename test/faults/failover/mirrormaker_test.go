@@ -42,13 +42,22 @@ func TestFailoverAndFailbackWithMirrorMaker(t *testing.T) {
 	s := startSite(t, primary.Addr())
 	p := s.startProducer(primary)
 	s.Await(s, "stored records", func() error { return rig.Expect(len(s.numbers("events", "id")) > 1000, "too few") })
-	rig.Check(s, kafka.DeleteRecords(t.Context(), primary.Addr(), topic, map[int32]int64{0: 100})) // so that the copy has other offsets
-	expired := s.idsStoredBelow(100)
+
+	// Without its first records, the topic has other offsets than its copy.
+	const firstKept = 100
+	expire := func() error {
+		return kafka.DeleteRecords(t.Context(), primary.Addr(), topic, map[int32]int64{0: firstKept})
+	}
+	rig.Check(s, expire())
+	expired := s.idsStoredBelow(firstKept)
 
 	s.failOver(p, "primary", primary, standby)
 	s.compareAtPause(expired)
 
+	// A broker saves the starts of its logs only once a minute, so the kill may have brought those records back.
 	rig.Check(s, primary.Restart(t.Context()))
+	s.Await(s, "the deletion of the first records", expire)
+
 	s.failOver(p, "standby", standby, primary)
 	s.compareAtPause(expired)
 	if status := s.AwaitHealthy(t); strings.Contains(fmt.Sprint(status.Warnings), "lost") {
