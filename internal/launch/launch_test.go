@@ -81,3 +81,19 @@ func TestPreferredPortsAreTakenOnlyIfFree(t *testing.T) {
 		t.Errorf("got %v, with %d busy and %d free", got, free[0], free[1])
 	}
 }
+
+// A port stays unused until its process has started, and again after a kill. Parallel tests must
+// not get it meanwhile.
+func TestNoPortIsChosenTwice(t *testing.T) {
+	chosen := map[int]bool{}
+	for range 500 {
+		ports, err := FreePorts(2)
+		check(t, err)
+		for _, port := range ports {
+			if chosen[port] || port < portFirst || port >= portLast {
+				t.Fatalf("got port %d after %d others, want a new one from %d to %d", port, len(chosen), portFirst, portLast-1)
+			}
+			chosen[port] = true
+		}
+	}
+}

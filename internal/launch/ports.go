@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"sync/atomic"
 )
 
 // Ports are chosen below the ephemeral range. Otherwise an outgoing connection could take the port
@@ -17,11 +18,18 @@ const (
 	portTries = 1000
 )
 
+// Each process tries the ports in order, from a random start. A port looks free until its owner
+// listens on it, so random choices would give the same port to two clusters that start together.
+var (
+	portStart  = rand.Int64N(portLast - portFirst)
+	portsTried atomic.Int64
+)
+
 // FreePorts returns n different loopback ports that are currently unused. The i-th is preferred[i],
 // if there is one and it is free.
 func FreePorts(n int, preferred ...int) (ports []int, err error) {
 	for failures := 0; len(ports) < n; {
-		port := portFirst + rand.IntN(portLast-portFirst)
+		port := nextPort()
 		if failures == 0 && len(ports) < len(preferred) {
 			port = preferred[len(ports)]
 		}
@@ -37,6 +45,10 @@ func FreePorts(n int, preferred ...int) (ports []int, err error) {
 		}
 	}
 	return ports, nil
+}
+
+func nextPort() int {
+	return portFirst + int((portStart+portsTried.Add(1))%(portLast-portFirst))
 }
 
 func address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
