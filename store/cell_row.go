@@ -26,6 +26,8 @@ type mergedRow struct {
 	pruned bool   // it has lost the versions of dropped columns, so that even an outdated write replaces it
 	stored cell   // that row or the marker; zero if there is neither
 
+	forgotten bool // the entry has deleted it without a version, so no marker covers its cells
+
 	versions  batch.CellVersions
 	untouched []celltext.Member // without their text once they are touched
 	touched   int               // how many of those are
@@ -92,6 +94,7 @@ func (r *mergedRow) touchNamed(names map[string]int64) {
 
 // forget deletes the row without a version. A family delete stays, because it is about other rows too.
 func (r *mergedRow) forget() {
+	r.forgotten = true
 	r.touchAll()
 	clear(r.versions.Cells)
 	maps.DeleteFunc(r.versions.Deleted, func(name string, _ int64) bool { return name != batch.AllQualifiers })

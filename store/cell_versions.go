@@ -325,10 +325,12 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		}
 		m.deletions.set(number, at)
 		if row.last == i && len(row.versions.Deleted) > 0 {
-			m.setPrevious(number, m.addMarker(number, x.hashes[i], at)) // for traceSearch.hasOwnMarker
+			m.setPrevious(number, m.addMarker(number, x.hashes[i], at)) // for traceSearch.ownMarker
 		}
 		if row.last == i && c.entry.Op(i) != batch.Remember {
-			x.deletes.note(at, keyDelete{hadRow: row.alive, marked: m.markers.rows.has(number)})
+			// The earlier semantics also count a marker that only carries on a family delete.
+			uncovered := row.forgotten && c.entry.Header.Semantics >= batch.FourthSemantics
+			x.deletes.note(at, keyDelete{hadRow: row.alive, marked: m.markers.rows.has(number) && !uncovered})
 		}
 	}
 }

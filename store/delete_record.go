@@ -166,8 +166,9 @@ func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
 // deleted. It may leave out one that is not above the record's. It returns nil if the markers have all
 // such versions. It follows findOlder.
 //
-// With cell versions, it leaves out a row that has a marker. That marker has a version for each deleted
-// cell, and must not keep the other cells out.
+// With cell versions, it leaves out a row whose own marker reaches its version. That marker has a version
+// for each deleted cell, and must not keep the other cells out. A lower marker only carries on an earlier
+// family delete, and says nothing about the row.
 func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
 	if !t.needsDeletedVersions(p) {
 		return nil, nil
@@ -196,12 +197,16 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 					return err
 				}
 			}
-			if skipsMarked && trace.rowDeleted != 0 {
-				if marked, err := search.hasOwnMarker(keys.At(i), &trace); marked || err != nil {
-					return err
-				}
-			}
 			versions[i], err = trace.version(s.schema)
+			if err != nil || !skipsMarked || versions[i] == batch.NoVersion {
+				return err
+			}
+
+			// A null and an expiry delete the versions below their own, so their marker is lower by one.
+			marker, err := search.ownMarker(keys.At(i), &trace)
+			if marker != batch.NoVersion && marker >= versions[i]-1 {
+				versions[i] = batch.NoVersion
+			}
 			return err
 		})
 		if err != nil {

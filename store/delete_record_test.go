@@ -3,7 +3,6 @@ package store
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"nyala/offsets"
@@ -62,28 +61,65 @@ func TestRemnantsIncludeVersionsBeforeAnUnseenRow(t *testing.T) {
 	}
 }
 
-// cellStep is a write to key 1 of cellSchema. Without cells, it is a direct delete without a version.
-// Otherwise it is a record, which puts the value 7 if it lists a cell.
-type cellStep struct {
-	version int64
-	cells   string
+// twoCellSchema is cellSchema with a column for the cell b:y.
+func twoCellSchema() *schema.Schema {
+	s := cellSchema()
+	s.Columns = append(s.Columns, schema.Column{ID: 5, Name: "y", Type: schema.Type{Kind: schema.Int64}, Nullable: true, Cell: "b:y"})
+	return s
 }
 
-func (c cellStep) entry(semantics batch.Semantics, offset int64) []byte {
-	b := batch.NewBuilder(cellSchema().Columns, 1)
+// cellStep is a record that puts or deletes one cell of key 1, whose qualifier is 0 if it has one.
+// Without a cell, it is a direct delete or an Erase of the row, neither of which has a version.
+type cellStep struct {
+	cell    string
+	version int64
+	deletes bool
+	value   schema.Value // of a put
+	erases  bool         // only for qualifierSchema
+}
+
+func (c cellStep) entry(s *schema.Schema, semantics batch.Semantics, offset int64, now Timestamp) []byte {
+	if c.erases {
+		key := schema.AppendKeyInt(schema.AppendKeyInt(nil, 1, 8), 0, 8)
+		entry := Erase{Keys: [][]byte{key}, AsOf: now}.Entry()
+		batch.SetSemantics(entry, semantics)
+		return entry
+	}
+
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1, Semantics: semantics}, Op: batch.Delete}
-	values := []schema.Value{{Int: 1}, schema.Null, schema.Null, schema.Null}
-	if c.cells != "" {
+	version, cells := schema.Null, schema.Null
+	if c.cell != "" {
 		w.Op = batch.Merge
 		w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "app"}, Range: offsets.Range{First: offset, Next: offset + 1}}}
 		w.Segment, w.Delta = []uint16{0}, []uint32{0}
-		values = []schema.Value{{Int: 1}, {Int: 7}, {Int: c.version}, {Bytes: []byte(c.cells)}}
+
+		version = schema.Value{Int: c.version}
+		cells = batch.CellVersions{Cells: map[string]int64{c.cell: c.version}}.Value()
+		if c.deletes {
+			cells = batch.CellVersions{Deleted: map[string]int64{c.cell: c.version}}.Value()
+		}
 	}
-	for column, v := range values {
-		b.Columns[column].AppendValue(v)
-	}
-	if !strings.Contains(c.cells, `"cells"`) && w.Op == batch.Merge {
-		b.Columns[1].KeepLast()
+
+	b := batch.NewBuilder(s.Columns, 1)
+	for position, column := range s.Columns {
+		k := &b.Columns[position]
+		switch {
+		case position == 0:
+			k.AppendInt(1)
+		case slices.Contains(s.Key, position):
+			k.AppendInt(0)
+		case column.IsVersion:
+			k.AppendValue(version)
+		case column.IsCellVersions:
+			k.AppendValue(cells)
+		case column.Cell == c.cell && !c.deletes:
+			k.AppendValue(c.value)
+		default:
+			k.AppendValue(schema.Null)
+			if w.Op == batch.Merge {
+				k.KeepLast()
+			}
+		}
 	}
 	w.Refs, w.Batches = []batch.Ref{{}}, []batch.Batch{b.View()}
 	return batch.AppendWrite(nil, w)
@@ -93,39 +129,60 @@ func (c cellStep) entry(semantics batch.Semantics, offset int64) []byte {
 // another delete has removed, whether earlier or later.
 func TestMarkerOfAnotherDeleteLetsNoLateRecordIn(t *testing.T) {
 	put := func(cell string, version int64) cellStep {
-		return cellStep{version, fmt.Sprintf(`{"cells":{%q:%d}}`, cell, version)}
+		return cellStep{cell: cell, version: version, value: schema.Value{Int: 7}}
 	}
 	remove := func(cell string, version int64) cellStep {
-		return cellStep{version, fmt.Sprintf(`{"deleted":{%q:%d}}`, cell, version)}
+		return cellStep{cell: cell, version: version, deletes: true}
 	}
+	familyDelete := func(version int64) cellStep { return remove(batch.AllQualifiers, version) }
+	nullAt50 := cellStep{cell: "b:y", version: 50, value: schema.Null}
 	var directDelete cellStep
+	afterOldRow := func(deletes ...cellStep) []cellStep {
+		return append([]cellStep{put("b:y", 5), directDelete, put("b:y", 50)}, deletes...)
+	}
+
+	plain, qualified := twoCellSchema(), qualifierSchema()
 	const ignored, stored = "", "1=7 "
 
 	for name, c := range map[string]struct {
+		schema        *schema.Schema
 		before        []cellStep // the late record, which has version 10
 		third, fourth string
 	}{
-		"no marker":                {[]cellStep{put("a:x", 50), directDelete}, ignored, ignored},
-		"an earlier marker":        {[]cellStep{remove("a:x", 2), put("a:x", 50), directDelete}, stored, ignored},
-		"a later marker":           {[]cellStep{put("a:x", 50), directDelete, remove("a:x", 2)}, stored, ignored},
-		"a marker of another cell": {[]cellStep{put("a:x", 50), directDelete, remove("b:y", 99)}, stored, ignored},
-		"an older row":             {[]cellStep{remove("a:x", 2), put("a:x", 5), directDelete}, stored, stored},
+		"no marker":                {plain, []cellStep{put("a:x", 50), directDelete}, ignored, ignored},
+		"an earlier marker":        {plain, []cellStep{remove("a:x", 2), put("a:x", 50), directDelete}, stored, ignored},
+		"a later marker":           {plain, []cellStep{put("a:x", 50), directDelete, remove("a:x", 2)}, stored, ignored},
+		"a marker of another cell": {plain, []cellStep{put("a:x", 50), directDelete, remove("b:y", 99)}, stored, ignored},
+		"an older row":             {plain, []cellStep{remove("a:x", 2), put("a:x", 5), directDelete}, stored, stored},
+
+		// A direct delete passes the row's family delete on to a marker, which does not cover the row.
+		"a family delete":        {qualified, []cellStep{familyDelete(2), put("a:x", 50), directDelete}, stored, ignored},
+		"two family deletes":     {qualified, []cellStep{familyDelete(2), put("a:x", 50), directDelete, familyDelete(3)}, stored, ignored},
+		"that, and an erase":     {qualified, []cellStep{familyDelete(2), put("a:x", 50), {erases: true}}, stored, ignored},
+		"that, and an older row": {qualified, []cellStep{familyDelete(2), put("a:x", 5), directDelete}, stored, stored},
 
 		// The delete of one cell does not concern the others.
-		"the row's own marker":      {[]cellStep{put("b:y", 50), remove("b:y", 50)}, stored, stored},
-		"its own, and later ones":   {[]cellStep{put("b:y", 50), remove("b:y", 50), remove("c:*", 1), remove("d:*", 1)}, stored, stored},
-		"its own, and an old row's": {[]cellStep{put("b:y", 5), directDelete, put("b:y", 50), remove("b:y", 50)}, stored, stored},
+		"the row's own marker": {plain, []cellStep{put("b:y", 50), remove("b:y", 50)}, stored, stored},
+		"its own, and later ones": {
+			plain, []cellStep{put("b:y", 50), remove("b:y", 50), remove("c:*", 1), remove("d:*", 1)}, stored, stored,
+		},
+
+		// The same after a direct delete, which makes the tablet look at dead rows.
+		"its own, and an old row's": {plain, afterOldRow(remove("b:y", 50)), stored, stored},
+		"its own, of a null":        {plain, afterOldRow(nullAt50), stored, stored},
+		"its own, among others":     {plain, afterOldRow(remove("b:y", 50), remove("c:*", 1), remove("d:*", 1)), stored, stored},
 	} {
 		for semantics, want := range map[batch.Semantics]string{batch.ThirdSemantics: c.third, batch.FourthSemantics: c.fourth} {
 			for flushes := range 1 << len(c.before) { // each bit puts the result of one step into a file
 				t.Run(fmt.Sprintf("%s/semantics %d/flushes %b", name, semantics, flushes), func(t *testing.T) {
-					s := newSingleOf(t, vfs.NewMem(), cellSchema())
+					s := newSingleOf(t, vfs.NewMem(), c.schema)
 					var records int64
 					for i, step := range append(slices.Clip(c.before), put("a:x", 10)) {
-						if r := s.apply(step.entry(semantics, records), Timestamp(100*(i+1))); r.Outcome != Applied {
+						entry := step.entry(c.schema, semantics, records, s.LastTimestamp())
+						if r := s.apply(entry, Timestamp(100*(i+1))); r.Outcome != Applied {
 							t.Fatalf("step %d: got %+v", i, r)
 						}
-						if step != directDelete {
+						if step.cell != "" {
 							records++
 						}
 						if flushes>>i&1 != 0 {

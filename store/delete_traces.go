@@ -86,39 +86,48 @@ func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, del
 	}
 }
 
-// hasOwnMarker reports whether the delete of a trace's row has left a marker, in a table with cell versions.
-func (s *traceSearch) hasOwnMarker(key []byte, trace *deleteTrace) (found bool, _ error) {
+// ownMarker returns the highest version in the marker that the delete of a trace's row has left, in a table
+// with cell versions. It returns NoVersion if that delete has left none.
+func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.Version, _ error) {
 	at := trace.rowDeleted
-	if trace.marked <= at {
-		return trace.marked == at, nil
+	if trace.marked < at {
+		return batch.NoVersion, nil
 	}
 
-	// The key has been deleted again since, so its newest marker hides the answer.
-	found = s.mu.mem.hasMarkerAt(key, at)
+	// The key may have been deleted again since, so this need not be its newest marker.
+	version = s.mu.mem.markerAt(key, at, s.mu.schema)
 	for _, f := range s.mu.frozen {
-		found = found || f.hasMarkerAt(key, at)
+		version = max(version, f.markerAt(key, at, s.mu.schema))
 	}
 	for _, d := range s.mu.disks {
-		if found {
+		if version != batch.NoVersion {
 			break
 		}
-		err := s.eachVersionIn(d, key, func(_ uint32, inserted, deleted Timestamp) {
-			found = found || (inserted == at && deleted == at)
+		markers := markerCursor{disk: d}
+		err := s.eachVersionIn(d, key, func(row uint32, inserted, deleted Timestamp) {
+			if inserted == at && deleted == at {
+				markers.each(int(row), int(row)+1, func(m diskMarker) { version = m.version })
+			}
 		})
-		if err != nil {
-			return false, fmt.Errorf("rowset %s: find a delete marker: %w", rowSetName(d.id), err)
+		if err := cmp.Or(err, markers.err); err != nil {
+			return batch.NoVersion, fmt.Errorf("rowset %s: find a delete marker: %w", rowSetName(d.id), err)
 		}
 	}
-	return found, nil
+	return version, nil
 }
 
-// hasMarkerAt reports whether the entry with a timestamp has left a marker of a key's cells.
-func (m *memRowSet) hasMarkerAt(key []byte, at Timestamp) bool {
+// markerAt returns the highest version in the marker of a key's cells that the entry with a timestamp has
+// left, or NoVersion.
+func (m *memRowSet) markerAt(key []byte, at Timestamp, s *schema.Schema) batch.Version {
 	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
 	for row1 != 0 && m.markers.rows.at(row1-1) > at {
 		row1 = m.previousOf(row1 - 1)
 	}
-	return row1 != 0 && m.markers.rows.at(row1-1) == at
+	if row1 == 0 || m.markers.rows.at(row1-1) != at {
+		return batch.NoVersion
+	}
+	position := s.VersionColumn()
+	return batch.VersionOf(m.cell(row1-1).value(position, &s.Columns[position]).Int)
 }
 
 // lowestAdmitted returns an element of Deletes.Versions.

@@ -76,7 +76,7 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	case s.closed != 0:
 		r.Outcome, r.Next = Closed, int64(s.wakes)
 	default:
-		r.Rows, err = t.eraseKeys(c, r.Timestamp)
+		r.Rows, err = t.eraseKeys(c, r.Timestamp, h.Semantics)
 		if err = cmp.Or(s.spillFiles().err(), err); err != nil {
 			return t.fail(r, err)
 		}
@@ -103,7 +103,7 @@ func haveWidth(keys [][]byte, width int) bool {
 }
 
 // eraseKeys marks the selected rows deleted at the time at.
-func (t *Tablet) eraseKeys(c Erase, at Timestamp) (deleted uint32, _ error) {
+func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (deleted uint32, _ error) {
 	s, m, before := t.mu.schema, t.mu.mem, t.mu.mem.footprint()
 	rows, err := t.selectErased(c)
 	if err != nil {
@@ -124,7 +124,7 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp) (deleted uint32, _ error) {
 		t.scratch.deletes.note(at, keyDelete{hadRow: true})
 	}
 	m.bytes.Add(m.footprint() - before)
-	return uint32(len(rows)), t.eraseWithMarkers(marked, at, marksAll)
+	return uint32(len(rows)), t.eraseWithMarkers(marked, at, marksAll, semantics)
 }
 
 // selectErased returns the rows that an Erase deletes, each only once.
@@ -151,7 +151,7 @@ func (t *Tablet) selectErased(c Erase) (rows []liveRow, _ error) {
 }
 
 // eraseWithMarkers applies a Write of deletes without a version, because only its rows can become markers.
-func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool) error {
+func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool, semantics batch.Semantics) error {
 	if len(rows) == 0 {
 		return nil
 	}
@@ -164,8 +164,13 @@ func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool) e
 	if err != nil {
 		return err
 	}
+
+	// Before the fourth semantics, the Write did not follow those of its Erase.
+	if semantics < batch.FourthSemantics {
+		semantics = batch.SecondSemantics
+	}
 	deletes := batch.NewBuilder(s.Columns, len(rows))
-	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: batch.SecondSemantics}}
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: semantics}}
 	for i, row := range stored {
 		for position := range s.Columns {
 			column := &s.Columns[position]

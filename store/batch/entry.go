@@ -91,7 +91,7 @@ const (
 	// A row that its own entry replaces has no merged texts, which changes the checksums of a flush.
 	ThirdSemantics
 	// FourthSemantics needs data format 10. With cell versions, a delete without a version keeps the older
-	// records of its row out even if the key also has the marker of another delete.
+	// records of its row out even if the key also has the marker of another delete, or a family delete.
 	FourthSemantics
 )
 
