@@ -19,6 +19,10 @@ const OffsetsKey = "nyala.offsets"
 // RFC 3339. It is absent if that is unknown.
 const CompleteThroughKey = "nyala.complete_through"
 
+// PropertiesKey is the table property that names the properties which an export's configuration sets. Its
+// value is a JSON list.
+const PropertiesKey = "nyala.properties"
+
 // Table is the content of the table metadata. It has the same JSON field names, so it can be
 // decoded from a metadata file.
 type Table struct {

@@ -51,7 +51,7 @@ func (c *restCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 	case c.unsupported != 0 && body["overwrite"] == true:
 		w.WriteHeader(c.unsupported)
-	case body["metadata-location"] == c.rejects:
+	case c.rejects != "" && strings.HasPrefix(body["metadata-location"].(string), c.rejects):
 		w.WriteHeader(http.StatusBadRequest)
 	case c.metadata != "" && !(c.overwrites && body["overwrite"] == true):
 		w.WriteHeader(http.StatusConflict)
@@ -82,24 +82,24 @@ exports:
 			catalog.Lock()
 			defer catalog.Unlock()
 			got := fmt.Sprint(err)
-			if !strings.Contains(got, failure) || strings.Contains(got, "outdated") || catalog.metadata != metadata {
+			if !strings.Contains(got, failure) || strings.Contains(got, "outdated") || !strings.HasPrefix(catalog.metadata, metadata) {
 				t.Fatalf("got %v and %s, want %s and %s", err, catalog.metadata, failure, metadata)
 			}
 		}
 		const root = "file:///lake/events/"
-		export("right", "<nil>", root+versionName(1))
-		export("right", "<nil>", root+versionName(2))
+		export("right", "<nil>", root+"catalog/00000001")
+		export("right", "<nil>", root+"catalog/00000002")
 		for range 4 {
-			export("outdated", "answers 401", root+versionName(2))
+			export("outdated", "answers 401", root+"catalog/00000002")
 		}
 		if _, err := place.Read(t.Context(), on(w.disk), versionName(2)); err != nil {
 			t.Fatalf("the catalog refers to a deleted file: %v", err)
 		}
-		export("right", "<nil>", root+versionName(7))
+		export("right", "<nil>", root+"catalog/00000007")
 		catalog.Lock()
-		catalog.rejects = root + versionName(8)
+		catalog.rejects = root + "catalog/00000008"
 		catalog.Unlock()
-		export("right", "answers 400", root+versionName(7))
+		export("right", "answers 400", root+"catalog/00000007")
 		catalog.Lock()
 		catalog.metadata = "s3://theirs/1.metadata.json"
 		catalog.Unlock()

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
-	"nyala/connector/internal/job/restcatalog"
+	"nyala/connector/internal/job/icebergcatalog"
 	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
@@ -282,7 +283,7 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 	if t.Snapshots[len(t.Snapshots)-1].ID != last.Timestamp { // the first of two snapshots: export again now
 		return nil, nil
 	}
-	if s.register(ctx, j, t.Location+"/"+versionName(last.Number)) != nil { // the export reports the error
+	if s.register(ctx, j, p, t.Location+"/"+versionName(last.Number)) != nil { // the export reports the error
 		return nil, nil
 	}
 	return describe(p, &t, &last), nil
@@ -326,7 +327,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 			if j.KeepDropped && s.Archived != nil {
 				err = s.Archived(ctx, j.Export, snapshot)
 			}
-			return errors.Join(err, s.register(ctx, j, metadata))
+			return errors.Join(err, s.register(ctx, j, p, metadata))
 		},
 	})
 	if done == nil {
@@ -351,16 +352,25 @@ func (s *Scheduler) known(ctx context.Context, table, location string) (catalog.
 var errUnregistered = errors.New("the export is written, but not registered")
 
 // register points the export's catalog, if it has one, at a metadata file.
-func (s *Scheduler) register(ctx context.Context, j *job, metadata string) error {
-	if j.Catalog.URL == "" {
+func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, metadata string) error {
+	if j.Catalog == (configs.Catalog{}) {
 		return nil
 	}
 	to, err := j.Catalog.OnThisMachine(s.Places.Env)
-	if err == nil && j.formerOf != "" {
-		err = restcatalog.Refresh(ctx, to, j.Table, metadata)
-	} else if err == nil {
-		err = restcatalog.Register(ctx, to, j.Table, metadata)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUnregistered, err)
 	}
+	_, access, err := s.destinationOf(j)
+	if err != nil {
+		return err
+	}
+
+	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: numberIn(versionPattern, path.Base(metadata)),
+		OnlyIfRegistered: j.formerOf != "", HasOldNodes: s.HasOldNodes != nil && s.HasOldNodes()}
+	if commit.Metadata, err = place.Read(ctx, p, versionName(commit.Number)); err != nil {
+		return err
+	}
+	err = icebergcatalog.Register(ctx, to, access, commit)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnregistered, err)
 	}

@@ -1,4 +1,4 @@
-package restcatalog
+package icebergcatalog
 
 // The requests that point a catalog's table at a metadata file.
 
@@ -26,7 +26,6 @@ import (
 )
 
 const (
-	timeout            = time.Minute      // of a registration
 	replaceTimeout     = 20 * time.Second // of a drop with its registration, and of the repair after a failure
 	reregisterAttempts = 3
 	responseBytesMax   = 64 << 20 // a table's metadata lists all snapshots
@@ -38,32 +37,15 @@ type client struct {
 	token string
 }
 
-// Register points the table with this name at a metadata file, and creates the namespace if
-// needed. It never replaces a table whose metadata is in another directory.
-func Register(ctx context.Context, to configs.Catalog, table, metadata string) error {
-	return send(ctx, to, table, metadata, false)
-}
-
-// Refresh is Register, but does nothing unless the catalog has the table in that directory.
-func Refresh(ctx context.Context, to configs.Catalog, table, metadata string) error {
-	return send(ctx, to, table, metadata, true)
-}
-
-func send(ctx context.Context, to configs.Catalog, table, metadata string, refresh bool) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+func registerInREST(ctx context.Context, to configs.Catalog, commit Commit) error {
 	c := &client{base: to.URL + "/v1/", http: &http.Client{
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would forward the secret
 	}}
-	err := c.connect(ctx, to)
-	if err == nil {
-		err = c.register(ctx, strings.Split(to.Namespace, "."), strings.ReplaceAll(table, ".", "_"), metadata, refresh)
+	if err := c.connect(ctx, to); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("catalog %s: %w", to.URL, err)
-	}
-	return nil
+	return c.register(ctx, strings.Split(to.Namespace, "."), commit)
 }
 
 // connect logs in, and finds the prefix of the catalog's routes.
@@ -110,7 +92,12 @@ func (c *client) login(ctx context.Context, to configs.Catalog) (string, error) 
 	return token.AccessToken, nil
 }
 
-func (c *client) register(ctx context.Context, namespace []string, name, metadata string, refresh bool) error {
+func (c *client) register(ctx context.Context, namespace []string, commit Commit) error {
+	name, refresh := commit.name(), commit.OnlyIfRegistered
+	metadata, err := commit.writeCopy(ctx, nil)
+	if err != nil {
+		return err
+	}
 	in := "namespaces/" + url.PathEscape(strings.Join(namespace, "\x1f"))
 	t := entry{c, name, in + "/tables/" + url.PathEscape(name), in + "/register"}
 	var now struct {
@@ -195,9 +182,6 @@ func (t entry) reregister(ctx context.Context, old string) (err error) {
 	}
 	return fmt.Errorf("the catalog may lack the table until the next attempt: %w", err)
 }
-
-// pathOf normalizes a URI, because catalogs spell file:///a also as file:/a or /a.
-func pathOf(uri string) string { return path.Clean(strings.TrimPrefix(uri, "file:")) }
 
 // do sends a request. body and out may be nil. The status is 0 if there was no response.
 func (c *client) do(ctx context.Context, method, route string, body map[string]any, out any) (status int, err error) {

@@ -1,0 +1,114 @@
+package icebergcatalog
+
+// The metadata files that a catalog gets. They are copies, because a catalog may delete the file of a
+// registration that fails.
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"nyala/connector/export/place"
+)
+
+const (
+	// catalogDir has the copies, and the files that a catalog writes itself. They are not among the
+	// commits, because ClickHouse and Trino take the file with the highest number there for the newest.
+	catalogDir  = "catalog/"
+	metadataDir = "metadata/"
+)
+
+var (
+	copyPattern     = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}\.metadata\.json$`)
+	catalogsPattern = regexp.MustCompile(`^[0-9]{5,}-[0-9a-f-]{36}(\.gz)?\.metadata\.json$`)
+)
+
+// dir returns the folder for the files of the catalog.
+func (c Commit) dir() string {
+	if c.HasOldNodes {
+		return metadataDir
+	}
+	return catalogDir
+}
+
+// nameOf returns the name of a metadata file in the export's location, or false if it is elsewhere.
+func (c Commit) nameOf(uri string) (name string, inside bool) {
+	name, inside = strings.CutPrefix(pathOf(uri), pathOf(c.Place.URI(""))+"/")
+	dir, _ := path.Split(name)
+	return name, inside && (dir == catalogDir || dir == metadataDir)
+}
+
+// pathOf normalizes a URI, because catalogs spell file:///a also as file:/a or /a.
+func pathOf(uri string) string { return path.Clean(strings.TrimPrefix(uri, "file:")) }
+
+// writeCopy stores a copy of the commit, and returns its URI. The copy has the properties and comments
+// that the owner of the catalog has set in registered, which is the table's metadata there, or nil.
+func (c Commit) writeCopy(ctx context.Context, registered *metadata) (uri string, _ error) {
+	m, err := parseMetadata(c.Metadata)
+	if err != nil {
+		return "", err
+	}
+	m.adopt(registered)
+	text, err := json.Marshal(m)
+	if err != nil {
+		return "", err
+	}
+
+	var random [8]byte
+	rand.Read(random[:])
+	name := fmt.Sprintf("%s%08d-nyala-%x.metadata.json", c.dir(), c.Number, random)
+	return m.Location + "/" + name, place.Write(ctx, c.Place, name, bytes.NewReader(text))
+}
+
+// listCatalogFiles returns the files that may be garbage once the commit is registered. They are listed
+// before that, because a file that appears later may belong to a change by the catalog's owner. A
+// copy of a later commit belongs to a node that has taken the export over.
+func (c Commit) listCatalogFiles(ctx context.Context) (files []string, _ error) {
+	for _, dir := range []string{catalogDir, metadataDir} {
+		names, err := c.Place.List(ctx, dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			if c.isEarlierCopy(name) || catalogsPattern.MatchString(name) {
+				files = append(files, dir+name)
+			}
+		}
+	}
+	return files, nil
+}
+
+func (c Commit) isEarlierCopy(name string) bool {
+	match := copyPattern.FindStringSubmatch(name)
+	if match == nil {
+		return false
+	}
+	number, err := strconv.ParseInt(match[1], 10, 64)
+	return err == nil && number < c.Number
+}
+
+// removeCatalogFiles removes the listed files, except those with the URIs in use. Those are the file that
+// the catalog has now, and the one before it, which a reader may be about to open.
+func (c Commit) removeCatalogFiles(ctx context.Context, listed []string, inUse ...string) (err error) {
+	for _, uri := range inUse {
+		used, _ := c.nameOf(uri)
+		listed = slices.DeleteFunc(listed, func(name string) bool { return name == used })
+	}
+	slices.Sort(listed)
+
+	for _, dir := range []string{catalogDir, metadataDir} {
+		err = errors.Join(err, c.Place.Sweep(ctx, dir, func(name string) bool {
+			_, found := slices.BinarySearch(listed, dir+name)
+			return found
+		}))
+	}
+	return err
+}
