@@ -236,6 +236,10 @@ test-hdfs: ## exports and backups in a real HDFS, with a failover, Kerberos and 
 test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
 	$(GOTEST) -tags foreign -run OldSpark -count 1 -timeout 20m ./test/interop/parquet
 
+.PHONY: bench-lake
+bench-lake: ## files, bytes and DuckDB's CPU time after 200 Iceberg exports, and an export of one row; needs python3 with venv; ARGS=-exports.release=7014cd67
+	$(GOTEST) -tags foreign -run '^$$' -bench 'AgedExport|ExportOfOneRow' -benchtime 1x -timeout 1h ./test/interop/engines $(ARGS)
+
 .PHONY: test-cold bench-cold
 test-cold: ## cold ranges with MinIO and DuckDB, through outages; needs python3 with venv, micromamba and unshare; ARGS='-run /lost'
 	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 10 -timeout 30m -v ./test/interop/s3 $(ARGS)
