@@ -1,6 +1,6 @@
 package configs
 
-// Parsing and printing of the Iceberg REST catalog of an export.
+// Parsing and printing of the Iceberg catalog of an export.
 
 import (
 	"slices"
@@ -9,23 +9,42 @@ import (
 	"nyala/configs/internal/yamldoc"
 )
 
-// Catalog is the Iceberg REST catalog in which an export is registered. Like S3, it is set only by
-// a node's own file, because the node sends its credentials there.
+// Catalog is the Iceberg catalog in which an export is registered: a REST catalog, or AWS Glue. Like
+// S3, it is set only by a node's own file, because the node sends its credentials there.
 type Catalog struct {
-	URL       string // without /v1; "" means no catalog
+	URL       string // without /v1; "" means no REST catalog
 	Namespace string // with dots between its levels
 	Warehouse string
 
 	TokenFile                                   string // a bearer token
 	ClientID, ClientSecretFile, TokenURL, Scope string // for the client credentials grant instead
+
+	Glue Glue // if it is set, the other fields are not
 }
 
-var catalogKeys = []string{"url", "namespace", "warehouse", "token_file", "client_id", "client_secret_file", "token_url", "scope"}
+var (
+	restCatalogKeys = []string{"url", "namespace", "warehouse", "token_file", "client_id", "client_secret_file", "token_url", "scope"}
+	catalogKeys     = slices.Concat(restCatalogKeys, []string{"glue"})
+)
+
+// IsSet reports whether there is a catalog, of either kind.
+func (c Catalog) IsSet() bool { return c.URL != "" || c.IsGlue() }
+
+// IsGlue reports whether the catalog is AWS Glue.
+func (c Catalog) IsGlue() bool { return c.Glue.Database != "" }
+
+// Name returns the words by which messages refer to the catalog.
+func (c Catalog) Name() string {
+	if c.IsGlue() {
+		return "Glue database " + c.Glue.Database
+	}
+	return c.URL
+}
 
 // CatalogOf returns the catalog that this file has for an export of a stored definition: that of
 // its own export to the location, or of the innermost of node.destinations.
 func (c *Config) CatalogOf(e Export) (catalog Catalog) {
-	if i := slices.IndexFunc(c.Exports, func(o Export) bool { return o.Location() == e.Location() && o.Catalog.URL != "" }); i >= 0 {
+	if i := slices.IndexFunc(c.Exports, func(o Export) bool { return o.Location() == e.Location() && o.Catalog.IsSet() }); i >= 0 {
 		return c.Exports[i].Catalog
 	}
 	longest := 0
@@ -48,10 +67,16 @@ func (s *section) readCatalog() (c Catalog) {
 		return c
 	}
 	k := s.section(n, "exports[].catalog", s.Object("catalog"), s.At)
-	c.URL = strings.TrimSuffix(yamldoc.Required(k.Section, "url", "such as https://catalog:8181", parseCatalogURL).Value, "/v1")
+	if k.Node("glue") != nil {
+		k.rejectKeys("with glue", restCatalogKeys...)
+		return Catalog{Glue: k.readGlue()}
+	}
+
+	address := yamldoc.Required(k.Section, "url", "such as https://catalog:8181, or set glue", parseCatalogURL)
+	c.URL = strings.TrimSuffix(address.Value, "/v1")
 	c.Namespace = yamldoc.Required(k.Section, "namespace", "name the table's namespace in the catalog", parseNamespace).Value
 	c.Warehouse = yamldoc.Optional(k.Section, "warehouse", "", parseText).Value
-	grant := catalogKeys[4:]
+	grant := restCatalogKeys[4:]
 	if k.Node("token_file") != nil {
 		k.rejectKeys("with a token_file", grant...)
 		c.TokenFile = yamldoc.Optional(k.Section, "token_file", "", k.parseBesideFile).Value
@@ -90,8 +115,11 @@ func parseNamespace(v yamldoc.Value) (string, error) {
 }
 
 func (c Catalog) pairs() []string {
-	if c.URL == "" {
+	if !c.IsSet() {
 		return nil
+	}
+	if c.IsGlue() {
+		return []string{"catalog", flowMapping(c.Glue.pairs()...)}
 	}
 	return []string{"catalog", flowMapping(textPairs("url", c.URL, "namespace", c.Namespace, "warehouse", c.Warehouse,
 		"token_file", c.TokenFile, "client_id", c.ClientID, "client_secret_file", c.ClientSecretFile, "token_url", c.TokenURL,

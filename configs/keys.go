@@ -39,6 +39,7 @@ var keys = map[string][]string{
 		"keep_dropped", "catalog", "format", "by", "path", "time_zone", "wait", "start", "changes", "columns", "uuid", "timestamps",
 		"compression"},
 	"exports[].catalog": catalogKeys,
+	glueSection:         glueKeys,
 	"dead_letters":      {"retain"},
 
 	"access": {"ca_file", "cert_file", "key_file", "http_cert_file", "http_key_file", "secret_file", "tokens_file", "oidc", "anonymous",
@@ -79,6 +80,7 @@ var sectionNames = map[string]string{
 	"access.oidc":        "access.oidc",
 	"tokens[]":           "the tokens file",
 	"exports[].catalog":  "an export's catalog",
+	glueSection:          "the glue of an export's catalog",
 	"dead_letters":       "dead_letters",
 
 	"node.destinations[]":        "an element of node.destinations",
@@ -101,6 +103,7 @@ var wants = map[string]string{
 	"connectors":               "a list of connectors",
 	"exports":                  "a list of exports",
 	"exports[].columns":        "a list of columns such as [event_time, country]",
+	glueSection:                "a mapping such as {database: tracking}",
 	"backups":                  "a list of backups",
 	"tables[].columns":         "a list of columns",
 	"tables[].dropped_columns": "a list of columns such as [referrer]",
@@ -159,6 +162,9 @@ func owner(key string) string {
 		}
 		if section == hdfsSection && key != "namenodes" {
 			continue // the others are more common in the sections of Kafka
+		}
+		if section == glueSection && key != "database" {
+			continue // region and endpoint are more common in an export
 		}
 		if section == coldSection && key != "grace" {
 			continue // after and to are more common elsewhere

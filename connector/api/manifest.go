@@ -143,7 +143,7 @@ type Export struct {
 	Reason       string  `json:"reason,omitempty"`
 	// ArchiveMissing is set if it failed because its destination lacks what was archived there.
 	ArchiveMissing bool `json:"archive_missing,omitempty"`
-	// Unregistered is set if its files are written, and only its REST catalog has failed.
+	// Unregistered is set if its files are written, and only its Iceberg catalog has failed.
 	Unregistered bool `json:"unregistered,omitempty"`
 	// LagSeconds is the age of the last export or, if there is none, how long one has been due.
 	LagSeconds float64    `json:"lag_seconds"`

@@ -109,7 +109,7 @@ func exportRejections(file, current, next *configs.Config) (list []configs.Rejec
 			continue
 		}
 		list = append(list, s3Rejections("export", e.Location(), e.To, e.S3, own)...)
-		if e.Catalog.URL != "" && e.Catalog != file.CatalogOf(e) {
+		if e.Catalog.IsSet() && e.Catalog != file.CatalogOf(e) {
 			list = append(list, reject([]string{"exports", e.Location(), "catalog"}, "remove it here, and set it in node.destinations",
 				"export to %s: catalog differs from the node's file, which alone sets it", e.To))
 		}

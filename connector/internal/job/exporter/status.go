@@ -124,7 +124,10 @@ func checkExport(s *status.Builder, wanted configs.Export) {
 	f := status.Finding{Cause: status.Cause{Kind: causeExport, Subject: wanted.To}, Because: status.AnyOf(status.CauseNoQuorum),
 		Remedy: status.CheckDestination, Runbook: status.OverdueRunbook}
 	if e.Unregistered {
-		f.Subject, f.Remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
+		f.Subject, f.Remedy = wanted.Catalog.Name(), "check the REST catalog and its credentials"
+		if wanted.Catalog.IsGlue() {
+			f.Remedy = "check the table in AWS Glue, and the permissions of the destination's credentials"
+		}
 	}
 	what := fmt.Sprintf("export of %s to %s", e.Table, e.To)
 	isOverdue := age.Overdue > 0

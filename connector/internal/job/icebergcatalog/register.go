@@ -38,8 +38,14 @@ func Register(ctx context.Context, to configs.Catalog, access place.Options, c C
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	if err := registerInREST(ctx, to, c); err != nil {
-		return fmt.Errorf("catalog %s: %w", to.URL, err)
+	var err error
+	if to.IsGlue() {
+		err = registerInGlue(ctx, to.Glue, access, c)
+	} else {
+		err = registerInREST(ctx, to, c)
+	}
+	if err != nil {
+		return fmt.Errorf("catalog %s: %w", to.Name(), err)
 	}
 	return nil
 }

@@ -1,0 +1,3 @@
+// Package glue tests a node process with moto, which imitates AWS Glue and S3, and with PyIceberg's
+// Glue catalog. Run it with make test-catalogs.
+package glue
