@@ -10,9 +10,9 @@
 // The package is pure: it has no clock, files or goroutines. Equal arguments produce identical
 // bytes, so any node can recreate any object.
 //
-// The default spec is unpartitioned, because engines prune files by their bounds and Nyala's hash
-// function differs from Iceberg's. A StableManifest may be partitioned by Days, so that engines need
-// not read it.
+// Spec 0 is unpartitioned. A StableManifest or a StoredManifest may be partitioned by Days, so that
+// engines need not read it. No spec has the hash buckets, because Nyala's hash function differs from
+// Iceberg's.
 //
 // Engines cache objects by name, so a caller must never reuse a name for different content.
 package iceberg

@@ -1,21 +1,16 @@
 package iceberg
 
-// Manifests, which list the files of a table, the manifest lists of snapshots, and the
-// deterministic Avro container of both.
+// Manifests, which list the files of a table.
 
 import (
-	"bytes"
-	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
-	"sync"
-
-	"github.com/twmb/avro"
-	"github.com/twmb/avro/ocf"
 )
+
+//go:embed manifest_entry.avsc
+var entryText string
 
 // File is a data file or a position delete file.
 type File struct {
@@ -31,7 +26,7 @@ type File struct {
 	// Removed means that Snapshot removed the file from the table. Engines that read changes use
 	// this.
 	Removed bool
-	// Day is the day of all its rows, or of those that it deletes. Only StableManifest uses it.
+	// Day is the day of all its rows, or of those that it deletes. Only a partitioned manifest uses it.
 	Day int32 `json:"-"`
 }
 
@@ -83,7 +78,13 @@ type byField[T any] struct {
 // Manifest builds the manifest that will be stored at path. The files must be all data files or all
 // delete files.
 func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
-	return manifest(path, s, Days{}, files, &entries{})
+	return manifest(path, s, Days{}, files, &entries{}, uncompressed)
+}
+
+// StoredManifest is Manifest for a table in storage: it is compressed, and partitioned unless days is
+// zero. A data file and its delete file must be in manifests with the same Days.
+func StoredManifest(path string, s Schema, days Days, files []File) (ManifestFile, error) {
+	return manifest(path, s, days, files, &entries{}, deflated)
 }
 
 // StableManifest is Manifest for files that stay the same in many snapshots. The caller sets its Path.
@@ -95,18 +96,16 @@ func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 // With brief, it omits the value counts of columns without nulls. They prune nothing, but Spark answers
 // count(COLUMN) from them.
 func StableManifest(s Schema, days Days, brief bool, files []File) (ManifestFile, error) {
-	m, err := manifest("", s, days, files, &entries{brief: brief})
+	m, err := manifest("", s, days, files, &entries{brief: brief}, uncompressed)
 	m.listed.Sequence = 1
 	return m, err
 }
 
-func manifest(path string, s Schema, days Days, files []File, scratch *entries) (ManifestFile, error) {
-	m, content, format := ManifestFile{Path: path}, "data", entrySchema()
-	if !days.IsZero() {
-		m.listed.Spec, format = daySpec, dayEntrySchema()
-		if len(files) > 0 {
-			m.listed.Partitions = &[]fieldSummary{summarizeDays(files)}
-		}
+func manifest(path string, s Schema, days Days, files []File, scratch *entries, compression codec) (ManifestFile, error) {
+	m, content := ManifestFile{Path: path}, "data"
+	m.listed.Spec = int32(days.spec)
+	if !days.IsZero() && len(files) > 0 {
+		m.listed.Partitions = &[]fieldSummary{summarizeDays(files)}
 	}
 	if len(files) > 0 && files[0].Of != "" {
 		m.listed.Content, content = contentDeletes, "deletes"
@@ -124,7 +123,7 @@ func manifest(path string, s Schema, days Days, files []File, scratch *entries) 
 	header := []string{"format-version", "2", "content", content, "schema", string(columns), "schema-id", strconv.Itoa(s.ID),
 		"partition-spec", days.fields(), "partition-spec-id", strconv.Itoa(int(m.listed.Spec))}
 	scratch.sizes = []byField[int64]{}
-	m.Body, err = container(format, header, len(files), func(i int) any { return scratch.of(&files[i]) })
+	m.Body, err = container(days.entrySchema(), compression, header, len(files), func(i int) any { return scratch.of(&files[i]) })
 	m.listed.Size = int64(len(m.Body))
 	return m, err
 }
@@ -167,95 +166,4 @@ func (s *entries) of(f *File) *entry {
 		}
 	}
 	return e
-}
-
-// listEntry is a record of manifest_file.avsc.
-type listEntry struct {
-	Path          string          `avro:"manifest_path"`
-	Size          int64           `avro:"manifest_length"`
-	Spec          int32           `avro:"partition_spec_id"`
-	Content       int32           `avro:"content"`
-	Sequence      int64           `avro:"sequence_number"`
-	SequenceMin   int64           `avro:"min_sequence_number"`
-	Snapshot      int64           `avro:"added_snapshot_id"`
-	AddedFiles    int32           `avro:"added_files_count"`
-	ExistingFiles int32           `avro:"existing_files_count"`
-	DeletedFiles  int32           `avro:"deleted_files_count"`
-	AddedRows     int64           `avro:"added_rows_count"`
-	ExistingRows  int64           `avro:"existing_rows_count"`
-	DeletedRows   int64           `avro:"deleted_rows_count"`
-	Partitions    *[]fieldSummary `avro:"partitions"`
-}
-
-func (e *listEntry) count(f *File) {
-	if f.Removed {
-		e.DeletedFiles++
-		e.DeletedRows += f.Rows
-		return
-	}
-	if f.Snapshot == 0 {
-		e.AddedFiles++
-		e.AddedRows += f.Rows
-		return
-	}
-	if e.ExistingFiles == 0 || f.Sequence < e.SequenceMin {
-		e.SequenceMin = f.Sequence
-	}
-	e.ExistingFiles++
-	e.ExistingRows += f.Rows
-}
-
-// ManifestList returns the manifest list of a snapshot. It omits empty manifests.
-func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
-	var list []listEntry
-	for _, m := range manifests {
-		e := m.listed
-		e.Path, e.Snapshot, e.Sequence, e.Partitions = m.Path, s.ID, cmp.Or(e.Sequence, s.Sequence), cmp.Or(e.Partitions, &[]fieldSummary{})
-		if e.ExistingFiles == 0 {
-			e.SequenceMin = e.Sequence
-		}
-		if e.AddedFiles+e.ExistingFiles+e.DeletedFiles > 0 {
-			list = append(list, e)
-		}
-	}
-	header := []string{"format-version", "2", "snapshot-id", strconv.FormatInt(s.ID, 10), "sequence-number", strconv.FormatInt(s.Sequence,
-		10)}
-	return container(listSchema(), header, len(list), func(i int) any { return &list[i] })
-}
-
-var (
-	//go:embed manifest_entry.avsc
-	entryText string
-	//go:embed manifest_file.avsc
-	listText string
-
-	entrySchema = sync.OnceValue(func() *avro.Schema { return avro.MustParse(entryText) })
-	listSchema  = sync.OnceValue(func() *avro.Schema { return avro.MustParse(listText) })
-)
-
-// syncMarker separates blocks. Other writers choose it at random.
-var syncMarker = [16]byte([]byte("\x9d\x03nyala\xf1\x00iceberg"))
-
-// nullCodec is a block of the header's metadata map. Package ocf omits it, and PyIceberg then
-// assumes gzip.
-const nullCodec = "\x02\x14avro.codec\x08null"
-
-// container returns a file with n records. header alternates keys and values.
-func container(s *avro.Schema, header []string, n int, record func(i int) any) ([]byte, error) {
-	options := []ocf.WriterOpt{ocf.WithSyncMarker(syncMarker)}
-	for i := 0; i < len(header); i += 2 { // one at a time, because a map is unordered
-		options = append(options, ocf.WithMetadata(map[string][]byte{header[i]: []byte(header[i+1])}))
-	}
-	var out bytes.Buffer
-	w, err := ocf.NewWriter(&out, s, options...)
-	for i := 0; i < n && err == nil; i++ {
-		err = w.Encode(record(i))
-	}
-	if err == nil {
-		err = w.Close()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("iceberg: %w", err)
-	}
-	return slices.Insert(out.Bytes(), len("Obj\x01"), []byte(nullCodec)...), nil
 }

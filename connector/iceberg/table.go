@@ -32,6 +32,8 @@ type Table struct {
 	Snapshots  []Snapshot        `json:"snapshots"` // at least one, in ascending Sequence and time; the last is the current one
 	Properties map[string]string `json:"properties"`
 	Days       Days              `json:"-"` // a second partition spec, unless it is zero
+	// IsPartitioned makes Days the default spec, which engines show as the table's partitioning.
+	IsPartitioned bool `json:"-"`
 }
 
 // Snapshot is a table at one instant.
@@ -82,11 +84,13 @@ func (t Table) Metadata() ([]byte, error) {
 		Snapshot: now.ID, Refs: fmt.Appendf(nil, `{"main":{"type":"branch","snapshot-id":%d}}`, now.ID),
 		Specs:         []byte(`[{"spec-id":0,"fields":[]}]`),
 		Orders:        []byte(`[{"order-id":0,"fields":[]}]`),
-		LastPartition: 999, // partition field ids start at 1000
+		LastPartition: t.Days.fieldID(),
 	}
 	if !t.Days.IsZero() {
-		m.Specs = fmt.Appendf(nil, `[{"spec-id":0,"fields":[]},{"spec-id":%d,"fields":%s}]`, daySpec, t.Days.fields())
-		m.LastPartition = dayFieldID
+		m.Specs = fmt.Appendf(nil, `[{"spec-id":0,"fields":[]},{"spec-id":%d,"fields":%s}]`, t.Days.spec, t.Days.fields())
+	}
+	if t.IsPartitioned {
+		m.Spec = t.Days.spec
 	}
 	if m.Properties == nil {
 		m.Properties = map[string]string{}
