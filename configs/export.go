@@ -42,6 +42,7 @@ type Export struct {
 	Format   string // FormatParquet, or "" for Iceberg
 	TextUUID bool   // write UUIDs as text
 	Folders         // zero for Iceberg
+	Iceberg         // zero for FormatParquet
 
 	HDFS HDFS // not a key of an export: a node takes it from node.destinations
 }

@@ -68,10 +68,11 @@ func (s *section) readFormat(e *Export, table *tableSettings) {
 	if format.Value == formatIceberg {
 		s.rejectKeys("without format: parquet",
 			"by", "path", "time_zone", "wait", "start", "changes", "columns", "timestamps", "compression")
+		e.Iceberg = s.readIceberg()
 		return
 	}
 	e.Format = FormatParquet
-	s.rejectKeys("with format: parquet", "keep_dropped", "catalog")
+	s.rejectKeys("with format: parquet", "keep_dropped", "catalog", "deletes", "properties")
 
 	// Nyala changes the columns of its own tables, so a file cannot rely on them.
 	if strings.HasPrefix(e.Table, "nyala.") {
@@ -239,6 +240,7 @@ func (e Export) formatPairs() []string {
 	if e.Columns != "" {
 		pairs = append(pairs, "columns", flowList(e.ColumnNames()))
 	}
+	pairs = append(pairs, e.Iceberg.pairs()...)
 	return append(pairs, textPairs("uuid", word(e.TextUUID, "text"), "timestamps", word(e.Int96, "int96"),
 		"compression", word(e.Snappy, "snappy"))...)
 }

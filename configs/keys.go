@@ -37,7 +37,7 @@ var keys = map[string][]string{
 
 	"exports[]": {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key",
 		"keep_dropped", "catalog", "format", "by", "path", "time_zone", "wait", "start", "changes", "columns", "uuid", "timestamps",
-		"compression"},
+		"compression", "deletes", "properties"},
 	"exports[].catalog": catalogKeys,
 	glueSection:         glueKeys,
 	"dead_letters":      {"retain"},

@@ -162,7 +162,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 			}
 			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
 				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka + withColumnRules +
-				withFolderKeys + withHDFS + glueFile
+				withFolderKeys + withHDFS + glueFile + withIcebergKeys
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", yamldoc.JoinPath(section, key))
 			}

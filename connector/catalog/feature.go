@@ -110,11 +110,12 @@ const FeatureCombinedDeletes Feature = "combined Iceberg delete files"
 // FeatureExportFormats: an export of the definition may have format: parquet, or uuid: text.
 const FeatureExportFormats Feature = "exports as Parquet folders, and with UUIDs as text"
 
+// FeatureLastingExports: any node can continue an Iceberg export that is partitioned, keeps its state in
+// pages and has the encodings for old readers. It also knows the keys deletes and properties.
+const FeatureLastingExports Feature = "partitioned Iceberg exports that reuse their manifests"
+
 // FeatureHDFS: an export or a backup may have a destination in HDFS.
 const FeatureHDFS Feature = "destinations in HDFS"
-
-// FeaturePortableExports: any node can continue an export whose files have the encodings for old readers.
-const FeaturePortableExports Feature = "exported files in plain encodings"
 
 // FeatureProbes: a node tests a destination when another one requests it.
 const FeatureProbes Feature = "probes of destinations"
@@ -201,8 +202,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,
 	FeatureProbes:          10,
-	FeaturePortableExports: 10,
 	FeatureFourthSemantics: 10,
+	FeatureLastingExports:  10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -57,6 +57,7 @@ type Tablet struct {
 	ID   uint64 `json:"id"`
 	Low  int64  `json:"low"`
 	Last int64  `json:"last,omitempty"` // for a sleeping tablet: no row is newer than this
+	Rows int64  `json:"rows,omitempty"` // for a sleeping tablet: the number of its rows
 }
 
 // Options configure an export.

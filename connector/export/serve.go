@@ -68,6 +68,7 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 			tablet := Tablet{ID: uint64(id), Low: p.Low}
 			if known, ok := t.View.Tablet(id); ok && known.Asleep != nil {
 				tablet.Last = int64(known.Asleep.Last)
+				tablet.Rows = known.Asleep.Rows
 			}
 			out.Tablets = append(out.Tablets, tablet)
 		}

@@ -4,10 +4,12 @@ package exported
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path"
 	"slices"
@@ -19,7 +21,7 @@ import (
 )
 
 // Holding lists the files below dir that have any of the texts: in their bytes, in base64, or in
-// decoded Parquet or Avro. Files may be written and deleted meanwhile.
+// decoded Parquet, Avro or gzip. Files may be written and deleted meanwhile.
 func Holding(fsys vfs.FS, dir string, texts ...string) (found []string, _ error) {
 	names, err := fsys.List(dir)
 	if err != nil {
@@ -52,8 +54,13 @@ func Holding(fsys vfs.FS, dir string, texts ...string) (found []string, _ error)
 	return found, nil
 }
 
-// withDecoded appends the values of a complete Parquet or Avro file to its content.
+// withDecoded appends the values of a complete Parquet, Avro or gzip file to its content.
 func withDecoded(content []byte) ([]byte, error) {
+	if r, err := gzip.NewReader(bytes.NewReader(content)); err == nil {
+		plain, _ := io.ReadAll(r) // a file that is being written is incomplete
+		return append(content, plain...), nil
+	}
+
 	avro, magic := bytes.HasPrefix(content, []byte("Obj\x01")), []byte("PAR1")
 	if !avro && (len(content) < 12 || !bytes.HasPrefix(content, magic) || !bytes.HasSuffix(content, magic)) {
 		return content, nil

@@ -28,17 +28,27 @@ type Model struct {
 	Now    int64           // in microseconds since 1970; each snapshot is an hour later
 	Births map[int64]int64 // insert times by key; a row's values are derived from both
 	added  []int64         // when each column was added
+	unit   int64           // the value of the range column for the key 1
 }
 
 // NewModel creates an empty table. Its key is a number and a UUID.
 func NewModel() *Model {
-	m := &Model{ID: "c/1", Now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro(), Births: map[int64]int64{}, added: make([]int64, 4)}
+	m := &Model{ID: "c/1", Now: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro(), Births: map[int64]int64{}, added: make([]int64, 4),
+		unit: 1}
 	m.Schema = &schema.Schema{Version: 1, Buckets: 1, Key: []int{0, 2}, Range: &schema.Range{Every: TabletKeys}}
 	for i, kind := range []schema.Kind{schema.Int64, schema.Int32, schema.UUID, schema.String} {
 		m.Schema.Columns = append(m.Schema.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i),
 			Type: schema.Type{Kind: kind}})
 	}
 	return m
+}
+
+// UseDays makes the range column a timestamp, and each range a day from 1970-01-01 on. Call it before the
+// first snapshot.
+func (m *Model) UseDays() {
+	m.Schema.Columns[0].Type.Kind = schema.Timestamp
+	m.Schema.Range.Every = (24 * time.Hour).Microseconds()
+	m.unit = m.Schema.Range.Every / TabletKeys
 }
 
 // Write upserts the keys [from, to).
@@ -94,13 +104,18 @@ func (m *Model) Snapshot(context.Context, string, int64) (*export.Snapshot, erro
 	m.Now += time.Hour.Microseconds()
 	s := &export.Snapshot{Cluster: "c", Table: "events", TableID: m.ID, Schema: m.Schema, Timestamp: m.Now}
 	for _, key := range slices.Sorted(maps.Keys(m.Births)) {
-		s.Tablets = append(s.Tablets, export.Tablet{ID: tabletOf(key), Low: m.Schema.Range.RangeOf(key)})
+		s.Tablets = append(s.Tablets, export.Tablet{ID: tabletOf(key), Low: m.Schema.Range.RangeOf(key * m.unit)})
 	}
 	s.Tablets = slices.Compact(s.Tablets)
 	return s, nil
 }
 
-func tabletOf(key int64) uint64 { return uint64(key/TabletKeys + 1) }
+func tabletOf(key int64) uint64 {
+	if key < 0 {
+		return uint64((key+1)/TabletKeys - 1)
+	}
+	return uint64(key/TabletKeys + 1)
+}
 
 // Rows implements lake.Source.
 func (m *Model) Rows(_ context.Context, table string, q query.Request) (query.Stream, error) {
@@ -142,7 +157,7 @@ func (m *Model) read(columns []schema.Column, wanted func(key, inserted int64) b
 func (m *Model) value(c schema.Column, key int64) schema.Value {
 	switch inserted := m.Births[key]; {
 	case c.ID == 1:
-		return schema.Value{Int: key}
+		return schema.Value{Int: key * m.unit}
 	case c.Type.Nested(): // a list of one struct, which has only its first field
 		f := c.Element().Fields[0]
 		return schema.Value{Bytes: schema.AppendItem(nil, schema.AppendItem(schema.AppendFieldID(nil, f.ID), m.value(f, key).Bytes))}

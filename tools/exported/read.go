@@ -73,31 +73,6 @@ func RowsWithDefaults(ctx context.Context, p place.Place, s iceberg.Snapshot, co
 	return rows, nil
 }
 
-// Entry is a file in a manifest.
-type Entry struct {
-	Name                    string
-	Deletes, Added, Removed bool
-	Bounded                 []int32 // the ids of the columns that have bounds
-}
-
-// Entries returns the entries of a snapshot's manifests.
-func Entries(ctx context.Context, p place.Place, s iceberg.Snapshot) (all []Entry, _ error) {
-	err := records(ctx, p, s.List, func(manifest map[string]any) error {
-		return records(ctx, p, manifest["manifest_path"].(string), func(entry map[string]any) error {
-			file, status := entry["data_file"].(map[string]any), entry["status"].(int32)
-			e := Entry{Name: nameIn(p, file["file_path"].(string)), Deletes: file["content"].(int32) != 0}
-			e.Added, e.Removed = status == 1, status == 2
-			bounds, _ := file["upper_bounds"].([]any) // null in a removed file whose columns a rebuild replaced
-			for _, bound := range bounds {
-				e.Bounded = append(e.Bounded, bound.(map[string]any)["key"].(int32))
-			}
-			all = append(all, e)
-			return nil
-		})
-	})
-	return all, err
-}
-
 // Files returns the names of a snapshot's data files and delete files.
 func Files(ctx context.Context, p place.Place, s iceberg.Snapshot) (data, deletes []string, _ error) {
 	entries, err := Entries(ctx, p, s)

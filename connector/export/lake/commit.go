@@ -68,18 +68,29 @@ func writeHint(ctx context.Context, p place.Place) (int64, error) {
 // removeGarbage removes the files that only expired snapshots need, and those left by failed
 // attempts.
 func (a *attempt) removeGarbage(ctx context.Context) error {
-	current, newest := a.next.files(), a.pending[len(a.pending)-1]
+	needed := a.next.used()
+	retired, err := a.readRetired(ctx, &a.next)
+	if err != nil {
+		return err
+	}
+	for name, number := range retired {
+		needed[name] = needed[name] || number >= a.table.Snapshots[0].Sequence
+	}
+	for _, list := range a.next.RetiredLists {
+		needed[list.Name] = true
+	}
+
+	newest := a.pending[len(a.pending)-1]
 	oldest := max(a.table.Snapshots[0].Sequence, newest.number+1-int64(max(versionsMin, versionBytes/len(newest.metadata))))
 	return a.sweep(ctx, func(dir, name string) bool {
 		if n := numberIn(versionPattern, name); n > 0 {
 			return dir == metadataDir && n < oldest
 		}
-		_, used := current[dir+name]
 		n := numberIn(ownPattern, name)
 		if strings.HasSuffix(name, stateSuffix) { // a state file is read only by its own version
 			return n > 0 && n < oldest
 		}
-		return n > 0 && n <= a.next.Number && !used && a.next.Retired[dir+name] == 0
+		return n > 0 && n <= a.next.Number && !needed[dir+name]
 	})
 }
 

@@ -28,6 +28,12 @@ type search struct {
 	missing int64    // number of dead rows not yet found
 }
 
+// newSearch returns a search of a generation in which no row is marked yet.
+func newSearch(g generation) *search {
+	rows := sum(g).rows
+	return &search{counted: &counted{generation: g}, rows: rows, dead: make([]uint64, rows/64+1)}
+}
+
 func (s *search) isDead(row int64) bool { return s.dead[row/64]&(1<<(row%64)) != 0 }
 
 func (s *search) mark(row int64) {
@@ -37,7 +43,7 @@ func (s *search) mark(row int64) {
 	}
 }
 
-// updateDeletes writes a new delete file for each data file that has newly dead rows.
+// updateDeletes rewrites each data file that has newly dead rows, or gives it a new delete file.
 func (a *attempt) updateDeletes(ctx context.Context, tablet uint64, all []counted) error {
 	var searches []*search
 	for i := range all {
@@ -139,8 +145,7 @@ func (a *attempt) readDeletes(ctx context.Context, s *search) error {
 	return nil
 }
 
-// writeDeletes writes the delete files that have changed, and drops data files that have no live
-// rows.
+// writeDeletes updates the files of a generation whose dead rows are all marked.
 func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 	var kept []file
 	first := int64(0)
@@ -152,28 +157,45 @@ func (a *attempt) writeDeletes(ctx context.Context, s *search) error {
 			}
 		}
 		first += f.Rows
-		if n := int64(len(dead)); n == f.Rows {
-			continue
-		} else if n != f.dead() {
-			body, err := a.encodeDeletes(a.uri(f.Name), dead)
-			if err != nil {
-				return err
-			}
-			f.Deletes = new(a.newFile("-deletes"))
-			f.Deletes.Bytes, f.Deletes.Rows = int64(len(body)), n
-			if err := a.put(ctx, f.Deletes.Name, body); err != nil {
-				return err
-			}
+
+		files, err := a.withoutRows(ctx, f, dead)
+		if err != nil {
+			return err
 		}
-		kept = append(kept, f)
+		kept = append(kept, files...)
 	}
 	s.Files = kept
 	return nil
 }
 
+// withoutRows returns what replaces a data file that has the given dead rows.
+func (a *attempt) withoutRows(ctx context.Context, f file, dead []uint32) ([]file, error) {
+	switch n := int64(len(dead)); {
+	case n == f.Rows:
+		return nil, nil
+	case n == f.dead():
+		return []file{f}, nil
+	case a.RewriteDeletes || f.Bytes <= a.cheapBytes():
+		s := newSearch(generation{Files: []file{f}})
+		for _, row := range dead {
+			s.mark(int64(row))
+		}
+		return a.copyLiveRows(ctx, nil, s)
+	}
+
+	body, err := a.encodeDeletes(a.uri(f.Name), dead)
+	if err != nil {
+		return nil, err
+	}
+	f.Deletes = new(a.newFile("-deletes"))
+	f.Deletes.Bytes = int64(len(body))
+	f.Deletes.Rows = int64(len(dead))
+	return []file{f}, a.put(ctx, f.Deletes.Name, body)
+}
+
 // encodeDeletes returns a delete file for some rows of a data file.
 func (a *attempt) encodeDeletes(uri string, rows []uint32) ([]byte, error) {
-	if a.TabletEncodings {
+	if a.HasOldNodes {
 		return iceberg.PositionDeletesBy(&rowset.Encoder{}, uri, rows)
 	}
 	return iceberg.PositionDeletes(uri, rows)

@@ -2,13 +2,19 @@
 // a directory or a bucket. Export brings the copy up to date, and a Scheduler calls it
 // periodically. The Scheduler also runs the exports with format: parquet (folders.go).
 //
-//	data/N-nyala-ATTEMPT-K.parquet            rows of one tablet, in key order
-//	data/N-nyala-ATTEMPT-K-deletes.parquet    all deleted positions of one such file
-//	metadata/N-nyala-ATTEMPT-*.avro           manifests and manifest list of export N
-//	metadata/N-nyala-ATTEMPT-state.json       the state from which the next export continues (state.go)
-//	metadata/vN.metadata.json                 export N exists as soon as this does
-//	metadata/version-hint.text                N, for readers that do not list files
-//	metadata/nyala-table.txt                  the table and cluster that own the destination
+//	data/N-nyala-ATTEMPT-K.parquet              rows of one tablet, in key order
+//	data/N-nyala-ATTEMPT-K-deletes.parquet      all deleted positions of one such file
+//	metadata/N-nyala-ATTEMPT-K-data.avro        the manifest of a page, which is up to 128 data files (pages.go)
+//	metadata/N-nyala-ATTEMPT-K-deletes.avro     the manifest of the page's delete files
+//	metadata/N-nyala-ATTEMPT-K-files.json.gz    the page's part of the state
+//	metadata/N-nyala-ATTEMPT-data.avro          the data files that export N removes; deletes.avro likewise
+//	metadata/N-nyala-ATTEMPT-list.avro          the manifest list of export N
+//	metadata/N-nyala-ATTEMPT-state.json         the state from which the next export continues (state.go)
+//	metadata/N-nyala-ATTEMPT-K-retired.json.gz  files that only earlier snapshots need (retired.go)
+//	metadata/vN.metadata.json                   export N exists as soon as this does
+//	metadata/version-hint.text                  N, for readers that do not list files
+//	metadata/nyala-table.txt                    the table and cluster that own the destination
+//	catalog/                                    the metadata files of the engines' catalog (package icebergcatalog)
 //
 // An export continues from the state at the destination. The catalog records each location, and the
 // identity and last commit of an archive (catalog.Export). An archive fails if its destination lacks
@@ -21,11 +27,17 @@
 // reveal how many rows of each generation are still live. Only for generations with deleted rows
 // are the keys read back to find the positions (deletes.go).
 //
-// An export that only inserts rows, but also rewrites or drops files, consists of two snapshots,
-// each with its own number (steps.go). The files of both are written before the first is committed.
-//
 // Copying the tablets' own files would be simpler, but the result of every compaction would then
 // have to be uploaded again.
+//
+// # Compaction
+//
+// Neighbouring generations can be merged into one, because together they also hold the rows of one
+// span of time. Small ones are merged while their tablet changes, and a range that has ended and has
+// stopped changing is finished: it gets a few large files without delete files (compact.go).
+//
+// An export that only inserts rows, but also rewrites or drops files, consists of two snapshots,
+// each with its own number (steps.go). The files of both are written before the first is committed.
 //
 // # Concurrent writers
 //
@@ -41,5 +53,6 @@
 //
 // # Goroutines
 //
-// A Scheduler runs in its callers' goroutines. No lock is held across I/O.
+// A Scheduler runs in its callers' goroutines. Only the pages of a state are read in goroutines of
+// their own, for which load waits. No lock is held across I/O.
 package lake

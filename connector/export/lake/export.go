@@ -37,19 +37,23 @@ type Options struct {
 	FileBytes int64         // a file ends with the row group that reaches this size
 	Keep      time.Duration // how long a snapshot is kept after it is superseded
 
-	TextUUID bool // export UUIDs as strings
-	// TabletEncodings writes files that release 0.6.0 can read, but old engines cannot. It is set while
-	// a node of that release may take the export over.
-	TabletEncodings bool
+	TextUUID       bool              // export UUIDs as strings
+	RewriteDeletes bool              // write no delete files
+	Properties     map[string]string // of the Iceberg table
+	// HasOldNodes is set while a node of release 0.6.0 may take the export over. The export then has no
+	// partitions and no pages, and its files have the encodings of the tablets, which old engines cannot read.
+	HasOldNodes bool
 
-	KeepDropped bool // keep the tablets that the table no longer has
+	KeepDropped bool  // keep the tablets that the table no longer has
+	DueBelow    int64 // with KeepDropped: the bound of the ranges that may be dropped after this export
 	Purge       *Purge
 	Known       catalog.Export // read from the catalog before the call
 	// Frozen treats all rows as archived, and adds none. It is for the purge of a former archive.
 	Frozen bool
 	// CheckNew, unless nil, may reject a destination that has no export yet.
 	CheckNew func(context.Context) error
-	// Note records the commit in the cluster's catalog. An error has the same effect as that of Committed.
+	// Note records the commit in the cluster's catalog, which may then drop ranges. It is called after
+	// Committed, even if that fails, and only if the commit is still intact. An error has the same effect as that of Committed.
 	Note func(ctx context.Context, s *export.Snapshot, uuid string) error
 	// Committed is called with the URI of the new metadata file. After an error, the export fails and
 	// deletes nothing, because a catalog may still refer to an older file.
@@ -64,27 +68,31 @@ var errConcurrentExport = folders.ErrConcurrent
 // attempt is one attempt to write the next export.
 type attempt struct {
 	Options
-	snapshot   *export.Snapshot
-	table      iceberg.Table
-	last, next state
-	tag        string // part of the names of all its files
-	id         int64  // of the snapshot that is being written
-	prefix     string // prefix of that snapshot's file names
-	files      int    // number of file names used
-	counts     map[countKey]int64
-	archived   []uint64        // the tablets that only the export has
-	purged     map[uint64]bool // the tablets that are rewritten, because of a purge or a lost file
-	pending    []version       // written but not yet committed
-	meter      *progress.Meter
-	progress   func()        // tells whileAdvancing that the attempt has not stalled
-	done       api.ExportRun // statistics of what it has written
+	snapshot      *export.Snapshot
+	table         iceberg.Table
+	last, next    state
+	tag           string // part of the names of all its files
+	prefix        string // of the file names of the snapshot that is being written
+	files         int    // number of file names used
+	counts        map[countKey]int64
+	archived      []uint64        // the tablets that only the export has
+	purged        map[uint64]bool // the tablets that are rewritten, because of a purge or a lost file
+	lostManifests map[string]bool // by the name of a page of the last export
+	changed       map[uint64]bool // the tablets whose rows have changed since the last export
+	endedThrough  int64           // the ranges that start at or below this have ended
+	finishBytes   int64           // what may still be written to finish ranges
+	pending       []version       // written but not yet committed
+	meter         *progress.Meter
+	progress      func()        // tells whileAdvancing that the attempt has not stalled
+	done          api.ExportRun // statistics of what it has written
 }
 
 // Export writes the changes since the last export at the destination. It returns both a result and
 // an error if the export was committed but the cleanup failed.
 func Export(ctx context.Context, o Options) (done *api.ExportRun, err error) {
 	err = whileAdvancing(ctx, func(ctx context.Context, advance func()) (err error) {
-		a := &attempt{Options: o, progress: advance, meter: progress.From(ctx)}
+		a := &attempt{Options: o, progress: advance, meter: progress.From(ctx), counts: map[countKey]int64{},
+			purged: map[uint64]bool{}, lostManifests: map[string]bool{}, changed: map[uint64]bool{}}
 		done, err = a.run(ctx)
 		return err
 	})
@@ -112,6 +120,9 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.measure(ctx); err != nil {
 		return nil, err
 	}
+	if err := a.findStages(ctx); err != nil {
+		return nil, err
+	}
 	if err := a.write(ctx); err != nil { // clean up now, or each failure would leave files until an export succeeds
 		return nil, errors.Join(err, a.sweep(ctx, func(_, name string) bool { return strings.Contains(name, a.tag) }))
 	}
@@ -130,18 +141,20 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	return done, nil
 }
 
-// announce reports the commit to both catalogs.
+// announce reports the commit to both catalogs. The cluster's comes last, because it releases ranges, and
+// the other one is a program that can delete files.
 func (a *attempt) announce(ctx context.Context) (err error) {
-	if a.Note != nil {
-		if err := a.checkStillThere(ctx); err != nil {
-			return err
-		}
-		err = a.Note(ctx, a.snapshot, a.table.UUID)
-	}
 	if a.Committed != nil {
-		err = errors.Join(err, a.Committed(ctx, a.snapshot, a.uri(versionName(a.next.Number))))
+		err = a.Committed(ctx, a.snapshot, a.uri(versionName(a.next.Number)))
 	}
-	return err
+	if a.Note == nil {
+		return err
+	}
+
+	if damage := a.checkIntact(ctx); damage != nil {
+		return errors.Join(damage, err)
+	}
+	return errors.Join(a.Note(ctx, a.snapshot, a.table.UUID), err)
 }
 
 func describe(p place.Place, table *iceberg.Table, s *state) *api.ExportRun {
@@ -185,7 +198,7 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	}
 	var random [8]byte
 	rand.Read(random[:])
-	a.tag, a.counts, a.purged = fmt.Sprintf("-nyala-%x-", random), map[countKey]int64{}, map[uint64]bool{}
+	a.tag = fmt.Sprintf("-nyala-%x-", random)
 	if a.last.Number == 0 { // engines cache by UUID, so a table that starts over needs a new one
 		a.table.UUID, a.table.Location = iceberg.UUID(a.tag), locationOf(a.Place)
 	}

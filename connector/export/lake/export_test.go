@@ -27,6 +27,9 @@ func must[T any](v T, err error) T {
 	return v
 }
 
+// hasDeleteFiles is a file size with which no file is small enough to be rewritten instead of getting a delete file.
+const hasDeleteFiles = 4000
+
 // world is a table, a disk with its exports, and the table's content at each export.
 type world struct {
 	*exported.Model
@@ -34,6 +37,7 @@ type world struct {
 	disk      *vfs.Mem
 	fileBytes int64
 	had       map[int64]past
+	options   func(*Options) // changes the options of all exports; may be nil
 }
 
 type past struct {
@@ -48,8 +52,18 @@ func newWorld(t *testing.T) *world {
 func on(fsys vfs.FS) place.Place { return must(place.Open("/lake/events", place.Options{FS: fsys})) }
 
 func (w *world) try(p place.Place) (*api.ExportRun, error) {
+	return w.tryWith(func(o *Options) { o.Place = p })
+}
+
+// tryWith is try with some options changed.
+func (w *world) tryWith(change func(*Options)) (*api.ExportRun, error) {
+	o := Options{Source: w.Model, Table: "events", Place: on(w.disk), FileBytes: w.fileBytes, Keep: time.Hour}
+	if w.options != nil {
+		w.options(&o)
+	}
+	change(&o)
 	w.had[w.Now+time.Hour.Microseconds()] = past{w.Schema.Columns, w.All()}
-	return Export(w.t.Context(), Options{Source: w.Model, Table: "events", Place: p, FileBytes: w.fileBytes, Keep: time.Hour})
+	return Export(w.t.Context(), o)
 }
 
 // export runs an export, and checks that it matches the table and leaves no unreferenced data file.
@@ -118,31 +132,12 @@ func TestOnlyChangesAreWritten(t *testing.T) {
 	}
 }
 
-func TestSmallFilesAreCombined(t *testing.T) {
-	w := newWorld(t)
-	w.Write(500, 800)
-	w.export()
-	for i := range int64(generationsMax + 1) {
-		w.Write(4*i, 4*i+4)
-		if i == searchesMax+2 { // deletes in more generations than are read concurrently
-			for key := int64(0); key < 4*i; key += 4 {
-				w.Delete(key, key+1)
-			}
-		}
-		if done := must(w.try(on(w.disk))); done.WrittenRows >= 300 || done.RepairedTablets > 0 {
-			t.Fatalf("the large file was written again: %+v", done)
-		}
-	}
-	if done := w.export(); done.Files != 2 {
-		t.Errorf("got %d files, want 2", done.Files)
-	}
-}
-
 //nyala:slow
 func TestExportsSurvivePowerFailures(t *testing.T) {
 	for seed := range *days {
 		w, rng := newWorld(t), rand.New(rand.NewPCG(seed, 1))
-		w.fileBytes = 4000
+		w.fileBytes = 4000 << ((seed + 1) % 3 * 3)
+		w.UseDays()
 		w.export()
 		for range 24 {
 			w.Change(rng)
@@ -156,7 +151,7 @@ func TestExportsSurvivePowerFailures(t *testing.T) {
 				t.Fatalf("seed %d: files were missing", seed)
 			}
 		}
-		if names := must(w.disk.List("/lake/events/metadata")); len(names) > 20 {
+		if names := must(w.disk.List("/lake/events/metadata")); len(names) > 30 {
 			t.Errorf("seed %d: old metadata stay: %v", seed, names)
 		}
 	}

@@ -76,3 +76,37 @@ func TestExportRewritesLostFilesOfUnchangedRows(t *testing.T) {
 		t.Errorf("got %+v, want 20 rows in repaired tablets", done)
 	}
 }
+
+// The catalog of the engines may be allowed to delete files.
+func TestDamagedCommitReleasesNoRange(t *testing.T) {
+	for _, suffix := range []string{"v2.metadata.json", "-state.json", "-list.avro", "-data.avro", "-files.json.gz", ".parquet", ""} {
+		w, isNoted := newWorld(t), false
+		w.Write(0, 10)
+		w.export()
+		w.Write(10, 11)
+		_, err := w.tryWith(func(o *Options) {
+			o.Note = func(context.Context, *export.Snapshot, string) error { isNoted = true; return nil }
+			o.Committed = func(ctx context.Context, _ *export.Snapshot, _ string) error {
+				if suffix == "" {
+					return o.Place.Put(ctx, versionName(2), []byte("{}"))
+				}
+				doomed := func(name string) bool { return strings.HasSuffix(name, suffix) }
+				return errors.Join(o.Place.Sweep(ctx, metadataDir, doomed), o.Place.Sweep(ctx, dataDir, doomed))
+			}
+		})
+		if isNoted || err == nil || !strings.Contains(err.Error(), "has changed during the export") {
+			t.Errorf("%q: got %v, and recorded is %t", suffix, err, isNoted)
+		}
+	}
+}
+
+func TestFailedRegistrationDoesNotHoldRetention(t *testing.T) {
+	w, isNoted := newWorld(t), false
+	_, err := w.tryWith(func(o *Options) {
+		o.Note = func(context.Context, *export.Snapshot, string) error { isNoted = true; return nil }
+		o.Committed = func(context.Context, *export.Snapshot, string) error { return errUnregistered }
+	})
+	if !isNoted || !errors.Is(err, errUnregistered) {
+		t.Errorf("got %v, and recorded is %t", err, isNoted)
+	}
+}

@@ -22,10 +22,15 @@ const (
 	fileRowsMax = 1 << 24  // bounds the memory for a file's deleted positions
 )
 
-// newFile returns the attempt's next file name.
-func (a *attempt) newFile(suffix string) file {
+// newName returns the start of the attempt's next file name in a directory.
+func (a *attempt) newName(dir string) string {
 	a.files++
-	return file{Name: fmt.Sprintf("%s%s%d%s.parquet", dataDir, a.prefix, a.files, suffix), Number: a.next.Number, Timestamp: a.id}
+	return fmt.Sprint(dir, a.prefix, a.files)
+}
+
+// newFile returns the attempt's next data file or delete file.
+func (a *attempt) newFile(suffix string) file {
+	return file{Name: a.newName(dataDir) + suffix + ".parquet", Number: a.next.Number}
 }
 
 // put writes a file of the attempt.
@@ -71,7 +76,7 @@ func (a *attempt) fileOptions() parquetout.Options {
 		TextUUID:        a.TextUUID,
 		Decimals:        parquetout.IcebergDecimals,
 		GroupBytes:      min(groupBytes, a.FileBytes/2),
-		TabletEncodings: a.TabletEncodings,
+		TabletEncodings: a.HasOldNodes,
 	}
 }
 

@@ -283,7 +283,10 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 	if t.Snapshots[len(t.Snapshots)-1].ID != last.Timestamp { // the first of two snapshots: export again now
 		return nil, nil
 	}
-	if s.register(ctx, j, p, t.Location+"/"+versionName(last.Number)) != nil { // the export reports the error
+	if len(last.lostPages) > 0 {
+		return nil, nil
+	}
+	if s.register(ctx, j, p, last.Number) != nil { // the export reports the error
 		return nil, nil
 	}
 	return describe(p, &t, &last), nil
@@ -312,22 +315,32 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 	} else if frozen && !known.Archive {
 		return nil, errors.New("the archive was released meanwhile")
 	}
+
+	// A range that becomes due during the run waits for the next one, which finishes its files.
+	dueBelow := int64(math.MinInt64)
+	releasedBelow := int64(math.MaxInt64)
+	if s.Retention != nil {
+		dueBelow, _ = s.Retention(table)
+		releasedBelow = dueBelow
+	}
+
 	done, err := Export(ctx, Options{
 		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
-		Known: known, Frozen: frozen, TextUUID: j.TextUUID, TabletEncodings: s.HasOldNodes != nil && s.HasOldNodes(),
+		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(),
+		TextUUID: j.TextUUID, RewriteDeletes: j.RewriteDeletes, Properties: j.PropertyMap(),
 		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
-		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) error {
-			if s.Note == nil {
-				return nil
-			}
-			return s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: uuid,
-				At: catalog.Micros(snapshot.Timestamp), Archive: j.KeepDropped, Below: math.MaxInt64})
+		Committed: func(ctx context.Context, _ *export.Snapshot, metadata string) error {
+			return s.register(ctx, j, p, numberIn(versionPattern, path.Base(metadata)))
 		},
-		Committed: func(ctx context.Context, snapshot *export.Snapshot, metadata string) (err error) {
-			if j.KeepDropped && s.Archived != nil {
-				err = s.Archived(ctx, j.Export, snapshot)
+		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) (err error) {
+			if s.Note != nil {
+				err = s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(), Node: j.Node, UUID: uuid,
+					At: catalog.Micros(snapshot.Timestamp), Archive: j.KeepDropped, Below: releasedBelow})
 			}
-			return errors.Join(err, s.register(ctx, j, p, metadata))
+			if j.KeepDropped && s.Archived != nil {
+				err = errors.Join(err, s.Archived(ctx, j.Export, snapshot))
+			}
+			return err
 		},
 	})
 	if done == nil {
@@ -349,10 +362,12 @@ func (s *Scheduler) known(ctx context.Context, table, location string) (catalog.
 	return s.Known(ctx, table, location)
 }
 
+func (s *Scheduler) hasOldNodes() bool { return s.HasOldNodes != nil && s.HasOldNodes() }
+
 var errUnregistered = errors.New("the export is written, but not registered")
 
-// register points the export's catalog, if it has one, at a metadata file.
-func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, metadata string) error {
+// register points the export's catalog, if it has one, at a version.
+func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, number int64) error {
 	if j.Catalog == (configs.Catalog{}) {
 		return nil
 	}
@@ -365,9 +380,9 @@ func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, metadat
 		return err
 	}
 
-	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: numberIn(versionPattern, path.Base(metadata)),
-		OnlyIfRegistered: j.formerOf != "", HasOldNodes: s.HasOldNodes != nil && s.HasOldNodes()}
-	if commit.Metadata, err = place.Read(ctx, p, versionName(commit.Number)); err != nil {
+	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: number,
+		OnlyIfRegistered: j.formerOf != "", HasOldNodes: s.hasOldNodes()}
+	if commit.Metadata, err = place.Read(ctx, p, versionName(number)); err != nil {
 		return err
 	}
 	err = icebergcatalog.Register(ctx, to, access, commit)

@@ -21,8 +21,8 @@ func (a *attempt) measure(ctx context.Context) error {
 	a.meter.Step("counting the rows")
 	total, sinceOf := int64(0), map[uint64]int64{}
 	for _, t := range a.snapshot.Tablets {
-		since := a.last.Timestamp
-		if len(a.last.Tablets[t.ID]) == 0 || a.rewritesAll() || a.purged[t.ID] {
+		since := a.exportedUntil(t)
+		if a.rewritesAll() || a.purged[t.ID] {
 			since = 0
 		}
 		rows, err := a.count(ctx, t, since)

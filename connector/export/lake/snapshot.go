@@ -11,7 +11,6 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/iceberg"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -19,75 +18,97 @@ import (
 // offsets.
 const snapshotsMax = 200
 
+// The operations of snapshots. Incremental readers read the files that an append adds, and no others.
+const (
+	operationAppend    = "append"
+	operationReplace   = "replace" // the files differ, but not the rows
+	operationOverwrite = "overwrite"
+)
+
 // writeSnapshot writes the manifests and the state of a.next, the successor of before, and adds
-// their version to a.pending. sameRows means that only the files differ.
-func (a *attempt) writeSnapshot(ctx context.Context, before *state, sameRows bool) error {
-	columns, base := iceberg.SchemaOf(a.exportedSchema()), metadataDir+a.prefix
-	data, deletes := a.entries(before)
-	s := iceberg.Snapshot{ID: a.id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000,
-		SchemaID: columns.ID, List: a.uri(base + "list.avro"), Summary: summary(data, deletes)}
-	if a.id != a.next.Timestamp { // a time travel query must find the export's second snapshot
-		s.TimeMillis--
-	}
-	if n := len(a.table.Snapshots); n > 0 {
-		s.Parent, s.TimeMillis = a.table.Snapshots[n-1].ID, max(s.TimeMillis, a.table.Snapshots[n-1].TimeMillis)
-	}
-	if sameRows {
-		s.Summary["operation"] = "replace"
-	}
-	offsets, err := json.Marshal(a.snapshot.Sources)
+// their version to a.pending. The snapshot has the given id. Unless it is an append, it has the given
+// operation.
+func (a *attempt) writeSnapshot(ctx context.Context, before *state, id int64, operation string) error {
+	a.next.dateNewFiles(id)
+	removed := a.retireRemoved(before)
+	s, err := a.newSnapshot(id, removed, operation)
 	if err != nil {
 		return err
 	}
-	s.Summary[iceberg.OffsetsKey], s.Summary[stateKey] = string(offsets), base+stateSuffix
-	if a.Frozen {
-		s.Summary[iceberg.OffsetsKey] = a.table.Snapshots[len(a.table.Snapshots)-1].Summary[iceberg.OffsetsKey]
-	}
-	if through := a.completeThrough(); through != 0 {
-		s.Summary[iceberg.CompleteThroughKey] = through.String()
-	}
-	a.addSnapshot(s, columns, before)
 
-	bodies := map[string][]byte{}
-	var manifests []iceberg.ManifestFile
-	for i, files := range [][]iceberg.File{data, deletes} {
-		name := base + []string{"data.avro", "deletes.avro"}[i]
-		m, err := iceberg.Manifest(a.uri(name), columns, files)
-		if err != nil {
-			return err
-		}
-		if len(files) > 0 {
-			manifests, bodies[name] = append(manifests, m), m.Body
-		}
-	}
-	if bodies[base+"list.avro"], err = iceberg.ManifestList(s, manifests...); err != nil {
+	endsSpec := a.choosePartitioning(before.Spec)
+	a.addSnapshot(s, endsSpec)
+	if err := a.writeList(ctx, before, s, removed); err != nil {
 		return err
 	}
-	for name := range bodies {
-		a.next.Retired[name] = a.next.Number
+
+	if endsSpec && a.Purge == nil {
+		err = a.prolongRetired(ctx, before)
+	} else {
+		a.carryRetired(before)
 	}
-	if bodies[s.Summary[stateKey]], err = json.Marshal(a.next); err != nil {
+	if err == nil {
+		err = a.spillRetired(ctx)
+	}
+	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(bodies)) {
-		if err := a.put(ctx, name, bodies[name]); err != nil {
-			return err
-		}
+
+	body, err := a.next.encode()
+	if err == nil {
+		err = a.put(ctx, s.Summary[stateKey], body)
+	}
+	if err != nil {
+		return err
 	}
 	metadata, err := a.table.Metadata()
 	a.pending = append(a.pending, version{a.next.Number, metadata})
 	return err
 }
 
-// completeThrough returns the time through which the snapshot that is being written is complete, or 0.
-func (a *attempt) completeThrough() api.Instant {
+// retireRemoved retires and returns the files of before that a.next no longer uses.
+func (a *attempt) retireRemoved(before *state) (removed []listed) {
+	now := a.next.files()
+	for _, f := range sortedValues(before.files()) {
+		if _, stays := now[f.Name]; !stays {
+			removed = append(removed, f)
+			a.next.retire(before.Number, f.Name)
+		}
+	}
+	return removed
+}
+
+// newSnapshot returns the snapshot of a.next.
+func (a *attempt) newSnapshot(id int64, removed []listed, operation string) (iceberg.Snapshot, error) {
+	s := iceberg.Snapshot{ID: id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000, SchemaID: int(a.snapshot.Schema.Version),
+		List: a.uri(a.listName()), Summary: summary(&a.next, removed)}
+	isLast := id == a.next.Timestamp
+	if !isLast { // a time travel query must find the export's second snapshot
+		s.TimeMillis--
+	}
+	if n := len(a.table.Snapshots); n > 0 {
+		s.Parent = a.table.Snapshots[n-1].ID
+		s.TimeMillis = max(s.TimeMillis, a.table.Snapshots[n-1].TimeMillis)
+	}
+
+	// The files of a lost page are removed too, although they are unknown.
+	if len(removed) == 0 && s.Summary["added-delete-files"] == "" && len(a.last.lostPages) == 0 {
+		operation = operationAppend
+	}
+	s.Summary["operation"] = operation
+	s.Summary[stateKey] = metadataDir + a.prefix + stateSuffix
+
+	offsets, err := json.Marshal(a.snapshot.Sources)
+	s.Summary[iceberg.OffsetsKey] = string(offsets)
+	through := api.Instant(a.snapshot.CompleteThrough)
 	if a.Frozen { // it gets no new rows
-		return completeThroughOf(&a.table)
+		s.Summary[iceberg.OffsetsKey] = a.table.Snapshots[len(a.table.Snapshots)-1].Summary[iceberg.OffsetsKey]
+		through = completeThroughOf(&a.table)
 	}
-	if a.id != a.next.Timestamp { // the first of two snapshots is dated before the read
-		return 0
+	if through != 0 && (isLast || a.Frozen) { // the first of two snapshots is dated before the read
+		s.Summary[iceberg.CompleteThroughKey] = through.String()
 	}
-	return api.Instant(a.snapshot.CompleteThrough)
+	return s, err
 }
 
 // completeThroughOf returns the time through which the current snapshot is complete, or 0.
@@ -98,97 +119,73 @@ func completeThroughOf(t *iceberg.Table) (through api.Instant) {
 	return through
 }
 
-// entries lists the export's files, and the previous export's files that it no longer uses. It
-// retires the latter.
-func (a *attempt) entries(before *state) (data, deletes []iceberg.File) {
-	all, now := before.files(), a.next.files()
-	maps.Copy(all, now)
-	s := a.exportedSchema()
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		f := all[name]
-		e := iceberg.File{Path: a.uri(name), Size: f.Bytes, Rows: f.Rows, Columns: boundsOf(s, f.Stats)}
-		if f.Number != a.next.Number {
-			e.Snapshot, e.Sequence = f.Timestamp, f.Number
-		}
-		if _, stays := now[name]; !stays {
-			e.Removed, e.Snapshot, a.next.Retired[name] = true, a.id, before.Number
-		}
-		if f.of == "" {
-			data = append(data, e)
-		} else {
-			e.Of = a.uri(f.of)
-			deletes = append(deletes, e)
-		}
-	}
-	return data, deletes
-}
-
-// boundsOf returns the column bounds for a file's manifest entry. A column that was widened after the
-// file was written gets none. ClickHouse reads bounds in the old type while the file's snapshot is
-// listed, and in the new type afterwards, so either encoding would cause it to skip rows.
-func boundsOf(s *schema.Schema, stats []rowset.ColumnStats) []iceberg.Bounds {
-	stats = slices.Clone(stats)
-	for i, c := range stats {
-		if now := s.ByID(c.ID); now != nil && now.At(0).Type != now.Type && now.Type != c.Type {
-			stats[i].Lower, stats[i].Upper = nil, nil
-		}
-	}
-	return iceberg.BoundsOf(s, stats)
-}
-
-// summary returns a snapshot's summary: the operation, its changes, and the totals that engines use
-// for planning.
-func summary(data, deletes []iceberg.File) map[string]string {
+// summary returns the counts of a snapshot's summary: its changes, and the totals that engines use for
+// planning.
+func summary(now *state, removed []listed) map[string]string {
 	counts := map[string]int64{"total-data-files": 0, "total-records": 0, "total-delete-files": 0, "total-position-deletes": 0,
 		"total-equality-deletes": 0, "total-files-size": 0}
-	out := map[string]string{"operation": "append"}
-	count := func(files []iceberg.File, removed, filesKey, rowsKey string) {
-		for _, f := range files {
-			changes := []string{"total-"}
-			if f.Removed {
-				changes = []string{removed}
-			} else {
-				counts["total-files-size"] += f.Size
-				if f.Snapshot == 0 {
-					changes = append(changes, "added-")
-				}
-			}
-			for _, change := range changes {
-				counts[change+filesKey]++
-				counts[change+rowsKey] += f.Rows
-			}
-			if f.Removed || f.Of != "" && f.Snapshot == 0 {
-				out["operation"] = "overwrite"
-			}
+	count := func(change string, f listed) {
+		if f.of == "" {
+			counts[change+"-data-files"]++
+			counts[change+"-records"] += f.Rows
+		} else {
+			counts[change+"-delete-files"]++
+			counts[change+"-position-deletes"] += f.Rows
 		}
 	}
-	count(data, "deleted-", "data-files", "records")
-	count(deletes, "removed-", "delete-files", "position-deletes")
+
+	for _, f := range now.files() {
+		count("total", f)
+		counts["total-files-size"] += f.Bytes
+		if f.Number == now.Number {
+			count("added", f)
+		}
+	}
+	for _, f := range removed {
+		if f.of == "" {
+			count("deleted", f)
+		} else {
+			count("removed", f)
+		}
+	}
+
+	out := map[string]string{}
 	for key, n := range counts {
 		out[key] = fmt.Sprint(n)
 	}
 	return out
 }
 
-// addSnapshot sets s as the current snapshot. It expires old snapshots, and the files that only
-// they need.
-func (a *attempt) addSnapshot(s iceberg.Snapshot, columns iceberg.Schema, before *state) {
+// addSnapshot sets s as the current snapshot, and expires old ones. With endsSpec, it expires all.
+func (a *attempt) addSnapshot(s iceberg.Snapshot, endsSpec bool) {
 	t := &a.table
-	// gc.enabled=false stops engines that register the table from deleting its files.
-	t.Properties = map[string]string{"gc.enabled": "false", tableKey: sourceID(a.snapshot)}
-	if lastSchema(t) != columns.ID {
-		t.Schemas = append(t.Schemas, columns)
+	a.setProperties()
+	if lastSchema(t) != s.SchemaID {
+		t.Schemas = append(t.Schemas, iceberg.SchemaOf(a.exportedSchema()))
 	}
+
 	t.Snapshots = append(t.Snapshots, s)
-	for len(t.Snapshots) > snapshotsMax || len(t.Snapshots) > 1 && (a.Purge != nil || s.ID-t.Snapshots[1].ID > a.Keep.Microseconds()) {
+	expiresAll := a.Purge != nil || endsSpec
+	for len(t.Snapshots) > 1 && (expiresAll || len(t.Snapshots) > snapshotsMax || s.ID-t.Snapshots[1].ID > a.Keep.Microseconds()) {
 		t.Snapshots = t.Snapshots[1:]
 	}
 	for i := 0; i < len(t.Snapshots) && schema.HasNested(a.snapshot.Schema.Columns); i++ {
-		t.Snapshots[i].SchemaID = columns.ID // ClickHouse cannot read a field from the files of another schema
+		t.Snapshots[i].SchemaID = s.SchemaID // ClickHouse cannot read a field from the files of another schema
 	}
-	for name, number := range before.Retired {
-		if number >= t.Snapshots[0].Sequence {
-			a.next.Retired[name] = number
-		}
+}
+
+// setProperties sets the table's properties.
+func (a *attempt) setProperties() {
+	properties := map[string]string{}
+	if a.Frozen { // the definition no longer has its settings
+		maps.Copy(properties, a.table.Properties)
+	} else if len(a.Properties) > 0 {
+		maps.Copy(properties, a.Properties)
+		names, _ := json.Marshal(slices.Sorted(maps.Keys(a.Properties))) // it has only strings
+		properties[iceberg.PropertiesKey] = string(names)
 	}
+
+	properties["gc.enabled"] = "false" // or engines that register the table may delete its files
+	properties[tableKey] = sourceID(a.snapshot)
+	a.table.Properties = properties
 }

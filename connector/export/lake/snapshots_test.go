@@ -33,7 +33,7 @@ func (w *world) table() iceberg.Table {
 type follower struct {
 	*world
 	after      int64
-	keys       []string
+	keys, rows []string
 	operations []string // of the snapshots of the last call
 }
 
@@ -51,10 +51,11 @@ func (f *follower) follow() {
 		for _, e := range must(exported.Entries(ctx, p, s)) {
 			switch {
 			case s.Summary["operation"] != "append":
-			case e.Removed || e.Deletes:
+			case e.Removed || (e.Deletes && e.Added):
 				f.t.Fatalf("append snapshot %d removes rows by %s", s.ID, e.Name)
 			case e.Added:
 				f.keys = append(f.keys, must(exported.Texts(export.ReadFiles(ctx, p, []string{e.Name}, f.Schema.Columns[:1])))...)
+				f.rows = append(f.rows, must(exported.Texts(export.ReadFiles(ctx, p, []string{e.Name}, f.Schema.Columns)))...)
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func TestIncrementalReadersGetEachInsertOnce(t *testing.T) {
 		}
 	}
 	f.Write(5000, 5001)
-	for range generationsMax {
+	for range mergedLeast - 1 {
 		insertAndExport("append")
 	}
 	insertAndExport("append replace")
@@ -191,9 +192,10 @@ func TestATableThatStartsAgainHasANewUUID(t *testing.T) {
 func TestSmallDecimalKeysAreReadBack(t *testing.T) {
 	w := newWorld(t)
 	w.Schema.Columns[0].Type = schema.Type{Kind: schema.Decimal, Precision: 9, Scale: 2}
+	w.fileBytes = hasDeleteFiles
 	w.Write(-5, 20)
 	w.export()
-	w.Delete(-3, 2)
+	w.Delete(-2, 2)
 	if done := w.export(); done.RepairedTablets > 0 || done.WrittenRows > 0 {
 		t.Errorf("got %+v", done)
 	}
@@ -231,8 +233,8 @@ func TestAnExportOfReleaseBf2ae78Continues(t *testing.T) {
 	idle := func() {}
 	for i, change := range []func(){idle, func() { w.Delete(4, 6) }, func() { w.Delete(1000, 1005); w.Write(30, 31) }, idle, idle} {
 		change()
-		if done := w.export(); done.RepairedTablets > 0 || done.WrittenRows > 1 {
-			t.Errorf("export %d: got %+v, want only the changes written", i, done)
+		if done := w.export(); done.RepairedTablets > 0 || done.Files > 3 {
+			t.Errorf("export %d: got %+v, want few files and no repair", i, done)
 		}
 	}
 	if now := w.table(); now.UUID != old.UUID || now.Location != old.Location {

@@ -17,12 +17,15 @@ import (
 )
 
 const (
-	stateFormat   = 1
-	archiveFormat = 2                // with keep_dropped: a release that does not know it would delete the archived ranges
-	stateKey      = "nyala.state"    // snapshot summary key: the name of its state file
-	tableKey      = "nyala.table-id" // table property: the id of the source table
-	fileScheme    = "file://"
-	stateSuffix   = "state.json"
+	// The formats of a state. The first two have all files in the state itself, as releases up to 0.6.0 need.
+	firstFormat   = 1
+	archiveFormat = 2 // with keep_dropped: a release that does not know it would delete the archived ranges
+	pagedFormat   = 3
+
+	stateKey    = "nyala.state"    // snapshot summary key: the name of its state file
+	tableKey    = "nyala.table-id" // table property: the id of the source table
+	fileScheme  = "file://"
+	stateSuffix = "state.json"
 
 	dataDir     = "data/"
 	metadataDir = "metadata/"
@@ -32,8 +35,8 @@ const (
 
 var (
 	versionPattern = regexp.MustCompile(`^v([1-9][0-9]*)\.metadata\.json$`)
-	ownPattern     = regexp.MustCompile(
-		`^([0-9]{8,})-nyala-[0-9a-f]{16}-([0-9]+(-deletes)?\.parquet|(data|deletes|list)\.avro|state\.json)$`)
+	ownPattern     = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}-` +
+		`([0-9]+(-deletes)?\.parquet|([0-9]+-)?(data|deletes|list)\.avro|[0-9]+-(files|retired)\.json\.gz|state\.json)$`)
 )
 
 func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", metadataDir, n) }
@@ -74,15 +77,51 @@ func numberIn(pattern *regexp.Regexp, name string) int64 {
 
 // state describes a table as of one export.
 type state struct {
-	Format    int                     `json:"format"`
-	Number    int64                   `json:"number"`              // of the export, from 1; Iceberg's sequence number
-	Timestamp int64                   `json:"timestamp"`           // microseconds since 1970; all rows written up to then are included
-	Schema    uint32                  `json:"schema"`              // schema version
-	Tablets   map[uint64][]generation `json:"tablets"`             // oldest first
-	TextUUID  bool                    `json:"text_uuid,omitempty"` // see Options
+	Format    int    `json:"format"`
+	Number    int64  `json:"number"`              // of the export, from 1; Iceberg's sequence number
+	Timestamp int64  `json:"timestamp"`           // microseconds since 1970; all rows written up to then are included
+	Schema    uint32 `json:"schema"`              // schema version
+	TextUUID  bool   `json:"text_uuid,omitempty"` // see Options
+	Archive   bool   `json:"archive,omitempty"`   // it was written with keep_dropped
+
+	// Tablets has the generations of each tablet, oldest first. pagedFormat stores them in the pages.
+	Tablets        map[uint64][]generation `json:"tablets,omitempty"`
+	Pages          []string                `json:"pages,omitempty"`
+	ManifestSchema uint32                  `json:"manifest_schema,omitempty"` // the schema version of the pages' manifests
+	Spec           spec                    `json:"spec,omitzero"`
+
 	// Retired maps each file that later exports do not use to the number of the last export that
-	// does. State files are not listed.
-	Retired map[string]int64 `json:"retired"`
+	// does. State files are not listed. RetiredLists has further such files.
+	Retired      map[string]int64 `json:"retired"`
+	RetiredLists []retiredList    `json:"retired_lists,omitempty"`
+
+	pages     []*page // the content of Pages, except for lostPages
+	lostPages []string
+}
+
+// encode returns the content of the state file.
+func (s *state) encode() ([]byte, error) {
+	stored := *s
+	if s.Format == pagedFormat {
+		stored.Tablets = nil
+	}
+	return json.Marshal(stored)
+}
+
+// dateNewFiles sets the id of the snapshot in the files that it adds. The id is known only after the new
+// rows are written, because their size decides whether a second snapshot follows.
+func (s *state) dateNewFiles(id int64) {
+	for _, generations := range s.Tablets {
+		for _, g := range generations {
+			for i := range g.Files {
+				for f := &g.Files[i]; f != nil; f = f.Deletes {
+					if f.Number == s.Number {
+						f.Timestamp = id
+					}
+				}
+			}
+		}
+	}
 }
 
 // generation holds a tablet's rows that were written after a timestamp and before the next
@@ -101,6 +140,7 @@ type file struct {
 	Timestamp int64                `json:"timestamp"` // the id of that export's snapshot
 	Stats     []rowset.ColumnStats `json:"stats,omitempty"`
 	Deletes   *file                `json:"deletes,omitempty"`
+	Finished  bool                 `json:"finished,omitempty"` // it was written to finish its range
 }
 
 func (f *file) dead() int64 {
@@ -140,15 +180,37 @@ type listed struct {
 	of string
 }
 
+// withDeletes returns a data file, and its delete file if it has one.
+func (f file) withDeletes() []listed {
+	if f.Deletes == nil {
+		return []listed{{file: f}}
+	}
+	return []listed{{file: f}, {file: *f.Deletes, of: f.Name}}
+}
+
+// used returns the names of the files of which the snapshot consists, except for its own manifests, their
+// list and its state file.
+func (s *state) used() map[string]bool {
+	names := map[string]bool{}
+	for name := range s.files() {
+		names[name] = true
+	}
+	for _, p := range s.pages {
+		for _, name := range p.names() {
+			names[name] = true
+		}
+	}
+	return names
+}
+
 // files returns all data files and delete files, by name.
 func (s *state) files() map[string]listed {
 	all := map[string]listed{}
 	for _, generations := range s.Tablets {
 		for _, g := range generations {
 			for _, f := range g.Files {
-				all[f.Name] = (listed{file: f})
-				if f.Deletes != nil {
-					all[f.Deletes.Name] = listed{*f.Deletes, f.Name}
+				for _, l := range f.withDeletes() {
+					all[l.Name] = l
 				}
 			}
 		}
@@ -183,9 +245,17 @@ func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error
 			"%s was written as %s, and Iceberg refers to files by absolute path: use that path, or another destination",
 			p.URI(""), t.Location)
 	}
-	err = readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s)
-	if err == nil && s.Format != stateFormat && s.Format != archiveFormat {
-		err = fmt.Errorf("%s has format %d, want %d: a newer nyala may have written it", p.URI(""), s.Format, stateFormat)
+
+	if err := readJSON(ctx, p, t.Snapshots[last].Summary[stateKey], &s); err != nil {
+		return t, s, err
+	}
+	switch s.Format {
+	case firstFormat, archiveFormat:
+		s.Archive = s.Format == archiveFormat
+	case pagedFormat:
+		err = s.loadPages(ctx, p)
+	default:
+		err = fmt.Errorf("%s has format %d, want at most %d: a newer nyala may have written it", p.URI(""), s.Format, pagedFormat)
 	}
 	return t, s, err
 }

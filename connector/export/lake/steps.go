@@ -7,122 +7,145 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"nyala/connector/export"
 )
 
 // write writes all files of the export except its versions, which it leaves in a.pending.
 //
 // Incremental readers read only append snapshots. If no row was updated or deleted, the new rows
 // therefore get their own append snapshot, one microsecond before the export's. The export's
-// snapshot then drops ranges and rewrites files. The new rows of a rewritten tablet are written
-// twice.
+// snapshot then drops ranges and compacts files.
 func (a *attempt) write(ctx context.Context) error {
-	rewritten, split, err := a.plan(ctx)
+	onlyInserts, err := a.hasOnlyInserts(ctx)
 	if err != nil {
 		return err
 	}
+
 	before := a.last
-	if split {
-		if err := a.writeAppend(ctx); err != nil {
+	a.startStep(before.Number + 1)
+	tablets := maps.Clone(before.Tablets)
+	if onlyInserts {
+		if tablets, err = a.appendRows(ctx); err != nil {
+			return err
+		}
+	}
+
+	dropsRanges := len(a.goneTablets()) > len(a.archived)
+	rewritesAll := len(before.Tablets) > 0 && a.rewritesAll()
+	if a.done.WrittenRows > 0 && (dropsRanges || rewritesAll || a.needsCompaction(tablets)) {
+		if err := a.writeAppend(ctx, tablets); err != nil {
 			return err
 		}
 		before = a.next
+		a.startStep(before.Number + 1)
 	}
-	a.startStep(before.Number+1, a.snapshot.Timestamp)
+
 	for _, t := range a.snapshot.Tablets { // excludes dropped ranges
-		generations := before.Tablets[t.ID]
-		if !split || rewritten[t.ID] {
-			if generations, err = a.tablet(ctx, t); err != nil {
-				return fmt.Errorf("tablet %d: %w", t.ID, err)
-			}
-		}
-		if len(generations) > 0 {
-			a.next.Tablets[t.ID] = generations
+		isUpToDate := onlyInserts && !(rewritesAll && len(a.last.Tablets[t.ID]) > 0)
+		if err := a.writeTablet(ctx, t, tablets[t.ID], isUpToDate); err != nil {
+			return fmt.Errorf("tablet %d: %w", t.ID, err)
 		}
 	}
 	if err := a.keepArchived(ctx); err != nil {
 		return err
 	}
-	sameRows := split && before.Schema == a.next.Schema && len(before.Tablets) == len(a.next.Tablets)
-	return a.writeSnapshot(ctx, &before, sameRows)
+
+	operation := operationOverwrite
+	if onlyInserts && !dropsRanges && !rewritesAll {
+		operation = operationReplace
+	}
+	return a.writeSnapshot(ctx, &before, a.snapshot.Timestamp, operation)
 }
 
-// plan reports whether the export needs two snapshots, and which tablets the second one rewrites.
-func (a *attempt) plan(ctx context.Context) (rewritten map[uint64]bool, split bool, _ error) {
+// hasOnlyInserts reports whether the files of the last export plus the new rows would be right.
+func (a *attempt) hasOnlyInserts(ctx context.Context) (bool, error) {
 	if a.last.Schema < a.snapshot.FirstSchema {
-		return nil, false, nil // after a rebuild, an append snapshot would have every row twice
+		return false, nil // after a rebuild, an append snapshot would have every row twice
 	}
-	if a.Purge != nil || len(a.purged) > 0 {
-		return nil, false, nil // only the last snapshot is kept, or is readable
+	if a.Purge != nil || len(a.purged) > 0 || len(a.last.lostPages) > 0 {
+		return false, nil // only the last snapshot is kept, or is readable
 	}
-	rewritten = map[uint64]bool{}
-	added, dropped := false, len(a.last.Tablets)-len(a.archived)
+
 	for _, t := range a.snapshot.Tablets {
-		old := a.last.Tablets[t.ID]
-		rows, err := a.count(ctx, t, 0)
-		fresh := rows
-		if err == nil && len(old) > 0 {
-			dropped--
-			fresh, err = a.count(ctx, t, a.last.Timestamp)
+		_, dead, err := a.changesOf(ctx, t)
+		if err != nil {
+			return false, fmt.Errorf("tablet %d: %w", t.ID, err)
+		}
+		if dead != 0 {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// appendRows writes the new rows, and returns all generations of the last export plus the new ones.
+func (a *attempt) appendRows(ctx context.Context) (map[uint64][]generation, error) {
+	tablets := map[uint64][]generation{}
+	maps.Copy(tablets, a.last.Tablets)
+	for _, t := range a.snapshot.Tablets {
+		g := generation{After: a.exportedUntil(t)}
+		fresh, err := a.count(ctx, t, g.After)
+		if err == nil && fresh > 0 {
+			if g.Files, err = a.writeRows(ctx, t.ID, g.After); err == nil && sum(g).rows != fresh {
+				err = fmt.Errorf("got %d new rows, want %d: %w", sum(g).rows, fresh, errDiffers)
+			}
+			tablets[t.ID] = append(slices.Clip(tablets[t.ID]), g)
 		}
 		if err != nil {
-			return nil, false, fmt.Errorf("tablet %d: %w", t.ID, err)
+			return nil, fmt.Errorf("tablet %d: %w", t.ID, err)
 		}
-		if sum(old...).alive()+fresh != rows {
-			return nil, false, nil
-		}
-		all := make([]counted, len(old))
-		for i, g := range old {
-			all[i] = counted{g, sum(g).alive()}
-		}
-		if len(old) > 0 && (a.rewritesAll() || fresh > 0 && rewriteFrom(all, a.FileBytes) < len(all)) {
-			rewritten[t.ID] = true
-		}
-		added = added || fresh > 0
 	}
-	return rewritten, added && (dropped > 0 || len(rewritten) > 0 || len(a.archived) > 0 && a.rewritesAll()), nil
+	return tablets, nil
 }
 
-// writeAppend writes a snapshot with all files of the last export plus the new rows.
-func (a *attempt) writeAppend(ctx context.Context) error {
+// writeAppend writes the first of two snapshots.
+func (a *attempt) writeAppend(ctx context.Context, tablets map[uint64][]generation) error {
 	if a.snapshot.Timestamp-1 <= a.last.Timestamp {
 		return a.notPast()
 	}
-	a.startStep(a.last.Number+1, a.snapshot.Timestamp-1)
 	if a.rewritesAll() {
 		a.next.Schema = a.last.Schema // the rewrite remains due if the second snapshot is never committed
 	}
-	maps.Copy(a.next.Tablets, a.last.Tablets)
-	for _, t := range a.snapshot.Tablets {
-		old, since := a.last.Tablets[t.ID], a.last.Timestamp
-		if len(old) == 0 {
-			since = 0
-		}
-		fresh, err := a.count(ctx, t, since)
-		if err == nil && fresh > 0 {
-			g := generation{After: since}
-			if g.Files, err = a.writeRows(ctx, t.ID, since); err == nil && sum(g).rows != fresh {
-				err = fmt.Errorf("got %d new rows, want %d: %w", sum(g).rows, fresh, errDiffers)
-			}
-			a.next.Tablets[t.ID] = append(slices.Clip(old), g)
-		}
-		if err != nil {
-			return fmt.Errorf("tablet %d: %w", t.ID, err)
-		}
-	}
-	return a.writeSnapshot(ctx, &a.last, false)
+	a.next.Tablets = tablets
+	return a.writeSnapshot(ctx, &a.last, a.snapshot.Timestamp-1, operationAppend)
 }
 
-// startStep starts the snapshot with the given sequence number and id.
-func (a *attempt) startStep(number, id int64) {
-	a.next = state{Format: stateFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
-		Tablets: map[uint64][]generation{}, Retired: map[string]int64{}, TextUUID: a.TextUUID}
-	if a.KeepDropped {
+// writeTablet adds a tablet to a.next. Unless its generations are up to date, it starts from those of the
+// last export.
+func (a *attempt) writeTablet(ctx context.Context, t export.Tablet, generations []generation, isUpToDate bool) (err error) {
+	if !isUpToDate {
+		if generations, err = a.tablet(ctx, t); err != nil {
+			return err
+		}
+	}
+
+	generations, err = a.compact(ctx, generations, a.stageOf(t))
+	if isRepairable(err) {
+		a.done.RepairedTablets++
+		a.purged[t.ID] = true
+		generations, err = a.tablet(ctx, t)
+	}
+	if len(generations) > 0 {
+		a.next.Tablets[t.ID] = generations
+	}
+	return err
+}
+
+// startStep starts the snapshot with the given sequence number.
+func (a *attempt) startStep(number int64) {
+	a.next = state{Format: pagedFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
+		ManifestSchema: a.snapshot.Schema.Version, Tablets: map[uint64][]generation{}, Retired: map[string]int64{},
+		TextUUID: a.TextUUID, Archive: a.KeepDropped}
+	if a.HasOldNodes && a.KeepDropped {
 		a.next.Format = archiveFormat
+	} else if a.HasOldNodes {
+		a.next.Format = firstFormat
 	}
 	if a.Frozen {
 		a.next.Timestamp = a.last.Timestamp
 	}
-	a.id, a.prefix = id, fmt.Sprintf("%08d%s", number, a.tag)
+	a.prefix = fmt.Sprintf("%08d%s", number, a.tag)
 }
 
 // rewritesAll reports whether engines would misread the exported files under the new schema. Iceberg

@@ -16,14 +16,14 @@ import (
 	"nyala/store/rowset"
 )
 
-const (
-	generationsMax = 32 // this many small generations of a tablet are combined into one
-	smallShare     = 8  // a generation is small below 1/8 of the file size and of the rows that it joins
-)
-
 // errDiffers means that the exported files do not match the tablet's history, for example after
 // quorum loss.
 var errDiffers = errors.New("the exported rows are inconsistent with the tablet's")
+
+// isRepairable reports whether an error is a fault of exported files, which the table's rows can replace.
+func isRepairable(err error) bool {
+	return errors.Is(err, errDiffers) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, rowset.ErrCorrupt)
+}
 
 // counted is a generation and the number of its rows that are live in the snapshot.
 type counted struct {
@@ -38,7 +38,7 @@ func (a *attempt) tablet(ctx context.Context, t export.Tablet) ([]generation, er
 		return nil, err
 	}
 	kept, since, err := a.keep(ctx, t, rows)
-	if errors.Is(err, errDiffers) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, rowset.ErrCorrupt) {
+	if isRepairable(err) {
 		a.done.RepairedTablets++
 		kept, since, err = nil, 0, nil
 	}
@@ -71,7 +71,7 @@ func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept [
 	if err != nil {
 		return nil, 0, err
 	}
-	if i := rewriteFrom(all, a.FileBytes); i < len(all) {
+	if i := rewriteFrom(all, a.cheapBytes()); i < len(all) {
 		all, since = all[:i], all[i].After
 	}
 	if err := a.updateDeletes(ctx, t.ID, all); err != nil {
@@ -106,21 +106,41 @@ func (a *attempt) survivors(ctx context.Context, t export.Tablet, old []generati
 	return slices.DeleteFunc(out, func(g counted) bool { return g.alive == 0 }), nil
 }
 
-// rewriteFrom returns the index from which the newest generations are rewritten as one, or len(all)
-// for none. They are rewritten if most of their rows are dead, or if there are many small ones.
-// This bounds write amplification: either fewer rows are rewritten than are dead, or each row is
-// rewritten a few times as its generation grows.
-func rewriteFrom(all []counted, fileBytes int64) int {
-	from, small := len(all), true
-	var rows, alive int64
+// rewriteFrom returns the index from which the newest generations are read from the table again, as one, or
+// len(all) for none. That is worth it if most of their rows are dead. It is also cheaper than a search for
+// the dead rows, if the generations have any and are small together.
+func rewriteFrom(all []counted, cheapBytes int64) int {
+	from := len(all)
+	var suffix totals
+	var alive int64
 	for i, g := range slices.Backward(all) {
-		t := sum(g.generation)
-		rows, alive, small = rows+t.rows, alive+g.alive, small && t.bytes*smallShare < fileBytes
-		if 2*alive < rows || small && len(all)-i >= generationsMax && g.alive*smallShare <= alive {
+		suffix = suffix.with(g.generation)
+		alive += g.alive
+		isMostlyDead := 2*alive < suffix.rows
+		isCheap := g.alive < sum(g.generation).rows && suffix.bytes <= cheapBytes
+		if isMostlyDead || isCheap {
 			from = i
 		}
 	}
 	return from
+}
+
+// exportedUntil returns the timestamp up to which the last export has a tablet's rows. A tablet without
+// files may be a copy whose rows are older than that export.
+func (a *attempt) exportedUntil(t export.Tablet) int64 {
+	if len(a.last.Tablets[t.ID]) == 0 {
+		return 0
+	}
+	return a.last.Timestamp
+}
+
+// changesOf returns how many rows a tablet has that the last export lacks, and the reverse.
+func (a *attempt) changesOf(ctx context.Context, t export.Tablet) (fresh, dead int64, _ error) {
+	rows, err := a.count(ctx, t, 0)
+	if err == nil {
+		fresh, err = a.count(ctx, t, a.exportedUntil(t))
+	}
+	return fresh, sum(a.last.Tablets[t.ID]...).alive() + fresh - rows, err
 }
 
 type countKey struct {
@@ -130,9 +150,14 @@ type countKey struct {
 
 // count returns how many rows of a tablet were written after since.
 func (a *attempt) count(ctx context.Context, t export.Tablet, since int64) (n int64, _ error) {
-	if t.Last != 0 && t.Last <= since { // avoid opening a sleeping tablet's files
+	// Avoid opening a sleeping tablet's files.
+	if t.Last != 0 && t.Last <= since {
 		return 0, nil
 	}
+	if since == 0 && t.Last != 0 && t.Last <= a.exportedUntil(t) && t.Rows == sum(a.last.Tablets[t.ID]...).alive() {
+		return t.Rows, nil
+	}
+
 	key := countKey{t.ID, since}
 	if n, ok := a.counts[key]; ok {
 		return n, nil

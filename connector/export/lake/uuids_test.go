@@ -5,22 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"nyala/connector/api"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/tools/exported"
 )
-
-// tryWith is try with some options changed.
-func (w *world) tryWith(change func(*Options)) (*api.ExportRun, error) {
-	o := Options{Source: w.Model, Table: "events", Place: on(w.disk), FileBytes: w.fileBytes, Keep: time.Hour}
-	change(&o)
-	w.had[w.Now+time.Hour.Microseconds()] = past{w.Schema.Columns, w.All()}
-	return Export(w.t.Context(), o)
-}
 
 func asText(o *Options) { o.TextUUID = true }
 
@@ -47,6 +37,7 @@ func (w *world) checkText() {
 
 func TestTextUUIDsFollowUpdatesAndDeletes(t *testing.T) {
 	w := newWorld(t) // its key has a UUID
+	w.fileBytes = hasDeleteFiles
 	w.AddItems()
 	w.Write(0, 50)
 	must(w.tryWith(asText))
@@ -132,7 +123,7 @@ func TestFilesKeepTheTabletEncodingsWhileOldNodesMayRun(t *testing.T) {
 	seen := map[string]bool{}
 	for i, wantFormat := range []string{"1", "1", "2"} {
 		w.Write(int64(i), int64(i)+1)
-		if done := must(w.tryWith(func(o *Options) { o.TabletEncodings = wantFormat == "1" })); done.RepairedTablets > 0 {
+		if done := must(w.tryWith(func(o *Options) { o.HasOldNodes = wantFormat == "1" })); done.RepairedTablets > 0 {
 			t.Errorf("export %d: got %+v", i, done)
 		}
 		w.eachFile(func(name string, f *rowset.File) {

@@ -24,6 +24,8 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 	for _, e := range next.Exports {
 		check(e.Format != "", "an export's format: parquet", catalog.FeatureExportFormats)
 		check(e.TextUUID, "an export's uuid: text", catalog.FeatureExportFormats)
+		check(e.RewriteDeletes, "an export's deletes: rewrite", catalog.FeatureLastingExports)
+		check(e.Properties != "", "an export's properties", catalog.FeatureLastingExports)
 	}
 	for _, t := range next.Tables {
 		for _, c := range t.Columns {

@@ -157,7 +157,7 @@ func TestPurgeLeavesNoBytes(t *testing.T) {
 			defer c.StopAll()
 			fillPeople(c)
 			before := fmt.Sprint(filesWith(c, "n3", ann), filesWith(c, "lake", zoe))
-			for _, kind := range []string{".wal", ".keys", ".parquet", ".avro", "state.json", "events/data", "dead_letters/data"} {
+			for _, kind := range []string{".wal", ".keys", ".parquet", ".avro", "files.json.gz", "events/data", "dead_letters/data"} {
 				if !strings.Contains(before, kind) {
 					t.Fatalf("the search finds the value in no %s: %s", kind, before)
 				}

@@ -53,7 +53,7 @@ func exportRecord(c *clustertest.Cluster, n int) (formats []string) {
 func TestExportedFilesBecomePortableAfterTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := exportingNode(t, "to: /lake")
-		c.Formats["n1"] = catalog.FeaturePortableExports.Format() - 1
+		c.Formats["n1"] = catalog.FeatureLastingExports.Format() - 1
 		c.StartAll()
 		defer c.StopAll()
 		exportRecord(c, 1)

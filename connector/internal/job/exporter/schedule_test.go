@@ -63,8 +63,8 @@ func TestADayOfExports(t *testing.T) {
 				continue
 			}
 			time.Sleep(time.Until(due))
-			if e := c.AwaitExport("n1", due); e.Last.WrittenRows > 55 || e.Last.RepairedTablets > 0 {
-				t.Errorf("hour %d: more than the changes were written: %+v", h, e.Last)
+			if e := c.AwaitExport("n1", due); e.Last.Files > 7 || e.Last.RepairedTablets > 0 {
+				t.Errorf("hour %d: got %+v, want at most two files for each range, and no repair", h, e.Last)
 			}
 			c.WantExported("n1", records)
 		}

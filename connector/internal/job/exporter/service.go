@@ -42,7 +42,7 @@ func New(h *feature.Host, completeness *complete.Service) *Service {
 		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added, CreateTemp: s.createTemp,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger,
-		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeaturePortableExports) },
+		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeatureLastingExports) },
 	})
 	return s
 }

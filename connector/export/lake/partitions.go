@@ -1,0 +1,46 @@
+package lake
+
+// The partition spec of an export.
+
+import (
+	"nyala/connector/iceberg"
+	"nyala/store/schema"
+)
+
+// spec is the partitioning of the manifests of a snapshot.
+type spec struct {
+	LastID int             `json:"last_id"`          // the highest id that a spec of the export has had
+	Column schema.ColumnID `json:"column,omitempty"` // the source of the spec LastID, or 0 if it is not in use
+}
+
+// choosePartitioning sets the spec of a.next and of the table, and reports whether the spec of the
+// earlier snapshots has ended. That happens in a rebuild, which gives the range column a new id.
+//
+// Iceberg would allow the old spec to stay for those snapshots. But several engines cannot open a table
+// that has a spec of a dropped column, not even its current snapshot.
+func (a *attempt) choosePartitioning(before spec) (endsSpec bool) {
+	days := iceberg.DaysOf(a.snapshot.Schema)
+	if a.HasOldNodes || !a.next.hasDays(days) {
+		days = iceberg.Days{}
+	}
+
+	a.next.Spec = spec{LastID: before.LastID, Column: days.Column()}
+	isNew := days.Column() != before.Column
+	if isNew && !days.IsZero() {
+		a.next.Spec.LastID++
+	}
+	a.table.Days = days.AsSpec(a.next.Spec.LastID)
+	a.table.IsPartitioned = !days.IsZero()
+	return isNew && before.Column != 0
+}
+
+// hasDays reports whether each data file is known to lie within one day. Engines would skip rows of a
+// file in the wrong partition.
+func (s *state) hasDays(days iceberg.Days) bool {
+	for _, f := range s.pagedFiles() {
+		if _, known := days.OfFile(f.Stats); !known {
+			return false
+		}
+	}
+	return true
+}
