@@ -37,7 +37,10 @@ var below = map[string][]string{
 const foundation = "offsets/assert"
 
 // harnesses may import what tests may, and only tests may import them.
-var harnesses = []string{"connector/internal/clustertest", "connector/internal/folderstest", "internal/countertest", "internal/placetest"}
+var harnesses = []string{
+	"connector/internal/clustertest", "connector/internal/folderstest", "internal/countertest", "internal/placetest",
+	"connector/internal/job/icebergcatalog/catalogtest",
+}
 
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may
 // import beyond the order above.

@@ -27,8 +27,10 @@ const (
 )
 
 var (
-	copyPattern     = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}\.metadata\.json$`)
-	catalogsPattern = regexp.MustCompile(`^[0-9]{5,}-[0-9a-f-]{36}(\.gz)?\.metadata\.json$`)
+	versionPattern = regexp.MustCompile(`^v([0-9]+)\.metadata\.json$`)
+	copyPattern    = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}\.metadata\.json$`)
+	// In a directory, Hadoop's library adds a hidden checksum to each file. Readers do not need it.
+	catalogsPattern = regexp.MustCompile(`^\.?[0-9]{5,}-[0-9a-f-]{36}(\.gz)?\.metadata\.json(\.crc)?$`)
 )
 
 // dir returns the folder for the files of the catalog.
@@ -48,6 +50,27 @@ func (c Commit) nameOf(uri string) (name string, inside bool) {
 
 // pathOf normalizes a URI, because catalogs spell file:///a also as file:/a or /a.
 func pathOf(uri string) string { return path.Clean(strings.TrimPrefix(uri, "file:")) }
+
+// newest returns the export's newest commit. It differs from c if this node has stalled, and another
+// node has taken the export over.
+func (c Commit) newest(ctx context.Context) (Commit, error) {
+	names, err := c.Place.List(ctx, metadataDir)
+	if err != nil {
+		return c, err
+	}
+	c.Number = 0
+	for _, name := range names {
+		if match := versionPattern.FindStringSubmatch(name); match != nil {
+			number, _ := strconv.ParseInt(match[1], 10, 64) // too large a number names no file
+			c.Number = max(c.Number, number)
+		}
+	}
+	if c.Number == 0 {
+		return c, fmt.Errorf("%s has lost all commits", c.Place.URI(""))
+	}
+	c.Metadata, err = place.Read(ctx, c.Place, fmt.Sprintf("%sv%d.metadata.json", metadataDir, c.Number))
+	return c, err
+}
 
 // writeCopy stores a copy of the commit, and returns its URI. The copy has the properties and comments
 // that the owner of the catalog has set in registered, which is the table's metadata there, or nil.

@@ -20,7 +20,27 @@ type metadata struct {
 	Schema     int               `json:"current-schema-id"`
 	Snapshot   int64             `json:"current-snapshot-id"`
 
+	Snapshots     []iceberg.Snapshot `json:"snapshots"`
+	Sequence      int64              `json:"last-sequence-number"`
+	UpdatedMillis int64              `json:"last-updated-ms"`
+	LastColumn    int                `json:"last-column-id"`
+	Specs         []partitionSpec    `json:"partition-specs"`
+	Spec          int                `json:"default-spec-id"`
+	SortOrder     int                `json:"default-sort-order-id"`
+
 	all map[string]json.RawMessage // all keys, as they were read
+}
+
+type partitionSpec struct {
+	ID     int              `json:"spec-id"`
+	Fields []partitionField `json:"fields"`
+}
+
+type partitionField struct {
+	Name      string `json:"name"`
+	Transform string `json:"transform"`
+	Source    int    `json:"source-id"`
+	ID        int    `json:"field-id"`
 }
 
 func parseMetadata(text []byte) (*metadata, error) {
@@ -53,13 +73,17 @@ func (m *metadata) adopt(registered *metadata) {
 		return
 	}
 
+	if m.Properties == nil {
+		m.Properties = map[string]string{}
+	}
 	for key, value := range registered.Properties {
 		if _, isSet := m.Properties[key]; !isSet && !registered.isOfExport(key) {
 			m.Properties[key] = value
 		}
 	}
 
-	// A column keeps its id through a rename, but a rebuild replaces all ids.
+	// A column keeps its id through a rename, but a rebuild replaces all ids. In an export that has
+	// started over, an id may even belong to another column.
 	byID := map[any]map[string]any{}
 	byPath := map[string]map[string]any{}
 	eachField(registered.currentSchema(), "", func(path string, field map[string]any) {
@@ -71,7 +95,7 @@ func (m *metadata) adopt(registered *metadata) {
 
 	eachField(m.currentSchema(), "", func(path string, field map[string]any) {
 		former := byID[field["id"]]
-		if isRebuilt {
+		if isRebuilt || m.UUID != registered.UUID {
 			former = byPath[path]
 		}
 		if comment, ok := former["doc"]; ok {
@@ -87,9 +111,11 @@ func (m *metadata) isOfExport(key string) bool {
 	return strings.HasPrefix(key, "nyala.") || slices.Contains(configured, key)
 }
 
-func (m *metadata) currentSchema() map[string]any {
+func (m *metadata) currentSchema() map[string]any { return m.schemaByID(m.Schema) }
+
+func (m *metadata) schemaByID(id int) map[string]any {
 	for _, s := range m.Schemas {
-		if s["schema-id"] == float64(m.Schema) {
+		if s["schema-id"] == float64(id) {
 			return s
 		}
 	}

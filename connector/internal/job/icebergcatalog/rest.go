@@ -1,221 +1,228 @@
 package icebergcatalog
 
-// The requests that point a catalog's table at a metadata file.
+// The steps that bring a table of a REST catalog up to an export's newest commit.
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/url"
-	"os"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
-	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/clientcredentials"
-
 	"nyala/configs"
-	"nyala/internal/wait"
 )
 
 const (
-	replaceTimeout     = 20 * time.Second // of a drop with its registration, and of the repair after a failure
-	reregisterAttempts = 3
-	responseBytesMax   = 64 << 20 // a table's metadata lists all snapshots
+	changesMax     = 6                // of one registration; more than one is needed only if others change the table too
+	replaceTimeout = 20 * time.Second // of a drop with its registration
 )
 
-type client struct {
-	http  *http.Client
-	base  string // ends with the catalog's prefix and a slash
-	token string
+// restRegistration is one call of Register.
+//
+// It never concludes the table's state from the response to a change, because a response may be lost,
+// and the catalog's owner may change the table at any time. It loads the table again instead.
+//
+// It reads the export's newest commit after each load. So a node that has stalled cannot move the
+// table back by a commit, which requires the state that was loaded. An overwrite has no such
+// condition, but the next round repairs it.
+type restRegistration struct {
+	restTable
+	commit Commit
+
+	now      loaded    // by the last load that succeeded
+	previous string    // the file that the catalog had before that of now
+	owners   *metadata // the last that could be loaded, for the properties and comments of the owner
+	sent     struct {  // the last copy that the catalog got
+		uri    string
+		commit []byte
+	}
 }
 
 func registerInREST(ctx context.Context, to configs.Catalog, commit Commit) error {
-	c := &client{base: to.URL + "/v1/", http: &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would forward the secret
-	}}
+	c := newClient(to)
 	if err := c.connect(ctx, to); err != nil {
 		return err
 	}
-	return c.register(ctx, strings.Split(to.Namespace, "."), commit)
-}
-
-// connect logs in, and finds the prefix of the catalog's routes.
-func (c *client) connect(ctx context.Context, to configs.Catalog) (err error) {
-	if c.token, err = c.login(ctx, to); err != nil {
-		return err
-	}
-	var config struct{ Defaults, Overrides struct{ Prefix string } }
-	route := "config"
-	if to.Warehouse != "" {
-		route += "?warehouse=" + url.QueryEscape(to.Warehouse)
-	}
-	if _, err := c.do(ctx, http.MethodGet, route, nil, &config); err != nil {
-		return err
-	}
-	if prefix := strings.Trim(cmp.Or(config.Overrides.Prefix, config.Defaults.Prefix), "/"); prefix != "" {
-		c.base += prefix + "/"
-	}
-	return nil
-}
-
-// login returns the bearer token, or "". It reads the files each time, so they can be rotated.
-func (c *client) login(ctx context.Context, to configs.Catalog) (string, error) {
-	name := cmp.Or(to.TokenFile, to.ClientSecretFile)
-	if name == "" {
-		return "", nil
-	}
-	content, err := os.ReadFile(name)
-	secret := strings.TrimSpace(string(content))
-	if err != nil || to.TokenFile != "" {
-		return secret, err
-	}
-	grant := clientcredentials.Config{
-		ClientID: to.ClientID, ClientSecret: secret, TokenURL: cmp.Or(to.TokenURL, c.base+"oauth/tokens"),
-		Scopes: strings.Fields(cmp.Or(to.Scope, "catalog")),
-	}
-	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, c.http))
-	if e, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may echo the secret
-		return "", fmt.Errorf("%s answers %d: check client_id, client_secret_file and scope (Polaris needs PRINCIPAL_ROLE:ALL)",
-			grant.TokenURL, e.Response.StatusCode)
-	} else if err != nil {
-		return "", err
-	}
-	return token.AccessToken, nil
-}
-
-func (c *client) register(ctx context.Context, namespace []string, commit Commit) error {
-	name, refresh := commit.name(), commit.OnlyIfRegistered
-	metadata, err := commit.writeCopy(ctx, nil)
+	listed, err := commit.listCatalogFiles(ctx)
 	if err != nil {
 		return err
 	}
-	in := "namespaces/" + url.PathEscape(strings.Join(namespace, "\x1f"))
-	t := entry{c, name, in + "/tables/" + url.PathEscape(name), in + "/register"}
-	var now struct {
-		Metadata string `json:"metadata-location"`
+
+	r := &restRegistration{restTable: newRESTTable(c, to.Namespace, commit.name()), commit: commit}
+	if err := r.load(ctx); err != nil {
+		return err
 	}
-	status, err := c.do(ctx, http.MethodGet, t.route, nil, &now)
-	elsewhere := err == nil && path.Dir(pathOf(now.Metadata)) != path.Dir(pathOf(metadata))
-	switch {
-	case refresh && (elsewhere || status == http.StatusNotFound):
-		return nil
-	case status == http.StatusNotFound:
-		for i := range namespace { // it may exist, and the registration fails if it does not
-			_, _ = c.do(ctx, http.MethodPost, "namespaces", map[string]any{"namespace": namespace[:i+1]}, nil)
+	if r.now.isElsewhere(commit) {
+		return r.leaveAlone()
+	}
+	err = r.converge(ctx)
+
+	// The catalog writes its file before it switches to it. Only a change of the table makes sure that
+	// no such switch is still under way. Old copies are always removed, or failures would pile them up.
+	if err != nil || r.previous == "" {
+		listed = slices.DeleteFunc(listed, func(name string) bool { return !commit.isEarlierCopy(path.Base(name)) })
+	}
+	return errors.Join(err, commit.removeCatalogFiles(ctx, listed, r.now.file, r.previous))
+}
+
+// load reads the table, and then the export's newest commit.
+func (r *restRegistration) load(ctx context.Context) error {
+	now, err := r.restTable.load(ctx, r.commit)
+	if err != nil {
+		return err
+	}
+	if now.file != r.now.file {
+		r.previous = r.now.file
+	}
+	if now.metadata != nil {
+		r.owners = now.metadata
+	}
+	r.now = now
+
+	r.commit, err = r.commit.newest(ctx)
+	return err
+}
+
+// converge changes the table until it shows the newest commit.
+func (r *restRegistration) converge(ctx context.Context) error {
+	var failure error // of the last change
+	for changes := 0; ; changes++ {
+		change, err := r.nextChange()
+		if change == nil {
+			return err
 		}
-		_, err = t.point(ctx, metadata, false)
+
+		if changes == changesMax && failure == nil {
+			return fmt.Errorf("its table %s still differs from the export after %d changes: stop the programs that write to that table",
+				r.name, changes)
+		} else if changes == changesMax {
+			return failure
+		}
+
+		file, number := r.now.file, r.commit.Number
+		failure = change(ctx)
+		if err := r.load(ctx); err != nil {
+			return errors.Join(failure, err)
+		}
+
+		// After a failure, another attempt makes sense only if it has raced with someone else.
+		hasMoved := r.now.file != file || r.commit.Number != number
+		if failure != nil && !hasMoved && statusOf(failure) != http.StatusConflict {
+			return failure
+		}
+	}
+}
+
+// nextChange returns what the table needs next, or nil.
+func (r *restRegistration) nextChange() (func(context.Context) error, error) {
+	switch {
+	case r.now.isElsewhere(r.commit):
+		return nil, r.leaveAlone()
+	case r.now.file == "" && r.commit.OnlyIfRegistered && r.previous == "":
+		return nil, nil
+	case r.now.file == "":
+		return r.create, nil
+	case !r.now.isLost && pathOf(r.now.file) == pathOf(r.sent.uri) && bytes.Equal(r.sent.commit, r.commit.Metadata):
+		return nil, nil
+	}
+
+	want, err := parseMetadata(r.commit.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	if r.now.metadata == nil || r.now.metadata.UUID != want.UUID {
+		return r.replace, nil
+	}
+	u := planUpdates(r.now.metadata, want, r.commit.dir())
+	if len(u.needed) == 0 {
+		return nil, nil
+	}
+	return func(ctx context.Context) error { return r.advance(ctx, u, want.Location) }, nil
+}
+
+// leaveAlone returns the result for a table that belongs to another location.
+func (r *restRegistration) leaveAlone() error {
+	if r.commit.OnlyIfRegistered {
+		return nil
+	}
+	return fmt.Errorf("its table %s is another one, at %.200s: choose another namespace, or unregister that table with DELETE %s "+
+		"(DROP TABLE, or a request without this parameter, can delete its files)", r.name, r.now.file, r.base+r.route+keepFiles)
+}
+
+// create registers a table that the catalog lacks.
+func (r *restRegistration) create(ctx context.Context) error {
+	// The namespace may exist although the node has no right to create it.
+	rejected := r.createNamespace(ctx)
+	err := r.sendCopy(ctx, false)
+	if err != nil && rejected != nil {
+		return fmt.Errorf("the namespace cannot be created: %v; then %w", rejected, err)
+	}
+	return err
+}
+
+// advance brings a table that has the export's UUID up to the commit.
+func (r *restRegistration) advance(ctx context.Context, u updates, location string) error {
+	overwrite := r.sendCopy(ctx, true)
+	if statusOf(overwrite) == 0 {
+		return overwrite
+	}
+
+	err := r.update(ctx, u.requirements, slices.Concat(u.needed, u.optional))
+	if isRejection(err) && len(u.optional) > 0 {
+		err = r.update(ctx, u.requirements, u.needed)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case u.blockedSpec != 0:
+		return fmt.Errorf("its table %s has other partition specs, so that the export's spec cannot get the id %d: unregister that table "+
+			"with DELETE %s: %w", r.name, u.blockedSpec, r.base+r.route+keepFiles, err)
+	}
+	return fmt.Errorf("%w; it does not overwrite the registration either (%d), so let it commit to the table, and write to %s/%s",
+		err, statusOf(overwrite), location, r.commit.dir())
+}
+
+// replace registers an export that has started over in the place of its former table.
+func (r *restRegistration) replace(ctx context.Context) error {
+	// A catalog that has lost its file may fail in any way, because it first tries to load the table.
+	err := r.sendCopy(ctx, true)
+	if cannotOverwrite := isRejection(err) || (r.now.isLost && statusOf(err) != 0); !cannotOverwrite {
 		return err
-	case err != nil || pathOf(now.Metadata) == pathOf(metadata):
-		return err
-	case elsewhere:
-		return fmt.Errorf("its table %s is another one, at %.200s: choose another namespace, or unregister that table with DELETE %s "+
-			"(DROP TABLE, or a request without this parameter, can delete its files)", name, now.Metadata, c.base+t.route+keepFiles)
 	}
-	dir, _ := path.Split(metadata) // the catalog may spell it differently
-	return t.replace(ctx, dir+path.Base(now.Metadata), metadata)
-}
 
-// keepFiles is the query of a drop that leaves the files. Some catalogs delete them by default.
-const keepFiles = "?purgeRequested=false"
-
-// entry is a table in the catalog.
-type entry struct {
-	*client
-	name, route, registerRoute string
-}
-
-// point registers a metadata file.
-func (t entry) point(ctx context.Context, metadata string, overwrite bool) (status int, _ error) {
-	request := map[string]any{"name": t.name, "metadata-location": metadata}
-	if overwrite {
-		request["overwrite"] = true
-	}
-	return t.do(ctx, http.MethodPost, t.registerRoute, request, nil)
-}
-
-// lackOverwrite are the responses of catalogs that do not support overwrite.
-var lackOverwrite = []int{
-	http.StatusBadRequest, http.StatusNotAcceptable, http.StatusConflict, http.StatusUnprocessableEntity, http.StatusNotImplemented,
-}
-
-// replace moves the table from one metadata file to the next, or else leaves it at the old one.
-func (t entry) replace(ctx context.Context, old, next string) error {
-	status, err := t.point(ctx, next, true)
-	if !slices.Contains(lackOverwrite, status) {
+	// Another node may have been faster, and its table must not be dropped.
+	former := r.now
+	if err := r.load(ctx); err != nil || r.now.file != former.file || r.now.isLost != former.isLost {
 		return err
 	}
-	status, _ = t.point(ctx, old, true)
-	if !slices.Contains(lackOverwrite, status) {
-		return err // it rejects the new file, not the overwrite
-	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replaceTimeout) // a stopping node must not end after the drop
 	defer cancel()
-	if _, err = t.do(ctx, http.MethodDelete, t.route+keepFiles, nil, nil); err == nil {
-		_, err = t.point(ctx, next, false)
+	if err := r.drop(ctx); err != nil {
+		return err
 	}
-	if err != nil {
-		return errors.Join(err, t.reregister(context.WithoutCancel(ctx), old))
-	}
-	return nil
+	return r.sendCopy(ctx, false)
 }
 
-// reregister registers a file again, unless the table exists: a request whose response was lost may
-// have been applied.
-func (t entry) reregister(ctx context.Context, old string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, replaceTimeout)
-	defer cancel()
-	for range reregisterAttempts {
-		var status int
-		if status, err = t.point(ctx, old, false); err == nil || status == http.StatusConflict {
-			return nil
-		}
-		wait.Sleep(ctx, time.Second)
+// sendCopy registers a new copy of the commit. No copy is sent twice, because the catalog may have
+// deleted it after a failure.
+func (r *restRegistration) sendCopy(ctx context.Context, overwrite bool) error {
+	uri, err := r.commit.writeCopy(ctx, r.owners)
+	if err != nil {
+		return err
 	}
-	return fmt.Errorf("the catalog may lack the table until the next attempt: %w", err)
+	r.sent.uri = uri
+	r.sent.commit = r.commit.Metadata
+	return r.register(ctx, uri, overwrite)
 }
 
-// do sends a request. body and out may be nil. The status is 0 if there was no response.
-func (c *client) do(ctx context.Context, method, route string, body map[string]any, out any) (status int, err error) {
-	var text []byte
-	if body != nil {
-		text, _ = json.Marshal(body) // it has only strings and bools
-	}
-	req, err := http.NewRequestWithContext(ctx, method, c.base+route, bytes.NewReader(text))
-	if err != nil {
-		return 0, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	res, err := c.http.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer res.Body.Close()
-	in := json.NewDecoder(io.LimitReader(res.Body, responseBytesMax))
-	if res.StatusCode/100 != 2 {
-		var e struct{ Error struct{ Message string } }
-		//nyala:allow prose another server's message may quote the token
-		if err := in.Decode(&e); err != nil || c.token != "" && strings.Contains(e.Error.Message, c.token) {
-			e.Error.Message = "check the url and the credentials"
-		}
-		return res.StatusCode, fmt.Errorf("%s %s answers %d: %.300s", method, route, res.StatusCode, e.Error.Message)
-	}
-	if out == nil {
-		return res.StatusCode, nil
-	}
-	if err := in.Decode(out); err != nil {
-		return res.StatusCode, fmt.Errorf("%s %s: the response is not that of an Iceberg REST catalog", method, route)
-	}
-	return res.StatusCode, nil
+// isRejection reports whether a response may mean that the catalog lacks a feature. A catalog that
+// ignores overwrite answers that the table exists.
+func isRejection(err error) bool {
+	return slices.Contains([]int{
+		http.StatusBadRequest, http.StatusNotAcceptable, http.StatusConflict, http.StatusUnprocessableEntity, http.StatusNotImplemented,
+	}, statusOf(err))
 }
