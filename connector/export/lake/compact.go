@@ -4,6 +4,7 @@ package lake
 // sleeping tablet, and also serves the ranges that only an archive has.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,8 +15,8 @@ import (
 )
 
 const (
-	// cheapBytesMax is the size up to which rewriting a file costs about as much as writing any file.
-	cheapBytesMax = 1 << 20
+	// defaultCheapBytes is the size up to which rewriting a file costs about as much as writing any file.
+	defaultCheapBytes = 1 << 20
 	// smallShare is the part of the file size up to which a generation is merged while its tablet changes.
 	smallShare = 8
 
@@ -95,7 +96,9 @@ func (a *attempt) findStages(ctx context.Context) error {
 }
 
 // cheapBytes returns the size up to which a file is rewritten rather than kept beside a tiny one.
-func (a *attempt) cheapBytes() int64 { return min(cheapBytesMax, a.FileBytes/smallShare) }
+func (a *attempt) cheapBytes() int64 {
+	return min(cmp.Or(a.CheapBytes, defaultCheapBytes), a.FileBytes/smallShare)
+}
 
 // needsCompaction reports whether compact has work in any of the tablets.
 func (a *attempt) needsCompaction(tablets map[uint64][]generation) bool {

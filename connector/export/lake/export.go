@@ -40,6 +40,9 @@ type Options struct {
 	TextUUID       bool              // export UUIDs as strings
 	RewriteDeletes bool              // write no delete files
 	Properties     map[string]string // of the Iceberg table
+	// CheapBytes is the size up to which a file is rewritten instead of getting a delete file. 0 means 1 MiB.
+	// It is at most an eighth of FileBytes.
+	CheapBytes int64
 	// HasOldNodes is set while a node of release 0.6.0 may take the export over. The export then has no
 	// partitions and no pages, and its files have the encodings of the tablets, which old engines cannot read.
 	HasOldNodes bool

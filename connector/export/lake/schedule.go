@@ -42,6 +42,8 @@ type SchedulerOptions struct {
 	Now     func() time.Time
 	Logger  *slog.Logger
 
+	CheapBytes int64 // see Options
+
 	// Awaited reports whether a range waits for an export with KeepDropped to be dropped.
 	Awaited func(configs.Export) bool
 	// Known returns the catalog's current record of an export, and creates it if there is none. Note
@@ -326,7 +328,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 
 	done, err := Export(ctx, Options{
 		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
-		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(),
+		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(), CheapBytes: s.CheapBytes,
 		TextUUID: j.TextUUID, RewriteDeletes: j.RewriteDeletes, Properties: j.PropertyMap(),
 		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
 		Committed: func(ctx context.Context, _ *export.Snapshot, metadata string) error {

@@ -60,7 +60,9 @@ type Cluster struct {
 	Seeds        int          // if set, a node starts with a file that lists only so many nodes, and itself
 	Security     *Security    // nil: no node has an access section
 
-	Flush      node.FlushOptions
+	Flush            node.FlushOptions
+	ExportCheapBytes int64 // 1 gives even the tiny files of a test delete files in an export
+
 	SleepAfter time.Duration // idle time before a tablet sleeps; 0 means the default
 	Heartbeat  time.Duration // consumer group heartbeat interval; 0 means the default
 	Segment    int64
@@ -154,7 +156,7 @@ func (c *Cluster) TryStart(id string) error {
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
 		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
-		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id), DialDestination: c.dialDestination,
+		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id), DialDestination: c.dialDestination, ExportCheapBytes: c.ExportCheapBytes,
 	})
 	if err == nil {
 		c.Nodes[id] = n

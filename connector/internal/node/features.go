@@ -31,7 +31,7 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 	h := n.Host
 	// Other features use these.
 	completeness := complete.New(h, n.Connectors)
-	exports := exporter.New(h, completeness)
+	exports := exporter.New(h, completeness, n.options.ExportCheapBytes)
 	replayer := replay.New(h, n.options.Replays)
 	seeker := seek.New(h)
 	coldRanges := cold.New(h)

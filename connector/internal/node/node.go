@@ -86,6 +86,8 @@ type Options struct {
 	Yield        func()             // simulates the wait for a CPU
 	Replays      replay.Breaks      // shrinks and interrupts the steps of replays
 
+	ExportCheapBytes int64 // see lake.Options.CheapBytes
+
 	WrapCold     func(place.Place) place.Place       // adds faults to the destinations of cold ranges
 	ExtraFeature func(*feature.Host) feature.Feature // creates one more feature
 

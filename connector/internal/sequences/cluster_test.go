@@ -101,6 +101,7 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	c.machines = c.Config.Cluster.Nodes
 	c.useMachines(s.nodes)
 	c.AllowVault()
+	c.ExportCheapBytes = int64(s.buckets % 2)
 	if s.on["cold"] {
 		c.WrapCold, c.SleepAfter = c.coldFaults.Wrap, 10*time.Second
 	}

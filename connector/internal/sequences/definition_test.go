@@ -195,7 +195,12 @@ func (d *definition) sections() object {
 	}
 	all := object{"tables": []any{table}, "connectors": connectors}
 	if d.on["export"] {
-		all["exports"] = []any{object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}, d.foldersSection()}
+		iceberg := object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}
+		if d.on["page_size"] { // a draw of its own would change what the fixed seeds cover
+			iceberg["deletes"] = "rewrite"
+			iceberg["properties"] = object{"comment": "the rows of " + d.table}
+		}
+		all["exports"] = []any{iceberg, d.foldersSection()}
 	}
 	return all
 }

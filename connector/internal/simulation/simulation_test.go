@@ -146,6 +146,7 @@ func newSimulationFor(t *testing.T, seed uint64, nodes, replicas int, streams []
 	s.Segment = []int64{0, 256 << 10}[s.Rand.IntN(2)]
 	// Ranges sleep, and are woken by the next records.
 	s.SleepAfter = []time.Duration{time.Second, 3 * time.Second, 10 * time.Second}[seed/2%3]
+	s.ExportCheapBytes = int64(seed / 3 % 2)
 	if *simCold { // for the purges
 		s.Segment = 256 << 10
 	}

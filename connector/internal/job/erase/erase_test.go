@@ -50,6 +50,7 @@ func peopleCluster(t *testing.T, nodes int, edits ...string) *clustertest.Cluste
 		kfake.SeedTopics(1, "app"))
 	c.Shared, c.SleepAfter, c.Segment = vfs.NewFaulty(vfs.NewMem()), 5*time.Second, 64<<10
 	c.Timings.Heartbeat, c.Timings.Commit = 2*time.Second, time.Second
+	c.ExportCheapBytes = 1 // a file that keeps its deleted rows is what a purge must find
 	return c
 }
 

@@ -34,14 +34,14 @@ type Service struct {
 	Scheduler *lake.Scheduler
 }
 
-// New returns the exports of a node.
-func New(h *feature.Host, completeness *complete.Service) *Service {
+// New returns the exports of a node. Only tests set cheapBytes, which is that of lake.Options.
+func New(h *feature.Host, completeness *complete.Service, cheapBytes int64) *Service {
 	s := &Service{Host: h}
 	s.Scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: h.Self.ID, Source: &export.Server{Reader: h.Reader, Completeness: completeness.Completeness}, Mine: s.writesExport,
 		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added, CreateTemp: s.createTemp,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
-		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger,
+		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger, CheapBytes: cheapBytes,
 		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeatureLastingExports) },
 	})
 	return s
