@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -130,6 +131,25 @@ func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (cat
 			return r, r.Err()
 		}
 	}
+}
+
+// ProposeThroughElections is Propose for a caller that does not retry. It waits for a leader until ctx
+// is done, but it never repeats a command that may have been applied.
+func (s *Group) ProposeThroughElections(ctx context.Context, c catalog.Command) (catalog.Result, error) {
+	return s.proposeAgainAfter(ctx, c, raftlog.ErrUnavailable)
+}
+
+// proposeAgainAfter repeats a proposal while it fails with one of the errors. It returns the last
+// outcome, which explains more than the end of ctx would.
+func (s *Group) proposeAgainAfter(ctx context.Context, c catalog.Command, temporary ...error) (r catalog.Result, err error) {
+	_ = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
+		r, err = s.Propose(ctx, c)
+		if slices.ContainsFunc(temporary, func(target error) bool { return errors.Is(err, target) }) {
+			return err
+		}
+		return nil
+	})
+	return r, err
 }
 
 func (s *Group) proposeOnce(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {

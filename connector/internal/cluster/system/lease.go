@@ -12,6 +12,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/internal/wait"
 	"nyala/offsets"
+	"nyala/raftlog"
 )
 
 const fencesAtOnce = 64
@@ -20,7 +21,16 @@ const fencesAtOnce = 64
 func (s *Group) endLease(ctx context.Context, table catalog.TableID) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
-	view, err := s.Commit(ctx, catalog.SetPutLease{Table: table, State: catalog.LeaseRevoked})
+
+	// Both commands are idempotent, so they are also repeated if an election has hidden their outcome.
+	setLease := func(to catalog.SetPutLease) (catalog.Result, error) {
+		return s.proposeAgainAfter(ctx, to, raftlog.ErrUnavailable, raftlog.ErrUnknown)
+	}
+	revoked, err := setLease(catalog.SetPutLease{Table: table, State: catalog.LeaseRevoked})
+	if err != nil {
+		return err
+	}
+	view, err := s.Catalog.Await(ctx, revoked.Generation)
 	if err != nil {
 		return err
 	}
@@ -38,7 +48,7 @@ func (s *Group) endLease(ctx context.Context, table catalog.TableID) error {
 	if err := fences.Wait(); err != nil {
 		return err
 	}
-	_, err = s.Propose(ctx, catalog.SetPutLease{Table: table, State: catalog.LeaseEnded, Floor: t.Lease.Floor})
+	_, err = setLease(catalog.SetPutLease{Table: table, State: catalog.LeaseEnded, Floor: t.Lease.Floor})
 	return err
 }
 

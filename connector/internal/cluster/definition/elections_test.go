@@ -1,0 +1,76 @@
+package definition_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/clustertest"
+)
+
+// renameWithout renames a table that takes puts, through a follower of the catalog. The leader and some
+// more nodes lose their power just before the request proposes its command with a certain number.
+func renameWithout(c *clustertest.Cluster, others, command int) (status int, body string) {
+	c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
+	c.AwaitThat("the table has a lease", func() bool { return c.EventsTable().Lease.State == catalog.LeaseGranted })
+	var leader string
+	var followers []string
+	for _, id := range c.CatalogVoters() {
+		if c.Nodes[id].System.Leads() {
+			leader = id
+		} else {
+			followers = append(followers, id)
+		}
+	}
+
+	proposed := 0
+	ctx := system.WithFence(c.T.Context(), func(cmd catalog.Command) catalog.Command {
+		proposed++
+		if proposed == command {
+			for _, id := range append(followers[1:1+others], leader) {
+				c.Kill(id, 1)
+			}
+		}
+		return cmd
+	})
+	request, err := json.Marshal(clustertest.Replacing(c.EditedTable("name: events", clustertest.Renaming("events", "former"))))
+	c.Must(err)
+	response := c.Serve(ctx, followers[0], http.MethodPost, "/api/v1/definition", string(request))
+	if proposed < command {
+		c.T.Fatalf("the request has proposed only %d commands", proposed)
+	}
+	return response.Code, response.Body.String()
+}
+
+// The commands of a rename, after the barrier with which each request begins.
+var renameCommands = map[int]string{2: "first attempt", 3: "revocation", 4: "end of the lease", 5: "second attempt"}
+
+func TestApplyWaitsForAnElectionOfTheCatalog(t *testing.T) {
+	for number, name := range renameCommands {
+		t.Run(name, func(t *testing.T) {
+			clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+				if status, body := renameWithout(c, 0, number); status != http.StatusOK || !strings.Contains(body, `"applied": true`) {
+					t.Errorf("got %d %s", status, body)
+				}
+			})
+		})
+	}
+}
+
+func TestApplyIsRejectedWithoutAQuorumOfTheCatalog(t *testing.T) {
+	for number, want := range map[int]int{2: http.StatusServiceUnavailable, 4: http.StatusConflict} {
+		t.Run(renameCommands[number], func(t *testing.T) {
+			clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+				began := time.Now()
+				status, body := renameWithout(c, 1, number)
+				if took := time.Since(began); status != want || took > 10*time.Second {
+					t.Errorf("got %d %s after %s, want %d", status, body, took, want)
+				}
+			})
+		})
+	}
+}
