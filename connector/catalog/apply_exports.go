@@ -28,6 +28,8 @@ type Export struct {
 	Awaited bool `json:"awaited,omitempty"`
 	// Replaced is set once an earlier copy at this location was abandoned. That may still exist.
 	Replaced bool `json:"replaced,omitempty"`
+	// TextUUID is the export's setting at its last commit. Like that setting, it needs FeatureExportFormats.
+	TextUUID bool `json:"text_uuid,omitempty"`
 }
 
 // ExportAt returns the record of a table's export, or an empty one.
@@ -86,6 +88,7 @@ type NoteExport struct {
 	At       Micros  `json:"at,omitempty"`
 	Archive  bool    `json:"archive,omitempty"` // it was written with keep_dropped
 	Below    int64   `json:"below,omitempty"`   // with Archive
+	TextUUID bool    `json:"text_uuid,omitempty"`
 }
 
 // Kind implements Command.
@@ -98,13 +101,15 @@ func (cmd NoteExport) apply(c *change) Result {
 	}
 	e, known := c.view().ExportAt(t, cmd.Location)
 	another := cmd.At != 0 && e.UUID != "" && cmd.UUID != e.UUID
+	isSame := cmd.UUID == e.UUID && cmd.TextUUID == e.TextUUID
 	switch {
 	case another && e.Archive:
 		return reject(Conflict, "another copy of the archive in %s was written meanwhile", e.Location)
-	case known && cmd.At <= e.At, known && cmd.UUID == e.UUID && !e.Archive && !cmd.Archive:
+	case known && cmd.At <= e.At, known && isSame && !e.Archive && !cmd.Archive:
 		return c.unchanged()
 	}
 	e.Node, e.UUID, e.At, e.Below, e.Replaced = cmd.Node, cmd.UUID, cmd.At, math.MinInt64, e.Replaced || another
+	e.TextUUID = cmd.TextUUID
 	if cmd.Archive {
 		e.Archive, e.Below = true, cmd.Below
 	}

@@ -220,7 +220,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		plan.Warnings = append(plan.Warnings, recreationWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
 		no := slices.Concat(undone, rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
-			backupRejections(s.At(view).File.Config, base.Config, next))
+			backupRejections(s.At(view).File.Config, base.Config, next), uuidRejections(base.Config, next, wanted, renamed))
 		if len(no) > 0 { // only a valid definition may make nodes connect to a destination
 			return no
 		}

@@ -67,19 +67,3 @@ func TestExportedFilesBecomePortableAfterTheUpgrade(t *testing.T) {
 		}
 	})
 }
-
-func TestChangeOfTextUUIDsIsReportedWithItsRemedy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := exportingNode(t, "to: /lake, uuid: text")
-		c.StartAll()
-		defer c.StopAll()
-		exportRecord(c, 1)
-
-		c.Apply(clustertest.Adding("exports: [{table: events, every: 10s, to: /lake}]"))
-		time.Sleep(time.Minute) // a failure is only a warning at first
-		c.AwaitStatusText(false, "set uuid: text again")
-		c.Apply(clustertest.Adding("exports: [{table: events, every: 10s, to: /lake, uuid: text}]"))
-		c.AwaitHealthy("n1")
-		exportRecord(c, 2)
-	})
-}

@@ -125,6 +125,20 @@ func (s *Service) knownExport(ctx context.Context, table, location string) (cata
 	return e, err
 }
 
+// hasTextUUIDs reports whether the commits at a location have their UUIDs as text.
+func (s *Service) hasTextUUIDs(view *catalog.Snapshot, t *catalog.Table, location string) bool {
+	for _, e := range s.Definition.At(view).Exports {
+		if e.Location() == location {
+			// Nodes of an earlier format would drop the field, and their catalogs would differ from the others.
+			return e.TextUUID && view.Supports(catalog.FeatureExportFormats)
+		}
+	}
+
+	// A purge of a former archive keeps the setting.
+	known, _ := view.ExportAt(t, location)
+	return known.TextUUID
+}
+
 // noteExport implements lake.SchedulerOptions.Note.
 func (s *Service) noteExport(ctx context.Context, of *export.Snapshot, note catalog.NoteExport) (err error) {
 	view := s.Catalog.Snapshot()
@@ -135,6 +149,7 @@ func (s *Service) noteExport(ctx context.Context, of *export.Snapshot, note cata
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
 	note.Below = min(note.Below, view.Due(t, s.Clocks.Times()))
+	note.TextUUID = s.hasTextUUIDs(view, t, note.Location)
 	_, err = s.System.Commit(ctx, note)
 	return err
 }
