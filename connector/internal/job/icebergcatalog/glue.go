@@ -12,8 +12,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -43,6 +41,7 @@ type glueRegistration struct {
 		uri      string // "" until an attempt has written one
 		base     string // the URI that the table had
 		metadata *metadata
+		keepsIDs bool // the table had the same export, so an id means the same column in both
 	}
 }
 
@@ -94,7 +93,7 @@ func (r *glueRegistration) attempt(ctx context.Context) error {
 		}
 	}
 
-	next := r.seen.pointedAt(r.copy.uri, r.copy.metadata)
+	next := r.seen.pointedAt(r.copy.uri, r.copy.metadata, r.copy.keepsIDs)
 	next.Name = r.commit.glueName()
 	if !exists {
 		return r.createTable(ctx, next)
@@ -114,17 +113,11 @@ func (r *glueRegistration) otherTable() error {
 // checkIsNewest fails if another node has taken the export over. The numbers of the registered files
 // could not tell, because engines choose their own, and an export that starts over counts from 1 again.
 func (c Commit) checkIsNewest(ctx context.Context) error {
-	names, err := c.Place.List(ctx, metadataDir)
-	if err != nil {
-		return err
+	newest, err := c.newest(ctx)
+	if err == nil && newest.Number > c.Number {
+		return fmt.Errorf("another node has written the later commit v%d, and registers that one", newest.Number)
 	}
-	for _, name := range names {
-		digits, isCommit := strings.CutPrefix(strings.TrimSuffix(name, ".metadata.json"), "v")
-		if number, err := strconv.ParseInt(digits, 10, 64); isCommit && err == nil && number > c.Number {
-			return fmt.Errorf("another node has written the later commit %s, and registers that one", name)
-		}
-	}
-	return nil
+	return err
 }
 
 // writeCopy stores a copy of the commit, with the owner's settings from the file at base, which may be "".
@@ -158,7 +151,10 @@ func (r *glueRegistration) writeCopy(ctx context.Context, base string) (err erro
 	if err != nil {
 		return err
 	}
-	r.copy.uri, r.copy.base, r.copy.metadata = uri, base, m
+	r.copy.uri = uri
+	r.copy.base = base
+	r.copy.metadata = m
+	r.copy.keepsIDs = registered.UUID == m.UUID
 	return nil
 }
 

@@ -67,7 +67,7 @@ func (t *glueTable) isIceberg() bool {
 
 // pointedAt returns the table as it is once it has the metadata m, which is stored at uri. The
 // receiver is zero for a new table.
-func (t glueInput) pointedAt(uri string, m *metadata) glueInput {
+func (t glueInput) pointedAt(uri string, m *metadata, keepsIDs bool) glueInput {
 	next := t
 	next.TableType = "EXTERNAL_TABLE"
 
@@ -84,24 +84,25 @@ func (t glueInput) pointedAt(uri string, m *metadata) glueInput {
 	next.StorageDescriptor = map[string]json.RawMessage{}
 	maps.Copy(next.StorageDescriptor, t.StorageDescriptor)
 	next.StorageDescriptor["Location"], _ = json.Marshal(m.Location) // both have only strings
-	next.StorageDescriptor["Columns"], _ = json.Marshal(glueColumns(m, former))
+	next.StorageDescriptor["Columns"], _ = json.Marshal(glueColumns(m, former, keepsIDs))
 	return next
 }
 
 // glueColumns returns the current columns of m, with the comments and parameters that they had in
 // former. Consoles and Lake Formation use them, whereas queries use the metadata file.
-func glueColumns(m *metadata, former []glueColumn) (columns []glueColumn) {
+func glueColumns(m *metadata, former []glueColumn, keepsIDs bool) (columns []glueColumn) {
 	fields := fieldsOfStruct(m.currentSchema())
 	isInUse := map[string]bool{}
 	for _, field := range fields {
 		isInUse[glueID(field)] = true
 	}
 
-	// A column keeps its id through a rename, and its name through a rebuild. Glue folds the names.
+	// A column keeps its id through a rename, and its name through a rebuild or in an export that starts
+	// over. Glue folds the names.
 	byID := map[string]glueColumn{}
 	byName := map[string]glueColumn{}
 	for _, column := range former {
-		if id := column.Parameters[glueFieldID]; isInUse[id] {
+		if id := column.Parameters[glueFieldID]; keepsIDs && isInUse[id] {
 			byID[id] = column
 		} else {
 			byName[strings.ToLower(column.Name)] = column

@@ -204,7 +204,7 @@ func TestGlueFollowsAnExportThatStartsOver(t *testing.T) {
 		s.export(9)
 		s.column(1)["Comment"] = "the page"
 		s.emptyAt("/lake/events")
-		s.fields = `{"id":7,"name":"URL","required":true,"type":"string"}`
+		s.fields = `{"id":1,"name":"URL","required":true,"type":"string"}`
 		s.export(1)
 		if got := s.column(0)["Comment"]; got != "the page" {
 			t.Errorf("the column has the comment %v", got)
