@@ -228,7 +228,7 @@ func (r *glueRegistration) createTable(ctx context.Context, table glueInput) err
 	}
 
 	err = r.client.call(ctx, "CreateDatabase", map[string]any{"DatabaseInput": map[string]string{"Name": r.database}}, nil)
-	if err != nil && !hasGlueCode(err, glueExists) {
+	if err != nil {
 		return err
 	}
 	return r.client.call(ctx, "CreateTable", request, nil)
