@@ -15,7 +15,7 @@ func lakeGuards() []guard {
 			"TestIncrementalReadersGetEachInsertOnce", "want append replace"),
 		one("a manifest outlives its schema", "pages.go", `before.ManifestSchema == a.next.ManifestSchema`, always,
 			"TestManifestsFollowTheSchema", "bounds of the old type"),
-		one("a file of two days is in one partition", "partitions.go", `!a.next.hasDays(days)`, never,
-			"TestFileOfTwoDaysIsInNoPartition", "got the default 1"),
+		one("a file of two days is in one partition", "partitions.go", `!known`, never,
+			"TestFileOfTwoDaysIsInNoPartition", "got files of the days"),
 	}
 }

@@ -191,21 +191,25 @@ func (a *attempt) writePages(ctx context.Context, before *state, s iceberg.Snaps
 	return nil
 }
 
-func (a *attempt) writePage(ctx context.Context, s iceberg.Snapshot, files []pagedFile) (_ *page, err error) {
-	var entries []iceberg.File
+func (a *attempt) writePage(ctx context.Context, s iceberg.Snapshot, files []pagedFile) (*page, error) {
+	bySpec := map[iceberg.Days][]iceberg.File{}
 	for _, f := range files {
-		day, _ := a.table.Days.OfFile(f.Stats) // choosePartitioning has checked that it has one
+		days, day := a.partitionOf(f.file)
 		for _, listed := range f.withDeletes() {
 			e := a.entry(listed)
 			e.Day = day
-			entries = append(entries, e)
+			bySpec[days] = append(bySpec[days], e)
 		}
 	}
 
-	prefix := a.newName(metadataDir) + "-"
-	p := &page{name: prefix + "files.json.gz", Files: files}
-	if p.Manifests, err = a.writeManifests(ctx, prefix, s, a.table.Days, entries); err != nil {
-		return nil, err
+	// A manifest has the files of only one spec.
+	p := &page{name: a.newName(metadataDir) + "-files.json.gz", Files: files, Manifests: map[string]iceberg.ListedManifest{}}
+	for _, days := range slices.Compact([]iceberg.Days{a.table.Days, {}}) {
+		written, err := a.writeManifests(ctx, a.newName(metadataDir)+"-", s, days, bySpec[days])
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(p.Manifests, written)
 	}
 	return p, a.putCompressed(ctx, p.name, p)
 }

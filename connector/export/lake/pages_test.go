@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -164,7 +165,7 @@ func TestExportIsPartitionedOnceAllNodesCanContinueIt(t *testing.T) {
 	w := newWorld(t)
 	w.UseDays()
 	w.fileBytes = hasDeleteFiles
-	w.Write(-3, 3)
+	w.Write(exported.TabletKeys-3, exported.TabletKeys+3)
 	w.Write(2*exported.TabletKeys, 2*exported.TabletKeys+1)
 	w.options = func(o *Options) { o.HasOldNodes = true }
 	w.export()
@@ -179,18 +180,37 @@ func TestExportIsPartitionedOnceAllNodesCanContinueIt(t *testing.T) {
 	}
 
 	w.options = nil
-	w.Delete(-1, 0)
+	w.Delete(exported.TabletKeys-1, exported.TabletKeys)
 	w.export()
-	var days []int32
-	for _, e := range must(exported.Entries(t.Context(), on(w.disk), w.current())) {
-		if e.Spec == 1 {
-			days = append(days, e.Day)
+	w.wantPartitions("0", "0", "1", "2")
+}
+
+// wantPartitions compares the sorted days of all data and delete files. A file without a day has "none".
+func (w *world) wantPartitions(want ...string) {
+	w.t.Helper()
+	var days []string
+	for _, e := range must(exported.Entries(w.t.Context(), on(w.disk), w.current())) {
+		if e.Spec == 0 {
+			days = append(days, "none")
+		} else {
+			days = append(days, fmt.Sprint(e.Day))
 		}
 	}
 	slices.Sort(days)
-	if specs, byDefault := w.partitioning(); byDefault != 1 || !slices.Equal(days, []int32{-1, -1, 0, 2}) {
-		t.Errorf("got files of the days %v, and the default %d of %s", days, byDefault, specs)
+	if specs, byDefault := w.partitioning(); byDefault != 1 || !slices.Equal(days, want) {
+		w.t.Errorf("got files of the days %v, and the default %d of %s", days, byDefault, specs)
 	}
+}
+
+func TestDaysBefore1970AreInNoPartition(t *testing.T) {
+	w := newWorld(t)
+	w.UseDays()
+	w.fileBytes = hasDeleteFiles
+	w.Write(-3, 3)
+	w.export()
+	w.Delete(-1, 1)
+	w.export()
+	w.wantPartitions("0", "0", "none", "none")
 }
 
 // misplaced is a table whose first tablet also has the rows of the next day.
@@ -226,9 +246,7 @@ func TestFileOfTwoDaysIsInNoPartition(t *testing.T) {
 	w.Write(exported.TabletKeys-1, exported.TabletKeys+1)
 	must(w.tryWith(func(o *Options) { o.Source = misplaced{w.Model} }))
 	w.check()
-	if specs, byDefault := w.partitioning(); byDefault != 0 {
-		t.Errorf("got the default %d of %s", byDefault, specs)
-	}
+	w.wantPartitions("none")
 }
 
 func TestEndOfASpecExpiresItsSnapshotsButKeepsTheirFiles(t *testing.T) {

@@ -20,7 +20,7 @@ type spec struct {
 // that has a spec of a dropped column, not even its current snapshot.
 func (a *attempt) choosePartitioning(before spec) (endsSpec bool) {
 	days := iceberg.DaysOf(a.snapshot.Schema)
-	if a.HasOldNodes || !a.next.hasDays(days) {
+	if a.HasOldNodes {
 		days = iceberg.Days{}
 	}
 
@@ -34,13 +34,16 @@ func (a *attempt) choosePartitioning(before spec) (endsSpec bool) {
 	return isNew && before.Column != 0
 }
 
-// hasDays reports whether each data file is known to lie within one day. Engines would skip rows of a
-// file in the wrong partition.
-func (s *state) hasDays(days iceberg.Days) bool {
-	for _, f := range s.pagedFiles() {
-		if _, known := days.OfFile(f.Stats); !known {
-			return false
-		}
+// partitionOf returns the spec in which a data file and its delete file are listed, and their day in it.
+// Engines would skip the rows of a file in the wrong partition, so a doubtful file gets the spec without
+// fields, and is pruned by its bounds alone.
+//
+// That includes the days before 1970. DuckDB 1.5 rounds a negative time in a condition up to the next day,
+// and would skip the day in which that time lies.
+func (a *attempt) partitionOf(f file) (iceberg.Days, int32) {
+	day, known := a.table.Days.OfFile(f.Stats)
+	if !known || day < 0 {
+		return iceberg.Days{}, 0
 	}
-	return true
+	return a.table.Days, day
 }
