@@ -105,7 +105,7 @@ func (r *restRegistration) converge(ctx context.Context) error {
 		file, number := r.now.file, r.commit.Number
 		failure = change(ctx)
 		if err := r.load(ctx); err != nil {
-			return errors.Join(failure, err)
+			return errors.Join(err, failure) // the status shows only the first, and an outage explains both
 		}
 
 		// After a failure, another attempt makes sense only if it has raced with someone else.
@@ -175,8 +175,8 @@ func (r *restRegistration) advance(ctx context.Context, u updates, location stri
 		err = r.update(ctx, u.requirements, u.needed)
 	}
 	switch {
-	case err == nil:
-		return nil
+	case statusOf(err) == 0: // it has succeeded, or the catalog is unreachable
+		return err
 	case u.blockedSpec != 0:
 		return fmt.Errorf("its table %s has other partition specs, so that the export's spec cannot get the id %d: unregister that table "+
 			"with DELETE %s: %w", r.name, u.blockedSpec, r.base+r.route+keepFiles, err)
