@@ -30,6 +30,9 @@ type Export struct {
 	Replaced bool `json:"replaced,omitempty"`
 	// TextUUID is the export's setting at its last commit. Like that setting, it needs FeatureExportFormats.
 	TextUUID bool `json:"text_uuid,omitempty"`
+	// Started is the timestamp of the latest attempt of an Iceberg export, which is recorded before its
+	// commit. It needs FeatureLastingExports.
+	Started Micros `json:"started,omitempty"`
 }
 
 // ExportAt returns the record of a table's export, or an empty one.
@@ -89,6 +92,11 @@ type NoteExport struct {
 	Archive  bool    `json:"archive,omitempty"` // it was written with keep_dropped
 	Below    int64   `json:"below,omitempty"`   // with Archive
 	TextUUID bool    `json:"text_uuid,omitempty"`
+
+	// With Starts, it records only the start of an export with that timestamp. Continues is the timestamp of
+	// the commit at the destination, or 0.
+	Starts    Micros `json:"starts,omitempty"`
+	Continues Micros `json:"continues,omitempty"`
 }
 
 // Kind implements Command.
@@ -99,6 +107,10 @@ func (cmd NoteExport) apply(c *change) Result {
 	if !ok {
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	}
+	if cmd.Starts != 0 {
+		return cmd.start(c, t)
+	}
+
 	e, known := c.view().ExportAt(t, cmd.Location)
 	another := cmd.At != 0 && e.UUID != "" && cmd.UUID != e.UUID
 	isSame := cmd.UUID == e.UUID && cmd.TextUUID == e.TextUUID
@@ -113,6 +125,20 @@ func (cmd NoteExport) apply(c *change) Result {
 	if cmd.Archive {
 		e.Archive, e.Below = true, cmd.Below
 	}
+	c.edit().putExport(e)
+	return c.done()
+}
+
+func (cmd NoteExport) start(c *change, t *Table) Result {
+	// Any record of the table counts, because the definition may spell the same location in another way.
+	isKnown := slices.ContainsFunc(c.view().ExportsOf(t), func(e Export) bool { return e.Started >= cmd.Continues })
+	if cmd.Continues != 0 && !isKnown {
+		return reject(Conflict, "%s has a later export than this cluster has started, and may have rows that the cluster has lost "+
+			"in a roll back or a recovery: export to another destination", cmd.Location)
+	}
+
+	e, _ := c.view().ExportAt(t, cmd.Location)
+	e.Started = max(e.Started, cmd.Starts)
 	c.edit().putExport(e)
 	return c.done()
 }

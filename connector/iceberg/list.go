@@ -35,6 +35,9 @@ func (m ManifestFile) AddedBy(s Snapshot) ListedManifest {
 	return ListedManifest{e}
 }
 
+// Size returns the length of the manifest in bytes.
+func (m ListedManifest) Size() int64 { return m.entry.Size }
+
 // MarshalJSON implements json.Marshaler.
 func (m ListedManifest) MarshalJSON() ([]byte, error) { return json.Marshal(m.entry) }
 

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"nyala/connector/export/place"
 )
 
 // goneTablets returns the tablets of the last export that the table no longer has.
@@ -66,5 +68,11 @@ func (a *attempt) archivedTablet(ctx context.Context, id uint64) (generations []
 			generations = append(generations, g)
 		}
 	}
-	return a.compact(ctx, generations, stageFinished)
+
+	// A lifecycle rule may have moved old files to Glacier. They stay as they are.
+	compacted, err := a.compact(ctx, generations, stageFinished)
+	if place.NeedsRestore(err) {
+		return generations, nil
+	}
+	return compacted, err
 }

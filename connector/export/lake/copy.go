@@ -33,8 +33,7 @@ func (a *attempt) copyLiveRows(ctx context.Context, purge *Purge, searches ...*s
 	s := a.snapshot.Schema
 	var streams []query.Stream
 	for _, dead := range searches {
-		all := a.readExported(ctx, s.Columns, dead.generation)
-		streams = append(streams, &surviving{Stream: all, columns: s.Columns, dead: dead, purge: purge})
+		streams = append(streams, a.liveRows(ctx, purge, dead))
 	}
 
 	in := streams[0]
@@ -44,6 +43,12 @@ func (a *attempt) copyLiveRows(ctx context.Context, purge *Purge, searches ...*s
 		}
 	}
 	return a.writeStream(ctx, in)
+}
+
+// liveRows reads the rows of a generation that are neither marked as dead nor selected by purge, which may be nil.
+func (a *attempt) liveRows(ctx context.Context, purge *Purge, dead *search) query.Stream {
+	columns := a.snapshot.Schema.Columns
+	return &surviving{Stream: a.readExported(ctx, columns, dead.generation), columns: columns, dead: dead, purge: purge}
 }
 
 // readExported reads columns of exported files, including their dead rows.

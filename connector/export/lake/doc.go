@@ -18,7 +18,9 @@
 //
 // An export continues from the state at the destination. The catalog records each location, and the
 // identity and last commit of an archive (catalog.Export). An archive fails if its destination lacks
-// that commit (known.go). A purge rewrites files, and expires all snapshots (purge.go).
+// that commit, and any export fails if its destination has a commit whose start the catalog lacks
+// (known.go). Lost and damaged files are written again while the table has their rows (damage.go).
+// A purge rewrites files, and expires all snapshots (purge.go).
 //
 // # Finding changes
 //
@@ -53,6 +55,6 @@
 //
 // # Goroutines
 //
-// A Scheduler runs in its callers' goroutines. Only the pages of a state are read in goroutines of
-// their own, for which load waits. No lock is held across I/O.
+// A Scheduler runs in its callers' goroutines. Only the pages of a state and their manifests are opened
+// in goroutines of their own, for which the export waits. No lock is held across I/O.
 package lake

@@ -4,7 +4,6 @@ package lake
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"path"
@@ -49,10 +48,9 @@ func (s *Scheduler) purgeFolders(ctx context.Context, j *job, p place.Place, pur
 		}
 
 		for _, what := range outOfReach {
-			if purge.OutOfReach == nil {
-				return done, errors.New("the purge cannot reach " + what)
+			if err := purge.cannotReach(what); err != nil {
+				return done, err
 			}
-			purge.OutOfReach(what)
 		}
 		return done, err
 	})

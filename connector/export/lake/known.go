@@ -3,16 +3,12 @@ package lake
 // Compares a destination with what the catalog knows of it.
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
 )
 
@@ -49,87 +45,27 @@ func checkCopy(table string, known catalog.Export, uuid string, at int64) error 
 	return nil
 }
 
-// listFiles returns the names of all files in the folders of the table.
-func (a *attempt) listFiles(ctx context.Context) (map[string]bool, error) {
-	found := map[string]bool{}
-	for _, dir := range []string{metadataDir, dataDir} {
-		names, err := a.Place.List(ctx, dir)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			found[dir+name] = true
-		}
-		a.progress()
-	}
-	return found, nil
-}
-
-// findLostFiles has the export's tablets rewritten if they lack a file, while the table still has
-// their rows. A lost file of an archived range is an error, and stays one after a release: the
-// export then needs another destination.
-func (a *attempt) findLostFiles(ctx context.Context) error {
-	lostForGood := func(name string) error {
-		return fmt.Errorf("%w, so no range is dropped: restore %s; if it is lost, export to another destination",
-			errMissing, a.Place.URI(name))
+// recordStart tells the cluster's catalog of the export before anything is committed. So a commit that is
+// later than all recorded starts belongs to a history that the cluster has lost, for example because its data
+// directory was put back from a copy. Changes are found by counts, and that history's would not be noticed.
+func (a *attempt) recordStart(ctx context.Context) error {
+	if a.Start == nil || a.Frozen {
+		return nil
 	}
 
-	// A lost page may have had files of any tablet, also of an archived one.
-	if len(a.last.lostPages) > 0 {
-		if a.last.Archive || a.KeepDropped {
-			return lostForGood(a.last.lostPages[0])
-		}
-		for _, t := range a.snapshot.Tablets {
-			a.purged[t.ID] = true
-		}
-		a.done.RepairedTablets += len(a.snapshot.Tablets)
+	// Earlier releases record no start, and a rebuild replaces all files.
+	var continues int64
+	if a.last.Format == pagedFormat && a.last.Schema >= a.snapshot.FirstSchema {
+		continues = a.last.Timestamp
 	}
 
-	found, err := a.listFiles(ctx)
-	if err != nil {
-		return err
+	// A cluster that has written pages has no old nodes again, unless it was rolled back.
+	switch {
+	case a.HasOldNodes && continues != 0:
+		return errors.New("the destination was written in a later data format than this cluster has, and may have rows that the cluster " +
+			"has lost in a roll back: export to another destination")
+	case a.HasOldNodes:
+		return nil
 	}
-	isLost := func(name string) bool { return !found[name] }
-	for _, p := range a.last.pages {
-		a.lostManifests[p.name] = slices.ContainsFunc(p.names(), isLost)
-	}
-	for _, f := range sortedValues(a.last.pagedFiles()) {
-		for _, l := range f.withDeletes() {
-			switch {
-			case !isLost(l.Name):
-			case slices.Contains(a.archived, f.Tablet):
-				return lostForGood(l.Name)
-			case !a.purged[f.Tablet]:
-				a.purged[f.Tablet] = true
-				a.done.RepairedTablets++
-			}
-		}
-	}
-	return nil
-}
-
-// checkIntact fails unless the destination has the commit, and all files of its snapshot. The destination
-// may have been exchanged during the export, or another program may have removed a file.
-func (a *attempt) checkIntact(ctx context.Context) error {
-	found, err := a.listFiles(ctx)
-	if err != nil {
-		return err
-	}
-	if found[versionName(a.next.Number+1)] { // its writer removes the files that it does not need
-		return errConcurrentExport
-	}
-
-	commit := a.pending[len(a.pending)-1]
-	needed := []string{claimName, versionName(commit.number), a.listName(), metadataDir + a.prefix + stateSuffix}
-	for _, name := range slices.AppendSeq(needed, maps.Keys(a.next.used())) {
-		if !found[name] {
-			return fmt.Errorf("the destination has changed during the export: %s is missing", a.Place.URI(name))
-		}
-	}
-
-	stored, err := place.Read(ctx, a.Place, versionName(commit.number))
-	if err == nil && !bytes.Equal(stored, commit.metadata) {
-		return fmt.Errorf("the destination has changed during the export: %s was replaced", a.Place.URI(versionName(commit.number)))
-	}
-	return err
+	return a.Start(ctx, a.snapshot, continues)
 }

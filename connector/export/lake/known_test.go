@@ -3,15 +3,21 @@ package lake
 import (
 	"context"
 	"errors"
+	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/minio/minio-go/v7"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
+	"nyala/store/rowset"
 	"nyala/store/vfs"
+	"nyala/tools/exported"
 )
 
 // archive runs an export with keep_dropped, and records it in known.
@@ -108,5 +114,57 @@ func TestFailedRegistrationDoesNotHoldRetention(t *testing.T) {
 	})
 	if !isNoted || !errors.Is(err, errUnregistered) {
 		t.Errorf("got %v, and recorded is %t", err, isNoted)
+	}
+}
+
+func TestDamagedRangeIsWrittenAgainBeforeItsRelease(t *testing.T) {
+	for name, damage := range map[string]func([]byte) []byte{
+		"empty":       func([]byte) []byte { return nil },
+		"flipped bit": func(content []byte) []byte { content[len(content)/4] ^= 1; return content },
+	} {
+		w := newLooseWorld(t)
+		w.export()
+		data, _, err := exported.Files(t.Context(), on(w.disk), w.current())
+		must(0, on(w.disk).Put(t.Context(), must(data, err)[0], damage(must(place.Read(t.Context(), on(w.disk), data[0])))))
+
+		done := must(w.tryWith(func(o *Options) { o.KeepDropped, o.DueBelow = true, math.MaxInt64 }))
+		got, err := exported.Rows(t.Context(), on(w.disk), w.current(), w.Schema.Columns)
+		if done.RepairedTablets != 1 || !slices.Equal(got, w.All()) {
+			t.Errorf("%s: the range is released with %d readable rows after %+v: %v", name, len(got), done, err)
+		}
+	}
+}
+
+// inGlacier is a bucket whose data files cannot be read.
+type inGlacier struct{ place.Place }
+
+func (g inGlacier) Open(ctx context.Context, name string) (rowset.ReaderAt, int64, error) {
+	if strings.HasPrefix(name, dataDir) {
+		return nil, 0, minio.ErrorResponse{Code: "InvalidObjectState"}
+	}
+	return g.Place.Open(ctx, name)
+}
+
+func TestFilesInGlacierDoNotStopAnExport(t *testing.T) {
+	w := newLooseWorld(t)
+	must(w.try(inGlacier{on(w.disk)}))
+	w.wantFiles("while the table has the range", 1, 0)
+
+	w = newLooseWorld(t)
+	w.Delete(0, exported.TabletKeys) // the model drops the range
+	must(w.tryWith(func(o *Options) { o.KeepDropped, o.Place = true, inGlacier{o.Place} }))
+	w.wantFiles("once the range is archived", 4, 1)
+}
+
+// Its commit would be in the old format, which hides that the destination was ahead of the cluster.
+func TestClusterOfAnEarlierFormatDoesNotContinueAnExport(t *testing.T) {
+	w := newWorld(t)
+	w.export()
+	_, err := w.tryWith(func(o *Options) {
+		o.HasOldNodes = true
+		o.Start = func(context.Context, *export.Snapshot, int64) error { return nil }
+	})
+	if err == nil || !strings.Contains(err.Error(), "in a roll back") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -104,6 +104,17 @@ func TestManifestsFollowTheSchema(t *testing.T) {
 	}
 }
 
+// A failed copy of the destination can leave empty files.
+func TestTruncatedManifestIsWrittenAgain(t *testing.T) {
+	w := newWideWorld(t, 3)
+	manifest := must(exported.Entries(t.Context(), on(w.disk), w.current()))[0].Manifest
+	must(0, on(w.disk).Put(t.Context(), manifest, nil))
+	must(w.try(on(w.disk)))
+	if got := must(exported.Rows(t.Context(), on(w.disk), w.current(), w.Schema.Columns)); !slices.Equal(got, w.All()) {
+		t.Errorf("got %v, want the table's rows", got)
+	}
+}
+
 // A bucket's lifecycle rule can delete the files of a page that has not changed for long.
 func TestLostPartsOfAPageAreWrittenAgain(t *testing.T) {
 	for _, suffix := range []string{"-data.avro", "-files.json.gz"} {

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"slices"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/job/icebergcatalog"
 	"nyala/connector/read"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -27,7 +29,7 @@ type Purge struct {
 	// DropsDeleted reports whether a tablet must lose all its deleted rows, because any of them may be an
 	// earlier version of a selected row. nil means that none must.
 	DropsDeleted func(tablet uint64) bool
-	// OutOfReach is told of Parquet folders that may keep selected rows. If it is nil, they are an error.
+	// OutOfReach is told of files that may keep selected rows. If it is nil, they are an error.
 	OutOfReach func(what string)
 }
 
@@ -100,6 +102,39 @@ func (s *Scheduler) purging(purge *Purge) step {
 		if done, err := s.exportWith(ctx, j, p, purge); err != nil {
 			return done, err
 		}
-		return s.exportWith(ctx, j, p, &Purge{})
+		done, err := s.exportWith(ctx, j, p, &Purge{})
+		if err != nil {
+			return done, err
+		}
+		return done, purge.reportForeignFiles(ctx, p)
 	}
+}
+
+// reportForeignFiles reports the data files and manifests that an engine has written, for example with a
+// DELETE through a catalog. The export has undone that commit, but the files may have copies of its rows.
+func (p *Purge) reportForeignFiles(ctx context.Context, in place.Place) error {
+	const depthMax = 8 // an engine's folders for partitions, or for hashes of names
+	for _, dir := range []string{dataDir, metadataDir, icebergcatalog.Dir} {
+		entries, err := place.Walk(ctx, in, dir, depthMax)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			hasValues := slices.Contains([]string{".parquet", ".orc", ".avro"}, path.Ext(e.Name))
+			if hasValues && !ownPattern.MatchString(e.Name) {
+				return p.cannotReach(fmt.Sprintf("the Parquet and Avro files without -nyala- in their names, which another program has "+
+					"written into the export, such as %s", in.URI(dir+e.Name)))
+			}
+		}
+	}
+	return nil
+}
+
+// cannotReach reports files that may keep selected rows.
+func (p *Purge) cannotReach(what string) error {
+	if p.OutOfReach == nil {
+		return errors.New("the purge cannot reach " + what)
+	}
+	p.OutOfReach(what)
+	return nil
 }

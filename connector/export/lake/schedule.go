@@ -47,7 +47,7 @@ type SchedulerOptions struct {
 	// Awaited reports whether a range waits for an export with KeepDropped to be dropped.
 	Awaited func(configs.Export) bool
 	// Known returns the catalog's current record of an export, and creates it if there is none. Note
-	// records a commit. Both are nil without a catalog.
+	// records a start or a commit. Both are nil without a catalog.
 	Known func(ctx context.Context, table, location string) (catalog.Export, error)
 	Note  func(context.Context, *export.Snapshot, catalog.NoteExport) error
 	// HasOldNodes, unless nil, reports whether the cluster may still run release 0.6.0.
@@ -285,7 +285,8 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 	if t.Snapshots[len(t.Snapshots)-1].ID != last.Timestamp { // the first of two snapshots: export again now
 		return nil, nil
 	}
-	if len(last.lostPages) > 0 {
+	isUnknown := last.Format == pagedFormat && s.Known != nil && last.Timestamp > int64(known.Started)
+	if len(last.lostPages) > 0 || isUnknown { // the export repairs or reports it
 		return nil, nil
 	}
 	if s.register(ctx, j, p, last.Number) != nil { // the export reports the error
@@ -331,6 +332,13 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(), CheapBytes: s.CheapBytes,
 		TextUUID: j.TextUUID, RewriteDeletes: j.RewriteDeletes, Properties: j.PropertyMap(),
 		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
+		Start: func(ctx context.Context, snapshot *export.Snapshot, continues int64) error {
+			if s.Note == nil {
+				return nil
+			}
+			return s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(),
+				Starts: catalog.Micros(snapshot.Timestamp), Continues: catalog.Micros(continues)})
+		},
 		Committed: func(ctx context.Context, _ *export.Snapshot, metadata string) error {
 			return s.register(ctx, j, p, numberIn(versionPattern, path.Base(metadata)))
 		},

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"nyala/connector/export"
+	"nyala/connector/export/place"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
@@ -22,7 +23,7 @@ var errDiffers = errors.New("the exported rows are inconsistent with the tablet'
 
 // isRepairable reports whether an error is a fault of exported files, which the table's rows can replace.
 func isRepairable(err error) bool {
-	return errors.Is(err, errDiffers) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, rowset.ErrCorrupt)
+	return errors.Is(err, errDiffers) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, rowset.ErrCorrupt) || place.NeedsRestore(err)
 }
 
 // counted is a generation and the number of its rows that are live in the snapshot.

@@ -47,6 +47,12 @@ func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
 	return sizes, err
 }
 
+// NeedsRestore reports whether a read has failed because the object is in such a storage class.
+func NeedsRestore(err error) bool {
+	response, ok := errors.AsType[minio.ErrorResponse](err)
+	return ok && response.Code == "InvalidObjectState"
+}
+
 // Encryption reads the first byte of an object, and describes how the server has encrypted it. Equal
 // keys have equal descriptions, even if they were requested by different aliases. For a directory and
 // for HDFS, it returns "".

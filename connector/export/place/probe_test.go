@@ -42,7 +42,7 @@ func TestProbesFindUnreadableObjects(t *testing.T) {
 	if got, err := Encryption(t.Context(), p, "d/warm"); err != nil || !strings.Contains(got, "key of warm") {
 		t.Errorf("got the encryption %q, %v", got, err)
 	}
-	if _, err := Encryption(t.Context(), p, "d/cold"); err == nil {
+	if _, err := Encryption(t.Context(), p, "d/cold"); !NeedsRestore(err) {
 		t.Error("a cold object was read")
 	}
 }

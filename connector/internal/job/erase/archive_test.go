@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -162,5 +163,23 @@ func TestRetentionWaitsForPausedInput(t *testing.T) {
 		c.AwaitDecided("n1", 3)
 		c.Await("n1", 0)
 		wantInExport(c, "id", "1", "2", "3")
+	})
+}
+
+// An engine's DELETE through a catalog copies the other rows of a file.
+func TestPurgeReportsTheFilesOfAnEngine(t *testing.T) {
+	withArchive(t, func(c *clustertest.Cluster) {
+		const foreign = "/lake/events/data/day=1/00000-0.parquet"
+		if d := wantDeleted(c, "events", purging(isErased), 0, 0); strings.Contains(fmt.Sprint(d.OutOfReach), "another program") {
+			t.Errorf("got %q without such files", d.OutOfReach)
+		}
+
+		c.Must(vfs.MakeDir(c.Shared, path.Dir(foreign)))
+		file, err := c.Shared.Create(foreign)
+		c.Must(err)
+		c.Must(file.Close())
+		if d := wantDeleted(c, "events", purging(isErased), 0, 0); !strings.Contains(fmt.Sprint(d.OutOfReach), foreign) {
+			t.Errorf("got %q, want %s", d.OutOfReach, foreign)
+		}
 	})
 }

@@ -40,7 +40,7 @@ type exportRequest struct {
 
 // exportResponse is the response of ExportPath.
 type exportResponse struct {
-	OutOfReach []string `json:",omitempty"` // the Parquet folders that may keep selected rows
+	OutOfReach []string `json:",omitempty"` // the files that may keep selected rows
 }
 
 // purgeExports purges the exports of the definition and the former archives, and names all other

@@ -2,6 +2,7 @@ package exporter_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
@@ -82,4 +83,31 @@ func TestRebuildGivesAnExportANewPartitionSpec(t *testing.T) {
 			t.Errorf("got %+v and %d snapshots, want only those of spec 2", live, snapshots)
 		}
 	})
+}
+
+// The table then lacks a row that the export has, and the counts of its tablets cannot show that.
+func TestExportIsNotContinuedAfterARollBack(t *testing.T) {
+	for _, exportKeys := range []string{"", ", keep_dropped: true"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := withUpdatedRange(t, "every: 1d, ahead: 0, retain: 7d", exportKeys)
+			defer c.StopAll()
+			export := func() error { return c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export)) }
+			c.Stop("n1")
+			stopped := c.Disks["n1"]
+			startOnACopy := func() {
+				c.StartWith("n1", clustertest.NewDisk(stopped.Crash(rand.New(rand.NewPCG(1, 1)), 1)))
+			}
+			startOnACopy()
+			c.AwaitHealthy("n1")
+			c.Must(export())
+
+			startOnACopy()
+			time.Sleep(2 * time.Minute)
+			const want = "has a later export than this cluster has started"
+			if err := export(); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%q: the export is continued: %v", exportKeys, err)
+			}
+			c.AwaitStatusText(false, want)
+		})
+	}
 }

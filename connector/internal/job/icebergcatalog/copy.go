@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// catalogDir has the copies, and the files that a catalog writes itself. They are not among the
+	// Dir has the copies, and the files that a catalog writes itself. They are not among the
 	// commits, because ClickHouse and Trino take the file with the highest number there for the newest.
-	catalogDir  = "catalog/"
+	Dir         = "catalog/"
 	metadataDir = "metadata/"
 )
 
@@ -38,14 +38,14 @@ func (c Commit) dir() string {
 	if c.HasOldNodes {
 		return metadataDir
 	}
-	return catalogDir
+	return Dir
 }
 
 // nameOf returns the name of a metadata file in the export's location, or false if it is elsewhere.
 func (c Commit) nameOf(uri string) (name string, inside bool) {
 	name, inside = strings.CutPrefix(pathOf(uri), pathOf(c.Place.URI(""))+"/")
 	dir, _ := path.Split(name)
-	return name, inside && (dir == catalogDir || dir == metadataDir)
+	return name, inside && (dir == Dir || dir == metadataDir)
 }
 
 // pathOf normalizes a URI, because catalogs spell file:///a also as file:/a or /a.
@@ -95,7 +95,7 @@ func (c Commit) writeCopy(ctx context.Context, registered *metadata) (uri string
 // before that, because a file that appears later may belong to a change by the catalog's owner. A
 // copy of a later commit belongs to a node that has taken the export over.
 func (c Commit) listCatalogFiles(ctx context.Context) (files []string, _ error) {
-	for _, dir := range []string{catalogDir, metadataDir} {
+	for _, dir := range []string{Dir, metadataDir} {
 		names, err := c.Place.List(ctx, dir)
 		if err != nil {
 			return nil, err
@@ -127,7 +127,7 @@ func (c Commit) removeCatalogFiles(ctx context.Context, listed []string, inUse .
 	}
 	slices.Sort(listed)
 
-	for _, dir := range []string{catalogDir, metadataDir} {
+	for _, dir := range []string{Dir, metadataDir} {
 		err = errors.Join(err, c.Place.Sweep(ctx, dir, func(name string) bool {
 			_, found := slices.BinarySearch(listed, dir+name)
 			return found

@@ -86,7 +86,7 @@ func (s *glueSite) file(parameter string) *metadata {
 	if !found {
 		s.t.Fatalf("the table's %s is %s", parameter, uri)
 	}
-	text, err := place.Read(s.t.Context(), s.place, catalogDir+name)
+	text, err := place.Read(s.t.Context(), s.place, Dir+name)
 	s.check(err)
 	m, err := parseMetadata(text)
 	s.check(err)
@@ -94,7 +94,7 @@ func (s *glueSite) file(parameter string) *metadata {
 }
 
 func (s *glueSite) catalogFiles() []string {
-	names, err := s.place.List(s.t.Context(), catalogDir)
+	names, err := s.place.List(s.t.Context(), Dir)
 	s.check(err)
 	return names
 }
@@ -109,7 +109,7 @@ func (s *glueSite) alter(change func(m *metadata)) {
 	compressed := gzip.NewWriter(&text)
 	s.check(json.NewEncoder(compressed).Encode(m))
 	s.check(compressed.Close())
-	s.check(s.place.Put(s.t.Context(), catalogDir+enginesFile, text.Bytes()))
+	s.check(s.place.Put(s.t.Context(), Dir+enginesFile, text.Bytes()))
 	s.parameters()[glueCurrent] = m.Properties["write.metadata.path"] + "/" + enginesFile
 	s.version++
 }
@@ -327,7 +327,7 @@ func TestGlueFailuresLeaveFewFiles(t *testing.T) {
 		withGlue(t, func(t *testing.T, s *glueSite) {
 			s.export(1)
 			s.export(2)
-			s.check(s.place.Put(t.Context(), catalogDir+enginesFile, nil)) // of an ALTER TABLE in progress
+			s.check(s.place.Put(t.Context(), Dir+enginesFile, nil)) // of an ALTER TABLE in progress
 			s.fail("UpdateTable", 1000, func(w http.ResponseWriter) { rejectInGlue(w, code, "No.") })
 			for _, number := range []int64{3, 4, 5, 5, 5} {
 				s.wantError(s.register(s.commit(number)), "catalog Glue database tracking: UpdateTable answers "+code, glueRemedies[code])
@@ -363,7 +363,7 @@ func TestGlueErrorsHaveRemediesAndNoSecrets(t *testing.T) {
 		{respondWith(http.StatusOK, "<html>"), "is not that of Glue", 1},
 		{respondWith(http.StatusOK, "{}"), "is not that of Glue", 1},
 		{func(s *glueSite) {
-			s.check(s.place.Put(s.t.Context(), catalogDir+s.catalogFiles()[0], []byte("{")))
+			s.check(s.place.Put(s.t.Context(), Dir+s.catalogFiles()[0], []byte("{")))
 		}, "is damaged: delete that file", 1},
 	} {
 		withGlue(t, func(t *testing.T, s *glueSite) {

@@ -33,7 +33,7 @@ func TestRESTCatalogFollowsTheExport(t *testing.T) {
 
 		s.export.Snapshots = nil // as after a purge
 		s.advance()
-		if own, misplaced := s.catalogFiles(catalogDir), s.catalogFiles(metadataDir); len(own) > 4 || len(misplaced) != 0 {
+		if own, misplaced := s.catalogFiles(Dir), s.catalogFiles(metadataDir); len(own) > 4 || len(misplaced) != 0 {
 			s.Errorf("got the files %v and %v, want only the last two, a checksum and a rejected copy", own, misplaced)
 		}
 
@@ -174,7 +174,7 @@ func TestRESTRegistrationOfAnOldRelease(t *testing.T) {
 		s.export.Properties["write.metadata.previous-versions-max"] = "1"
 		s.advance()
 		s.asOwner(http.MethodDelete, "tables/events?purgeRequested=false", nil)
-		s.remove(catalogDir)
+		s.remove(Dir)
 		s.asOwner(http.MethodPost, "register", object{"name": "events", "metadata-location": s.export.Location + "/" + s.versionName()})
 
 		// A commit would put the newest version into the catalog's log, from where the next one deletes it.
@@ -182,7 +182,7 @@ func TestRESTRegistrationOfAnOldRelease(t *testing.T) {
 		s.ownerSets("comment", "page views")
 		s.wantExport()
 
-		for _, dir := range []string{metadataDir, metadataDir, catalogDir, catalogDir} {
+		for _, dir := range []string{metadataDir, metadataDir, Dir, Dir} {
 			s.newest.HasOldNodes = dir == metadataDir
 			s.advance()
 			if file, _ := s.load(); !strings.HasPrefix(file, dir) {
@@ -240,7 +240,7 @@ func TestRESTExportStartsOver(t *testing.T) {
 		s.advance()
 		former := s.newest
 		s.advance()
-		s.remove(metadataDir, catalogDir)
+		s.remove(metadataDir, Dir)
 		s.wantError(s.register(former), "has lost all commits")
 
 		s.mayDrop = true
@@ -320,8 +320,8 @@ func TestRESTFailuresLoseNoCommitAndLeaveFewCopies(t *testing.T) {
 		for range 5 {
 			s.wantError(s.register(s.commit()), "read-only file system", "write to "+s.export.Location+"/catalog/")
 		}
-		if _, table := s.load(); table.Sequence != 2 || len(s.catalogFiles(catalogDir)) != 2 {
-			s.Errorf("got commit %d and the files %v, want the registered and the last copy", table.Sequence, s.catalogFiles(catalogDir))
+		if _, table := s.load(); table.Sequence != 2 || len(s.catalogFiles(Dir)) != 2 {
+			s.Errorf("got commit %d and the files %v, want the registered and the last copy", table.Sequence, s.catalogFiles(Dir))
 		}
 	})
 }
@@ -329,7 +329,7 @@ func TestRESTFailuresLoseNoCommitAndLeaveFewCopies(t *testing.T) {
 func TestRESTFileOfAnUnfinishedCommitStays(t *testing.T) {
 	s := newRESTSite(t, false)
 	s.advance()
-	const name = catalogDir + "00002-00000000-0000-0000-0000-000000000000.metadata.json"
+	const name = Dir + "00002-00000000-0000-0000-0000-000000000000.metadata.json"
 	s.check(s.place.Put(t.Context(), name, nil))
 	s.check(s.register(s.newest))
 	_, err := place.Read(t.Context(), s.place, name)
