@@ -65,10 +65,11 @@ func TestOldSparkReadsFilesOfEveryType(t *testing.T) {
 }
 
 func TestOldSparkReadsIcebergTablesWithoutASetting(t *testing.T) {
+	// With the default file_size, the small file would be rewritten instead of getting a delete file.
 	dir := t.TempDir()
 	c := startTable(t, fmt.Sprintf(`exports:
-  - {table: every-type, to: '%[1]s/uuids', every: 1d}
-  - {table: every-type, to: '%[1]s/texts', every: 1d, uuid: text}
+  - {table: every-type, to: '%[1]s/uuids', every: 1d, file_size: 1MiB}
+  - {table: every-type, to: '%[1]s/texts', every: 1d, file_size: 1MiB, uuid: text}
 `, dir))
 	s := spark.Start(t, spark.V35, spark.Settings{
 		"spark.sql.catalog.lake":           "org.apache.iceberg.spark.SparkCatalog",
