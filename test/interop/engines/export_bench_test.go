@@ -57,18 +57,23 @@ type exportBench struct {
 // BenchmarkAgedExport compares an export that has run 200 times with a one-time export of the same rows.
 // Run it with -benchtime 1x.
 func BenchmarkAgedExport(b *testing.B) {
-	b.Run("events-4MB", func(b *testing.B) { benchmarkAgedEvents(b, 950) })
-	b.Run("events-100MB", func(b *testing.B) { benchmarkAgedEvents(b, 24_000) })
+	b.Run("5MB-inserts", func(b *testing.B) { benchmarkAgedEvents(b, 950, 0) })
+	b.Run("5MB-changes", func(b *testing.B) { benchmarkAgedEvents(b, 950, 9*day) })
+	b.Run("125MB-recent-changes", func(b *testing.B) { benchmarkAgedEvents(b, 24_000, 6*time.Hour) })
+	b.Run("125MB-changes", func(b *testing.B) { benchmarkAgedEvents(b, 24_000, 9*day) })
 	b.Run("users", benchmarkAgedUsers)
 }
 
-// benchmarkAgedEvents lets the events' time advance through nine days, and end now. Late rows and updates
-// are spread evenly over the past, which is the worst case, because no range stays unchanged for long.
-func benchmarkAgedEvents(b *testing.B, rowsPerExport int) {
+// benchmarkAgedEvents lets the events' time advance through nine days, and end now. Unless reach is 0, each
+// export has 3 % late rows and 2 % updates, which are spread evenly over that much of the past. The worst case is
+// the entire past, because no range then stays unchanged.
+func benchmarkAgedEvents(b *testing.B, rowsPerExport int, reach time.Duration) {
 	e := startExportBench(b, fmt.Sprintf(benchEvents, 4))
 	now := time.Now()
 	start := now.Truncate(day).Add(-8 * day)
 	gap := now.Sub(start) / time.Duration(agedExports*rowsPerExport)
+	reachRows := int(reach / gap)
+	before := func(id int) int { return id - e.random.IntN(min(id, reachRows)+1) }
 
 	var times []time.Time // by id
 	e.age(func() (rows []byte) {
@@ -76,13 +81,13 @@ func benchmarkAgedEvents(b *testing.B, rowsPerExport int) {
 		for id := exported; id < exported+rowsPerExport; id++ {
 			position := id
 			if e.random.IntN(100) < 3 {
-				position = e.random.IntN(id + 1)
+				position = before(id)
 			}
 			times = append(times, start.Add(time.Duration(position)*gap))
 			rows = e.appendRow(rows, times[id], id)
 		}
-		for range min(exported, rowsPerExport*2/100) {
-			id := e.random.IntN(exported)
+		for range min(exported, reachRows, rowsPerExport*2/100) {
+			id := before(exported - 1)
 			rows = e.appendRow(rows, times[id], id)
 		}
 		return rows
