@@ -236,7 +236,13 @@ test-hdfs: ## exports and backups in a real HDFS, with a failover, Kerberos and 
 test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
 	$(GOTEST) -tags foreign -run OldSpark -count 1 -timeout 20m ./test/interop/parquet
 
-.PHONY: bench-lake
+.PHONY: test-catalogs test-lake-readers bench-lake
+test-catalogs: ## exports in Iceberg's REST catalog, on SQLite and on a Hive Metastore, and in moto's Glue; needs python3 with venv, a JDK and mvn
+	$(GOTEST) -tags foreign -p 1 -count 1 -timeout 20m ./test/interop/catalogs ./test/interop/glue $(ARGS)
+
+test-lake-readers: ## seven engines read Iceberg exports that 0.6.0 has begun; needs python3 with venv, micromamba, a JDK and mvn
+	$(GOTEST) -tags foreign -run AllReadersFollow -count 1 -timeout 20m ./test/interop/engines $(ARGS)
+
 bench-lake: ## files, bytes and DuckDB's CPU time after 200 Iceberg exports, and an export of one row; needs python3 with venv; ARGS=-exports.release=7014cd67
 	$(GOTEST) -tags foreign -run '^$$' -bench 'AgedExport|ExportOfOneRow' -benchtime 1x -timeout 1h ./test/interop/engines $(ARGS)
 

@@ -73,9 +73,7 @@ type Session struct {
 // waits for that.
 func Start(t testing.TB, v Version, settings Settings) *Session {
 	t.Helper()
-	sum := sha256.Sum256(v.pom) // a changed list of jars needs a new download
-	jars, err := kafka.FetchProject(t.Context(), "", fmt.Sprintf("%s-%x", v.name, sum[:4]), v.pom)
-	rig.Check(t, err)
+	jars := Jars(t, v)
 
 	// Spark keeps its metastore and its warehouse in the current directory.
 	dir := t.TempDir()
@@ -96,6 +94,15 @@ func Start(t testing.TB, v Version, settings Settings) *Session {
 	rig.Check(t, err)
 	t.Cleanup(process.Kill)
 	return s
+}
+
+// Jars downloads a version once, and returns the directory with its jars.
+func Jars(t testing.TB, v Version) string {
+	t.Helper()
+	sum := sha256.Sum256(v.pom) // a changed list of jars needs a new download
+	jars, err := kafka.FetchProject(t.Context(), "", fmt.Sprintf("%s-%x", v.name, sum[:4]), v.pom)
+	rig.Check(t, err)
+	return jars
 }
 
 // javaOptions returns the options of a JVM that starts quickly, and has its temporary files in dir.

@@ -4,6 +4,7 @@ It reads a request from each line of its input, and answers with a line: the row
 text, or an error. A request with "login" connects again first, with a token or at an OIDC provider. One
 with "export" reads the scheduled export in that directory. One with "paths" selects those instead of
 all columns. Dots separate a path's steps: a field, * for each element of a list, or @ and a map's key.
+With "after", PyIceberg reads only the rows that were appended after that snapshot.
 """
 import datetime
 import decimal
@@ -110,7 +111,9 @@ def open_duckdb(url, **login):
 
     def read(table=None, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"AT (VERSION => {snapshot})" if snapshot else f"AT (TIMESTAMP => TIMESTAMPTZ '{moment(millis)}')" if millis else ""
-        source = f"iceberg_scan('{export}')" if export else f'nyala.main."{table}"'
+        source = f'nyala.main."{table}"'
+        if export:  # a function takes the snapshot as an argument
+            source, at = f"iceberg_scan('{export}'{f', snapshot_from_id = {snapshot}' if snapshot else ''})", ""
         columns = selected(paths, each="list_transform({0}, lambda {1}: {2})")
         return db.execute(sql.replace("TABLE", source) if sql else f'select {columns} from {source} {at} {joined("nyala.main.{}", join)} where {where}').fetchall()
 
@@ -128,7 +131,7 @@ def open_pyiceberg(url, scan=None, token=None, provider=None):
 
     catalog = load_catalog("nyala", type="rest", uri=url, ssl={"cabundle": CA} if CA else {}, **rest_login(token, provider))
 
-    def read(table, where="true", snapshot=None, millis=0, join=None, export=None, paths=()):
+    def read(table, where="true", snapshot=None, millis=0, join=None, export=None, paths=(), after=None):
         if join:
             return set(read(table)) & set(read(join))
         t = StaticTable.from_metadata(export) if export else catalog.load_table(("main", table))
@@ -137,7 +140,10 @@ def open_pyiceberg(url, scan=None, token=None, provider=None):
         if scan:
             return scan(t, where, snapshot, paths)
         fields = tuple(re.sub(r"@\w+", "value", p).replace("*", "element") for p in paths)
-        rows = t.scan(row_filter=where, snapshot_id=snapshot, selected_fields=fields or ("*",)).to_arrow()
+        if after:
+            rows = t.incremental_append_scan(from_snapshot_id_exclusive=after, row_filter=where, selected_fields=fields or ("*",)).to_arrow()
+        else:
+            rows = t.scan(row_filter=where, snapshot_id=snapshot, selected_fields=fields or ("*",)).to_arrow()
         return [[follow_value(row, p.split(".")) for p in paths] for row in rows.to_pylist(maps_as_pydicts="strict")] if paths else rows_of(rows)
 
     return read
@@ -214,8 +220,9 @@ def open_spark(url, token=None, provider=None):
 
     def read(table, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"VERSION AS OF {snapshot}" if snapshot else f"TIMESTAMP AS OF '{moment(millis)}'" if millis else ""
-        if export:
-            spark.read.format("iceberg").load(export).createOrReplaceTempView("export")
+        if export:  # a view has no versions
+            options, at = {"versionAsOf": snapshot} if snapshot else {}, ""
+            spark.read.format("iceberg").options(**options).load(export).createOrReplaceTempView("export")
         source = "export" if export else f"{catalog}.main.`{table}`"
         sql = sql or f"select {selected(paths)} from TABLE {at} {joined(catalog + '.main.{}', join)} where {where}"
         return spark.sql(sql.replace("TABLE", source)).collect()
@@ -239,13 +246,14 @@ def open_trino(url, token=None, provider=None):
 
     @functools.cache
     def register(export, version):
+        table = f"{pathlib.Path(export).name}_v{version}"
         for statement in (f"""CREATE CATALOG IF NOT EXISTS files USING iceberg WITH ("iceberg.catalog.type" = 'TESTING_FILE_METASTORE',
                 "hive.metastore.catalog.dir" = 'local://{tempfile.gettempdir()}/metastore', "fs.native-local.enabled" = 'true',
                 "local.location" = '/', "iceberg.register-table-procedure.enabled" = 'true')""",
                           "CREATE SCHEMA IF NOT EXISTS files.main",
-                          f"CALL files.system.register_table('main', 'v{version}', 'file://{export}', 'v{version}.metadata.json')"):
+                          f"CALL files.system.register_table('main', '{table}', 'file://{export}', 'v{version}.metadata.json')"):
             db.execute(statement).fetchall()
-        return f"files.main.v{version}"
+        return f'files.main."{table}"'
 
     def exact(value, column):  # the client gets the shortest digits of a float32
         return struct.unpack("f", struct.pack("f", value))[0] if value is not None and column.type_code == "real" else value

@@ -29,6 +29,7 @@ type request struct {
 	Where    string   `json:"where,omitempty"`
 	Snapshot int64    `json:"snapshot,omitempty"`
 	Millis   int64    `json:"millis,omitempty"`
+	After    int64    `json:"after,omitempty"`  // only for PyIceberg: the snapshot after which it reads the appended rows
 	SQL      string   `json:"sql,omitempty"`    // TABLE stands for the table
 	Join     string   `json:"join,omitempty"`   // a second table, joined by id
 	Export   string   `json:"export,omitempty"` // the directory of a scheduled export, to read instead

@@ -159,26 +159,26 @@ func (s *sleeping) expectBetween(e *engine, table string, first, last time.Time)
 		}
 	}
 	slices.Sort(want)
-	where := fmt.Sprintf("t >= %s and t <= %s", timeLiteral(e, table, first), timeLiteral(e, table, last))
+	where := fmt.Sprintf("t >= %s and t <= %s", timeLiteral(e.name, table, first), timeLiteral(e.name, table, last))
 	if got, err := e.query(request{Table: table, Where: where, Paths: []string{"id"}}); !slices.Equal(got, want) || want == nil {
 		s.t.Errorf("%s, %s where %s: got %.80s, want %.80s: %v", e.name, table, where, fmt.Sprint(got), fmt.Sprint(want), err)
 	}
 }
 
 // timeLiteral writes a time in a zone in which UTC's midnight is on the day before.
-func timeLiteral(e *engine, table string, at time.Time) string {
+func timeLiteral(engine, table string, at time.Time) string {
 	local := at.In(time.FixedZone("", -9*3600-1800))
 	text := local.Format("'2006-01-02T15:04:05.000000-07:00'")
 	switch {
-	case table == "dates" && e.name == "trino":
+	case table == "dates" && engine == "trino":
 		return at.UTC().Format("date '2006-01-02'")
 	case table == "dates":
 		return at.UTC().Format("'2006-01-02'")
-	case e.name == "trino":
+	case engine == "trino":
 		return "timestamp " + strings.Replace(text, "T", " ", 1)
-	case e.name == "clickhouse":
+	case engine == "clickhouse":
 		return fmt.Sprintf("fromUnixTimestamp64Micro(toInt64(%d), 'Pacific/Marquesas')", at.UnixMicro())
-	case e.name == "polars":
+	case engine == "polars":
 		return at.UTC().Format("'2006-01-02 15:04:05.000000'")
 	}
 	return text
