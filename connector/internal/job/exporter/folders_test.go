@@ -79,6 +79,16 @@ func (c foldersCluster) exportNow() {
 	c.Must(c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export)))
 }
 
+// exportOnceComplete is exportNow for a table whose connector has just restarted. No folder is written while
+// the time through which the table is complete is unknown.
+func (c foldersCluster) exportOnceComplete() {
+	c.T.Helper()
+	c.AwaitThat("an export finds the table complete", func() bool {
+		c.exportNow()
+		return c.export().Last.TableThrough != 0
+	})
+}
+
 func (c foldersCluster) wantTable(table string) {
 	c.T.Helper()
 	c.Must(c.CompareFolders(c.T.Context(), "n1", table, foldersTo))
@@ -187,7 +197,7 @@ func TestFoldersContinueAfterARebuildAndARename(t *testing.T) {
 		c.AwaitRebuild("n1")
 		c.produce(time.Now().Add(-2*time.Hour), 20, 25)
 		c.AwaitRowCount("n1", "events", 25)
-		c.exportNow()
+		c.exportOnceComplete()
 		c.wantTable("events")
 
 		renamed := strings.NewReplacer("name: events", clustertest.Renaming("events", "views"), "table: events", "table: views",
@@ -195,7 +205,7 @@ func TestFoldersContinueAfterARebuildAndARename(t *testing.T) {
 		c.Apply(clustertest.Replacing(renamed))
 		c.produce(time.Now().Add(-3*time.Hour), 0, 5)
 		c.AwaitRowCount("n1", "views", 30)
-		c.exportNow()
+		c.exportOnceComplete()
 		c.wantTable("views")
 		c.AwaitHealthy("n1")
 	})
