@@ -31,8 +31,10 @@ type Export struct {
 	// TextUUID is the export's setting at its last commit. Like that setting, it needs FeatureExportFormats.
 	TextUUID bool `json:"text_uuid,omitempty"`
 	// Started is the timestamp of the latest attempt of an Iceberg export, which is recorded before its
-	// commit. It needs FeatureLastingExports.
+	// commit. Ahead is that of a commit that was found to be later, and so belongs to a lost history. It stays,
+	// because the attempt that has found it may fail. Both need FeatureLastingExports.
 	Started Micros `json:"started,omitempty"`
+	Ahead   Micros `json:"ahead,omitempty"`
 }
 
 // ExportAt returns the record of a table's export, or an empty one.
@@ -94,7 +96,7 @@ type NoteExport struct {
 	TextUUID bool    `json:"text_uuid,omitempty"`
 
 	// With Starts, it records only the start of an export with that timestamp. Continues is the timestamp of
-	// the commit at the destination, or 0.
+	// the commit at the destination, or 0, and UUID is that of its table.
 	Starts    Micros `json:"starts,omitempty"`
 	Continues Micros `json:"continues,omitempty"`
 }
@@ -130,14 +132,16 @@ func (cmd NoteExport) apply(c *change) Result {
 }
 
 func (cmd NoteExport) start(c *change, t *Table) Result {
-	// Any record of the table counts, because the definition may spell the same location in another way.
-	isKnown := slices.ContainsFunc(c.view().ExportsOf(t), func(e Export) bool { return e.Started >= cmd.Continues })
-	if cmd.Continues != 0 && !isKnown {
-		return reject(Conflict, "%s has a later export than this cluster has started, and may have rows that the cluster has lost "+
-			"in a roll back or a recovery: export to another destination", cmd.Location)
+	// The definition may have spelled the same location in another way before.
+	hasStart := func(e Export) bool {
+		isSameCopy := e.Location == cmd.Location || e.UUID == cmd.UUID
+		return isSameCopy && e.Started >= cmd.Continues && e.Ahead != cmd.Continues
 	}
 
 	e, _ := c.view().ExportAt(t, cmd.Location)
+	if cmd.Continues != 0 && !slices.ContainsFunc(c.view().ExportsOf(t), hasStart) {
+		e.Ahead = cmd.Continues
+	}
 	e.Started = max(e.Started, cmd.Starts)
 	c.edit().putExport(e)
 	return c.done()

@@ -84,7 +84,7 @@ func (cmd ReleaseArchive) apply(c *change) Result {
 		return reject(Conflict, "table %s was never exported to %s: copy the location from nyala status", t.Name, cmd.Location)
 	}
 	c.edit().putExport(Export{Table: t.ID, Location: e.Location, Below: math.MinInt64, Replaced: e.Replaced || e.At != 0,
-		Started: e.Started})
+		Started: e.Started, Ahead: e.Ahead})
 	return c.done()
 }
 

@@ -43,3 +43,30 @@ func TestArchiveOfFormat6IsKnownAfterAnUpgrade(t *testing.T) {
 	r.want(Done, NoteExport{Table: id, Location: "/lake/events", UUID: "a", At: 6, Archive: true})
 	r.want(Conflict, NoteExport{Table: id, Location: "/lake/events", UUID: "b", At: 7, Archive: true})
 }
+
+func TestCommitWithoutARecordedStartIsAhead(t *testing.T) {
+	r := newReplica(t, vfs.NewMem())
+	r.initialise(3)
+	r.want(Done, RaiseFormat{7})
+	id := r.want(Done, CreateTable{events("events", 1, 1)}).Table
+	r.want(Done, NoteExport{Table: id, Location: "/a", UUID: "a", At: 1})
+	r.want(Done, NoteExport{Table: id, Location: "/b", UUID: "b", At: 1})
+
+	for _, step := range []struct {
+		what, location, uuid     string
+		continues, starts, ahead Micros
+	}{
+		{"the first start", "/a", "a", 0, 10, 0},
+		{"its successor", "/a", "a", 10, 20, 0},
+		{"another spelling", "${A}", "a", 20, 30, 0},
+		{"a start of another export does not count", "/b", "b", 15, 40, 15},
+		{"the attempt has failed", "/b", "b", 15, 50, 15},
+		{"another spelling does not hide that", "${B}", "b", 15, 60, 15},
+	} {
+		r.want(Done, NoteExport{Table: id, Location: step.location, UUID: step.uuid, Starts: step.starts, Continues: step.continues})
+		table, _ := r.Snapshot().TableByID(id)
+		if e, _ := r.Snapshot().ExportAt(table, step.location); e.Started != step.starts || e.Ahead != step.ahead {
+			t.Errorf("%s: got %+v", step.what, e)
+		}
+	}
+}

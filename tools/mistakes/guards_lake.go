@@ -12,7 +12,7 @@ func lakeGuards() []guard {
 		one("a range is released with a damaged file", "damage.go", `a.stageOf(t) != stageDue`, always,
 			"TestDamagedRangeIsWrittenAgainBeforeItsRelease", "the range is released"),
 		one("an export continues a history that the cluster has lost", "known.go", `a.last.Format == pagedFormat`, never,
-			"TestExportIsNotContinuedAfterARollBack", "the export is continued"),
+			"TestExportIsWrittenAgainAfterARollBack", "rows that are not the table's"),
 		one("a range is archived with its delete files", "compact.go", `t.Low < a.DueBelow`, never,
 			"TestRangeIsFinishedWhenItsArchiveIsAwaited", "delete files"),
 		one("a compaction shares a snapshot with new rows", "steps.go", `a.needsCompaction(tablets)`, never,

@@ -48,10 +48,7 @@ func (a *attempt) findLostFiles(ctx context.Context) error {
 		if a.last.Archive || a.KeepDropped {
 			return lostForGood(a.last.lostPages[0])
 		}
-		for _, t := range a.snapshot.Tablets {
-			a.purged[t.ID] = true
-		}
-		a.done.RepairedTablets += len(a.snapshot.Tablets)
+		a.repairAll()
 	}
 
 	found, err := a.listFiles(ctx)
@@ -71,6 +68,14 @@ func (a *attempt) findLostFiles(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// repairAll has all tablets written again from the table.
+func (a *attempt) repairAll() {
+	for _, t := range a.snapshot.Tablets {
+		a.purged[t.ID] = true
+	}
+	a.done.RepairedTablets = len(a.snapshot.Tablets)
 }
 
 // findLostManifests has the pages written again that lack a manifest, or have one of another size. Later

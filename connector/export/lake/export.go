@@ -55,9 +55,9 @@ type Options struct {
 	Frozen bool
 	// CheckNew, unless nil, may reject a destination that has no export yet.
 	CheckNew func(context.Context) error
-	// Start, unless nil, records in the cluster's catalog that the snapshot is about to be exported. It fails
-	// unless the start of the export that it continues was recorded too. continues is that one's timestamp, or 0.
-	Start func(ctx context.Context, s *export.Snapshot, continues int64) error
+	// Start, unless nil, records in the cluster's catalog that the snapshot is about to be exported. continues
+	// is the timestamp of the last export, or 0. isAhead means that the start of that one is not recorded.
+	Start func(ctx context.Context, s *export.Snapshot, uuid string, continues int64) (isAhead bool, _ error)
 	// Note records the commit in the cluster's catalog, which may then drop ranges. It is called after
 	// Committed, even if that fails, and only if the commit is still intact. An error has the same effect
 	// as that of Committed.
@@ -212,15 +212,15 @@ func (a *attempt) begin(ctx context.Context) (err error) {
 	if err := a.findArchived(); err != nil {
 		return err
 	}
-	if err := a.recordStart(ctx); err != nil {
-		return err
-	}
 	return a.findRewrites(ctx)
 }
 
 // findRewrites finds the parts of the last export that cannot be kept, whatever has changed in the table.
 func (a *attempt) findRewrites(ctx context.Context) error {
 	if err := a.findPurged(ctx); err != nil {
+		return err
+	}
+	if err := a.checkHistory(ctx); err != nil {
 		return err
 	}
 	if err := a.findLostFiles(ctx); err != nil {

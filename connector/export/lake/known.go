@@ -45,12 +45,30 @@ func checkCopy(table string, known catalog.Export, uuid string, at int64) error 
 	return nil
 }
 
-// recordStart tells the cluster's catalog of the export before anything is committed. So a commit that is
-// later than all recorded starts belongs to a history that the cluster has lost, for example because its data
-// directory was put back from a copy. Changes are found by counts, and that history's would not be noticed.
-func (a *attempt) recordStart(ctx context.Context) error {
+// checkHistory has all tablets rewritten if the last export belongs to a history that the cluster has lost,
+// in a recovery or because a data directory was put back from a copy. Changes are found by counts, which
+// cannot show that.
+func (a *attempt) checkHistory(ctx context.Context) error {
+	isAhead, err := a.recordStart(ctx)
+	if err != nil || !isAhead {
+		return err
+	}
+
+	// The ids of tablets no longer tell which ranges only the archive has.
+	if a.last.Archive {
+		return errors.New("the archive has a later export than this cluster has started, and may have rows that the cluster has lost " +
+			"in a roll back or a recovery: export to another destination")
+	}
+	a.archived = nil
+	a.repairAll()
+	return nil
+}
+
+// recordStart tells the cluster's catalog of this export before anything is committed, and reports whether
+// the catalog lacks the start of the last one.
+func (a *attempt) recordStart(ctx context.Context) (isAhead bool, _ error) {
 	if a.Start == nil || a.Frozen {
-		return nil
+		return false, nil
 	}
 
 	// Earlier releases record no start, and a rebuild replaces all files.
@@ -60,12 +78,8 @@ func (a *attempt) recordStart(ctx context.Context) error {
 	}
 
 	// A cluster that has written pages has no old nodes again, unless it was rolled back.
-	switch {
-	case a.HasOldNodes && continues != 0:
-		return errors.New("the destination was written in a later data format than this cluster has, and may have rows that the cluster " +
-			"has lost in a roll back: export to another destination")
-	case a.HasOldNodes:
-		return nil
+	if a.HasOldNodes {
+		return continues != 0, nil
 	}
-	return a.Start(ctx, a.snapshot, continues)
+	return a.Start(ctx, a.snapshot, a.table.UUID, continues)
 }

@@ -157,12 +157,13 @@ func TestFilesInGlacierDoNotStopAnExport(t *testing.T) {
 }
 
 // Its commit would be in the old format, which hides that the destination was ahead of the cluster.
-func TestClusterOfAnEarlierFormatDoesNotContinueAnExport(t *testing.T) {
+func TestClusterOfAnEarlierFormatDoesNotContinueAnArchive(t *testing.T) {
 	w := newWorld(t)
+	w.options = func(o *Options) { o.KeepDropped = true }
 	w.export()
 	_, err := w.tryWith(func(o *Options) {
 		o.HasOldNodes = true
-		o.Start = func(context.Context, *export.Snapshot, int64) error { return nil }
+		o.Start = func(context.Context, *export.Snapshot, string, int64) (bool, error) { return false, nil }
 	})
 	if err == nil || !strings.Contains(err.Error(), "in a roll back") {
 		t.Errorf("got %v", err)

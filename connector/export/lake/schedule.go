@@ -285,8 +285,8 @@ func (s *Scheduler) resume(ctx context.Context, j *job, p place.Place) (*api.Exp
 	if t.Snapshots[len(t.Snapshots)-1].ID != last.Timestamp { // the first of two snapshots: export again now
 		return nil, nil
 	}
-	isUnknown := last.Format == pagedFormat && s.Known != nil && last.Timestamp > int64(known.Started)
-	if len(last.lostPages) > 0 || isUnknown { // the export repairs or reports it
+	isAhead := last.Timestamp > int64(known.Started) || last.Timestamp == int64(known.Ahead)
+	if len(last.lostPages) > 0 || (isAhead && last.Format == pagedFormat && s.Known != nil) { // the export repairs or reports it
 		return nil, nil
 	}
 	if s.register(ctx, j, p, last.Number) != nil { // the export reports the error
@@ -332,11 +332,8 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(), CheapBytes: s.CheapBytes,
 		TextUUID: j.TextUUID, RewriteDeletes: j.RewriteDeletes, Properties: j.PropertyMap(),
 		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
-		Start: func(ctx context.Context, snapshot *export.Snapshot, continues int64) error {
-			if s.Note == nil {
-				return nil
-			}
-			return s.Note(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(),
+		Start: func(ctx context.Context, snapshot *export.Snapshot, uuid string, continues int64) (bool, error) {
+			return s.start(ctx, snapshot, catalog.NoteExport{Table: known.Table, Location: j.Location(), UUID: uuid,
 				Starts: catalog.Micros(snapshot.Timestamp), Continues: catalog.Micros(continues)})
 		},
 		Committed: func(ctx context.Context, _ *export.Snapshot, metadata string) error {
@@ -370,6 +367,18 @@ func (s *Scheduler) known(ctx context.Context, table, location string) (catalog.
 		return catalog.Export{}, nil
 	}
 	return s.Known(ctx, table, location)
+}
+
+// start implements Options.Start.
+func (s *Scheduler) start(ctx context.Context, of *export.Snapshot, note catalog.NoteExport) (isAhead bool, _ error) {
+	if s.Note == nil {
+		return false, nil
+	}
+	if err := s.Note(ctx, of, note); err != nil {
+		return false, err
+	}
+	known, err := s.known(ctx, of.Table, note.Location)
+	return note.Continues != 0 && known.Ahead == note.Continues, err
 }
 
 func (s *Scheduler) hasOldNodes() bool { return s.HasOldNodes != nil && s.HasOldNodes() }

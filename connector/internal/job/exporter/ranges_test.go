@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/read/query"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
 )
@@ -34,7 +35,7 @@ func withUpdatedRange(t *testing.T, rangeKeys, exportKeys string) *clustertest.C
 	row := func(id int, text string) string { return fmt.Sprintf(`{"at":%d,"id":%d,"text":%q}`, at, id, text) }
 	c.ProduceValues(row(1, "old"), row(2, "old"), row(3, "old"))
 	c.AwaitDecided("n1", 3)
-	c.Must(c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export)))
+	c.Must(exportAll(c))
 	c.ProduceValues(row(1, "new"))
 	c.AwaitDecided("n1", 4)
 	return c
@@ -76,7 +77,7 @@ func TestRebuildGivesAnExportANewPartitionSpec(t *testing.T) {
 		defer c.StopAll()
 		c.BeginRebuild("buckets: 1", "buckets: 2")
 		c.AwaitRebuild("n1")
-		c.Must(c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export)))
+		c.Must(exportAll(c))
 		c.WantExported("n1", 4)
 
 		if live, snapshots := currentEntries(c); live[0].Spec != 2 || snapshots != 1 {
@@ -85,29 +86,52 @@ func TestRebuildGivesAnExportANewPartitionSpec(t *testing.T) {
 	})
 }
 
-// The table then lacks a row that the export has, and the counts of its tablets cannot show that.
-func TestExportIsNotContinuedAfterARollBack(t *testing.T) {
-	for _, exportKeys := range []string{"", ", keep_dropped: true"} {
-		synctest.Test(t, func(t *testing.T) {
-			c := withUpdatedRange(t, "every: 1d, ahead: 0, retain: 7d", exportKeys)
-			defer c.StopAll()
-			export := func() error { return c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export)) }
-			c.Stop("n1")
-			stopped := c.Disks["n1"]
-			startOnACopy := func() {
-				c.StartWith("n1", clustertest.NewDisk(stopped.Crash(rand.New(rand.NewPCG(1, 1)), 1)))
-			}
-			startOnACopy()
-			c.AwaitHealthy("n1")
-			c.Must(export())
+// rollBack lets an export get an update of a row, and then starts the node on a disk that lacks that update.
+// The table and the export then have equally many rows, and the table has none that is newer.
+func rollBack(c *clustertest.Cluster) {
+	c.Must(exportAll(c))
+	c.Stop("n1")
+	stopped := c.Disks["n1"]
+	startOnACopy := func() { c.StartWith("n1", clustertest.NewDisk(stopped.Crash(rand.New(rand.NewPCG(1, 1)), 1))) }
 
-			startOnACopy()
-			time.Sleep(2 * time.Minute)
-			const want = "has a later export than this cluster has started"
-			if err := export(); !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%q: the export is continued: %v", exportKeys, err)
-			}
-			c.AwaitStatusText(false, want)
-		})
-	}
+	startOnACopy()
+	c.AwaitHealthy("n1")
+	rows, err := c.Nodes["n1"].Reader.Rows(c.T.Context(), "events", query.Request{Columns: []string{"at"}})
+	c.Must(err)
+	b, err := rows.Stream.Next()
+	c.Must(err)
+	row := fmt.Sprintf(`{"at":%d,"id":2,"text":"lost"}`, b.Columns[0].Int64s()[0]/1000)
+	c.Must(rows.Stream.Close())
+	c.PostUntilAnswered("n1", "op=update", row)
+	c.Must(exportAll(c))
+
+	startOnACopy()
+	time.Sleep(2 * time.Minute)
+}
+
+func exportAll(c *clustertest.Cluster) error {
+	return c.CallNode("n1", http.MethodPost, "/api/v1/exports", nil, new([]api.Export))
+}
+
+func TestExportIsWrittenAgainAfterARollBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withUpdatedRange(t, "every: 1d, ahead: 0", "")
+		defer c.StopAll()
+		rollBack(c)
+		c.WantExported("n1", 4)
+	})
+}
+
+func TestArchiveIsNotContinuedAfterARollBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := withUpdatedRange(t, "every: 1d, ahead: 0, retain: 7d", ", keep_dropped: true")
+		defer c.StopAll()
+		rollBack(c)
+
+		const want = "has a later export than this cluster has started"
+		if err := exportAll(c); !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("the archive is continued: %v", err)
+		}
+		c.AwaitStatusText(false, want)
+	})
 }
