@@ -18,9 +18,9 @@
 //
 // An export continues from the state at the destination. The catalog records each location, and the
 // identity and last commit of an archive (catalog.Export). An archive fails if its destination lacks
-// that commit, or has a later one whose start the catalog lacks
-// (known.go). Lost and damaged files are written again while the table has their rows (damage.go).
-// A purge rewrites files, and expires all snapshots (purge.go).
+// that commit, or has a later one whose start the catalog lacks (known.go). Lost and damaged files are
+// written again while the table has their rows (damage.go). A purge rewrites files, and expires all
+// snapshots (purge.go).
 //
 // # Finding changes
 //

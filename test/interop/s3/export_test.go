@@ -142,8 +142,10 @@ func (w *world) round(n int, added bool) {
 	w.produce("events", rows)
 	last := w.export("events")[0].Last
 	w.Snapshots[last.Timestamp] = maps.Clone(w.rows)
-	if last.WrittenRows > 42 {
-		w.t.Errorf("round %d: more than the changes were written: %+v", n, last)
+
+	// These files are small enough to be rewritten. The table blobs checks that a large one is not.
+	if last.RepairedTablets > 0 {
+		w.t.Errorf("round %d: the files of the last export were not continued: %+v", n, last)
 	}
 }
 
