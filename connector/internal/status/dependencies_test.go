@@ -31,6 +31,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/icebergcatalog/catalogtest"
 	"nyala/store/vfs"
 	"nyala/tools/fakeregistry"
 )
@@ -154,7 +155,22 @@ func providerOutage() outage {
 		}}
 }
 
-func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
+// restCatalog is an Iceberg catalog that can fail.
+type restCatalog struct {
+	catalogtest.Catalog
+	url   string
+	fails atomic.Bool
+}
+
+func (c *restCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if c.fails.Load() {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	c.Catalog.ServeHTTP(w, r)
+}
+
+func outages(catalog *restCatalog) []outage {
 	const ok, degraded, down = api.SeverityOK, api.SeverityDegraded, api.SeverityDown
 	twoConnectors := append(appended("  - {name: second, topics: [app], table: second}"),
 		"tables:\n", "tables:\n  - {name: second, columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 1}}\n")
@@ -233,12 +249,13 @@ func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
 			remedy: "check the destination", event: "the backup to"},
 		{name: "REST catalog", nodes: 1, replicas: 1, lasts: 150 * time.Second, cause: "export", severity: degraded,
 			headline: "export of events",
-			edits:    appended("exports: [{table: events, to: /lake, every: 1m, catalog: {url: '" + restCatalog + "', namespace: a}}]"),
+			edits:    appended("exports: [{table: events, to: /lake, every: 1m, catalog: {url: '" + catalog.url + "', namespace: a}}]"),
 			remedy:   "check the REST catalog", event: "the export of events",
+			setup: func(c *clustertest.Cluster) { catalog.FS = c.Shared },
 			begin: func(c *clustertest.Cluster) func(string) {
-				restCatalogFails.Store(true)
+				catalog.fails.Store(true)
 				c.Produce(0, 20)
-				return func(string) { restCatalogFails.Store(false) }
+				return func(string) { catalog.fails.Store(false) }
 			}},
 		{name: "certificate", nodes: 1, replicas: 1, setup: func(c *clustertest.Cluster) { c.Secure(clustertest.Enforced) },
 			begin: shortenCertificate, lasts: time.Minute, cause: "other", severity: degraded,
@@ -267,17 +284,11 @@ func outages(restCatalog string, restCatalogFails *atomic.Bool) []outage {
 // Each outage has one sentence in the status, shows in the metrics, the console and the events, and
 // ends when its remedy is followed.
 func TestEachOutageHasOneReasonAndARemedy(t *testing.T) {
-	var fails atomic.Bool
-	restCatalog := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if fails.Load() {
-			w.WriteHeader(http.StatusServiceUnavailable)
-		} else if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/tables/") {
-			w.WriteHeader(http.StatusNotFound)
-		}
-		fmt.Fprint(w, "{}")
-	}))
-	defer restCatalog.Close()
-	for _, o := range outages(restCatalog.URL, &fails) {
+	catalog := &restCatalog{}
+	server := httptest.NewServer(catalog)
+	defer server.Close()
+	catalog.url = server.URL
+	for _, o := range outages(catalog) {
 		t.Run(o.name, func(t *testing.T) { synctest.Test(t, o.run) })
 	}
 }
