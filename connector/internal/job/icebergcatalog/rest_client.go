@@ -135,7 +135,10 @@ func (c *client) do(ctx context.Context, method, route string, body object, out 
 		oneLine := strings.Join(strings.FieldsFunc(e.Error.Message, func(r rune) bool { return r == '\n' }), " ")
 		return &responseError{method + " " + route, res.StatusCode, oneLine}
 	}
-	if out != nil && in.Decode(out) != nil {
+	if out == nil {
+		return nil
+	}
+	if in.Decode(out) != nil {
 		return fmt.Errorf("%s %s: the response is not that of an Iceberg REST catalog", method, route)
 	}
 	return nil

@@ -80,6 +80,7 @@ func explainFailedLoad(ctx context.Context, c Commit, failure *responseError) (l
 
 	location := regexp.QuoteMeta(c.Place.URI(""))
 	ourFile := regexp.MustCompile(`(?:^|[\s'"(=]|file:(?://)?)` + location + `/((?:catalog|metadata)/[\w.-]+\.metadata\.json)`)
+	//nyala:allow prose the protocol has no field for the file, and the destination confirms the result
 	match := ourFile.FindStringSubmatch(failure.message)
 	if match == nil && failure.status == http.StatusNotFound {
 		return loaded{}, nil

@@ -51,9 +51,11 @@ type request struct {
 
 func (c *Catalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var in request
+	malformed := json.NewDecoder(r.Body).Decode(&in)
+
 	var response any
 	var failed *failure
-	if r.Method == http.MethodPost && json.NewDecoder(r.Body).Decode(&in) != nil {
+	if r.Method == http.MethodPost && malformed != nil {
 		failed = fail(http.StatusBadRequest, "Malformed request")
 	} else {
 		response, failed = c.route(r, in)
