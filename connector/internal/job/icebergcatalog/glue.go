@@ -144,7 +144,7 @@ func (r *glueRegistration) writeCopy(ctx context.Context, base string) (err erro
 	if registered.Properties == nil {
 		registered.Properties = map[string]string{}
 	}
-	registered.Properties["write.metadata.path"] = m.Location + "/" + path.Clean(Dir)
+	registered.Properties[metadataPathKey] = m.Location + "/" + path.Clean(Dir)
 	m.adopt(registered)
 
 	uri, err := r.commit.writeCopy(ctx, registered)

@@ -11,6 +11,9 @@ import (
 	"nyala/connector/iceberg"
 )
 
+// metadataPathKey is the property that tells a catalog or an engine where to write its metadata files.
+const metadataPathKey = "write.metadata.path"
+
 // metadata is the content of a metadata file, whichever program has written it.
 type metadata struct {
 	UUID       string            `json:"table-uuid"`

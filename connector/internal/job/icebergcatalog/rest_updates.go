@@ -11,9 +11,6 @@ import (
 	"nyala/connector/iceberg"
 )
 
-// metadataPathKey is the property that tells a catalog where to write its metadata files.
-const metadataPathKey = "write.metadata.path"
-
 // updates is a commit that turns the catalog's table into that of the export.
 type updates struct {
 	have, want *metadata // the catalog's table, and the export with the owner's properties and comments
