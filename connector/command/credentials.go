@@ -42,8 +42,12 @@ func (t *target) newClient() (*api.Client, error) {
 			return nil, usageError("the cluster's CA: %v: %s", cmp.Or(err, errors.New(t.caFile+" has no PEM certificate")), caHint)
 		}
 	}
+	dial := t.p.tools.Dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: dialLimit}).DialContext
+	}
 	return &api.Client{Token: token, TLS: token != "" || t.caFile != "", HTTP: &http.Client{Transport: &http.Transport{
-		DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext, TLSClientConfig: config,
+		DialContext: dial, TLSClientConfig: config,
 		DisableCompression: true, // rows are compact, and a local network is faster than gzip
 	}}}, nil
 }

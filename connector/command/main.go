@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/signal"
 	"strings"
@@ -34,7 +33,7 @@ type program struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	env            func(string) (string, bool)
-	manual         fs.FS           // Tools.Manual
+	tools          Tools
 	log            *logqueue.Queue // stderr, once a node logs to it
 	began          bool            // set when a command's RunE starts; any earlier error is a usage error
 }
@@ -42,7 +41,7 @@ type program struct {
 // Main runs one command and returns the process's exit status. env looks up an environment
 // variable, as os.LookupEnv does.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer, env func(string) (string, bool), tools Tools) int {
-	p := &program{stdin: stdin, stdout: escaping(stdout), stderr: escaping(stderr), env: env, manual: tools.Manual}
+	p := &program{stdin: stdin, stdout: escaping(stdout), stderr: escaping(stderr), env: env, tools: tools}
 	root := newRoot(p, tools)
 	root.SetArgs(keepSQLComment(args))
 	c, err := root.ExecuteContextC(context.Background())

@@ -3,8 +3,10 @@ package command
 // The command tree, its help pages, the parsing of integer flags, and nyala version.
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
+	"net"
 	"regexp"
 	"runtime"
 	"strings"
@@ -49,6 +51,9 @@ type Tools struct {
 	Demo, Perf func() *cobra.Command
 	// Manual is the connector.Options.Manual of nyala run. Only the root package can embed it.
 	Manual fs.FS
+	// Dial, if set, connects the commands to a cluster that runs in the caller's process, as in tests.
+	// Signals are then left to the caller.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // newRoot builds the command tree.
@@ -98,7 +103,9 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 		perf.PersistentPreRun = func(*cobra.Command, []string) { tuneScheduler(p.env) } // as `run` does
 		add(groupRare, perf)
 	}
-	untilSignal(root)
+	if tools.Dial == nil {
+		untilSignal(root)
+	}
 	// Commands that handle signals themselves are added here.
 	if tools.Demo != nil {
 		add(groupEveryday, tools.Demo())

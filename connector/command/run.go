@@ -140,7 +140,7 @@ func (p *program) startNode(config *configs.Config, id string, machine fs.FS, lo
 		"memory", config.Node.MemoryBytes, "memory_limit", debug.SetMemoryLimit(-1), "gomaxprocs", runtime.GOMAXPROCS(0))
 	return connector.Start(connector.Options{
 		Config: config, Node: id, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
-		Machine: machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped, Manual: p.manual,
+		Machine: machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped, Manual: p.tools.Manual,
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},

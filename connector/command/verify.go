@@ -196,6 +196,7 @@ func (p *program) printVerified(v verified) error {
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.Expired, "rows have expired"},
+		//nyala:noremedy it names a cause
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
 		{v.NotCheckable - v.uncheckedTotals(), "rows or dead letters could not be checked: Kafka has deleted their records" +

@@ -39,7 +39,7 @@ const foundation = "offsets/assert"
 // harnesses may import what tests may, and only tests may import them.
 var harnesses = []string{
 	"connector/internal/clustertest", "connector/internal/folderstest", "internal/countertest", "internal/placetest",
-	"connector/internal/job/icebergcatalog/catalogtest",
+	"connector/internal/job/icebergcatalog/catalogtest", "connector/internal/remedytest",
 }
 
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may

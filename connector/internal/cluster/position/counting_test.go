@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/schema"
 )
 
@@ -119,6 +120,17 @@ func (c *counting) advised(text string) api.SeekRequest {
 		c.T.Fatalf("no seek is advised: %s", text)
 	}
 	return req
+}
+
+// wantCounted compares the table with the model of a number of records that count has produced.
+func wantCounted(r *remedytest.Remedy, batches ...int) {
+	var sums [3]int
+	for _, n := range batches {
+		for i := range n {
+			sums[i%3]++
+		}
+	}
+	r.WantRows("events", "id,n", fmt.Sprint("0|", sums[0]), fmt.Sprint("1|", sums[1]), fmt.Sprint("2|", sums[2]))
 }
 
 // awaitStop waits until the status has a single reason with a text, and returns it.

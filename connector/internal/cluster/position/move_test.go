@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 // countSome has the table count 70 records of home: 50 in partition 0, and 20 in partition 1.
@@ -413,8 +414,12 @@ func TestUpgradeAdoptsThePositions(t *testing.T) {
 				mirror(c.home.OtherKafka, "app", away, "app", 4)
 				count(away, "app", 0, 3)
 				c.switchTo(away)
-				c.continueAt(c.advised(c.awaitStop("another Kafka cluster")))
-				c.wantTotal(73)
+				r := remedytest.FollowStatus(c.Cluster, "correct the brokers. If it is a mirror, run nyala connector seek")
+				r.Run("nyala connector seek")
+				if desired == catalog.Paused {
+					r.Run("nyala connector resume")
+				}
+				wantCounted(r, 10, 20, 20, 10, 10, 3)
 			}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
 		})
 	}

@@ -77,6 +77,7 @@ func (s *Service) purgeDirectories(ctx context.Context, to string, directories [
 	}
 	err := w.deleteGarbage(ctx)
 	if u := w.unknown; u.Count > 0 && len(w.doubts) == 0 {
+		//nyala:noremedy it is about objects that belong to no table
 		err = cmp.Or(err, fmt.Errorf("nothing explains %d objects, such as %s: delete them by hand", u.Count, u.Example))
 	}
 	return w.doubts, err
