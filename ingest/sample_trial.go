@@ -24,6 +24,10 @@ type Trial struct {
 	Needs *schema.Schema
 	// Sources are the source tables and keys that change events have named, unless each event is a row.
 	Sources []mirror.Identity
+
+	RefusedCodes []string // the code of each reason in Refused
+	Skipped      int      // records that the settings skip, such as those that a filter excludes
+	Rescued      int      // records with a value that did not fit its column
 }
 
 // Try converts records as a connector would under a settings version, without changing the table.
@@ -31,12 +35,33 @@ type Trial struct {
 // Settings with rescue list nothing.
 func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial,
 	error) {
+	return try(ctx, v, schemas, records, listed, v.Settings.Rescue != "")
+}
+
+// TryEvolving is like Try, but lets the records evolve a copy of the table. It also returns the schema of the rows.
+func TryEvolving(ctx context.Context, v SettingsVersion, schemas *registry.Client, records []decode.Record) (*Trial, *schema.Schema,
+	error) {
+	for {
+		t, err := try(ctx, &v, schemas, records, nil, true)
+		if err != nil || t.Needs == nil {
+			return t, v.Schema, err
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, nil, err
+		}
+		v.Schema = t.Needs
+	}
+}
+
+// try is Try. Unless evolves is set, the table's columns alone decide each record.
+func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field),
+	evolves bool) (*Trial, error) {
 	c, err := v.converter(v.Schema, schemas)
 	if err != nil {
 		return nil, err
 	}
 	t, rows, follower := &Trial{}, batch.NewBuilder(v.Schema.Columns, 16), c.follower
-	if v.Settings.Rescue == "" {
+	if !evolves {
 		c.follower = nil
 	}
 	c.visit = func(op batch.Op) {
@@ -51,8 +76,11 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 		case why != nil && why.needs != nil:
 			t.Needs = cmp.Or(t.Needs, why.needs)
 		case why != nil && !why.skip:
-			t.Refused = append(t.Refused, why.message)
+			t.Refused, t.RefusedCodes = append(t.Refused, why.message), append(t.RefusedCodes, why.code)
+		case why != nil && why != &truncation:
+			t.Skipped++
 		case why == nil && op != batch.Truncate:
+			t.Rescued += min(1, len(c.rescued))
 			for _, op := range c.rowOps(op) {
 				t.Records, t.Ops = append(t.Records, i), append(t.Ops, op)
 			}

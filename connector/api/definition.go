@@ -3,6 +3,7 @@ package api
 // The cluster's definition: its tables, connectors and exports.
 
 import (
+	"encoding/json"
 	"time"
 
 	"nyala/configs"
@@ -67,6 +68,31 @@ type Plan struct {
 	Warnings []string         `json:"warnings,omitempty"`
 	Rebuild  string           `json:"rebuild,omitempty"` // the table to rebuild; its swap creates the next revision
 	Tested   []string         `json:"tested,omitempty"`  // a sentence for each new destination that nodes have probed successfully
+	Trials   []Trial          `json:"trials,omitempty"`  // of a dry run: one for each new or changed connector
+}
+
+// Trial is what a connector would make of the newest records of its topics.
+type Trial struct {
+	Connector string   `json:"connector"`
+	Table     string   `json:"table"`
+	Topics    []string `json:"topics,omitempty"` // those that were sampled
+	Records   int      `json:"records"`
+	Rejected  int      `json:"rejected"`         // bad records
+	Reason    string   `json:"reason,omitempty"` // an example of their most common error
+	Skipped   int      `json:"skipped"`          // records that a filter or another setting skips
+	Rescued   int      `json:"rescued"`          // records with a value that did not fit its column
+	Rows      int      `json:"rows"`
+	Deletes   int      `json:"deletes"`
+
+	// Examples are a few of the rows. A long value is replaced by its size.
+	Examples []json.RawMessage `json:"examples,omitempty"`
+	// HiddenBy is set instead if the rows may reveal a field that this current connector hashes or drops.
+	HiddenBy string `json:"hidden_by,omitempty"`
+
+	EmptyColumns     []string `json:"empty_columns,omitempty"`     // null or at their default in all rows
+	MissingTopics    []string `json:"missing_topics,omitempty"`    // those that do not exist
+	UnmatchedPattern string   `json:"unmatched_pattern,omitempty"` // the topics_regex, if it matches no topic
+	Error            string   `json:"error,omitempty"`             // why the trial is incomplete
 }
 
 // RevisionProgress is the state of the newest revision: GET /api/v1/definition/progress.

@@ -32,8 +32,8 @@ const (
 )
 
 type applyOptions struct {
-	add, dryRun, yes, asJSON, rebuild bool
-	timeout                           time.Duration
+	add, dryRun, yes, asJSON, rebuild, hideRows bool
+	timeout                                     time.Duration
 }
 
 func (p *program) applyCommand() *cobra.Command {
@@ -44,6 +44,9 @@ func (p *program) applyCommand() *cobra.Command {
 		Long: `Compares the tables, connectors, exports and backups of a file with the cluster's, shows the changes,
 and applies them after a confirmation. FILE may be - for standard input. The other sections stay in
 each node's own file.
+
+Each new or changed connector is first tried on the newest records of its topics. A few of its rows,
+and the share of the records that it would reject or filter, are printed to standard error.
 
 Connectors, exports and backups that the file leaves out are stopped, unless you pass --add. A table
 that it leaves out keeps its rows.
@@ -60,6 +63,7 @@ matters only if it affects the changes that were shown.`,
 	c.Flags().BoolVar(&o.add, "add", false, "keep the tables, connectors, exports and backups that the file does not name")
 	c.Flags().BoolVar(&o.rebuild, "rebuild", false, "copy a table whose key, partitioning or types change, while it is read and fed")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the changes without applying them")
+	c.Flags().BoolVar(&o.hideRows, "hide-rows", false, "print no rows of the connectors' trials, for example to keep them out of a log")
 	c.Flags().BoolVar(&o.yes, "yes", false, "skip confirmation")
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print the changes as JSON")
 	c.Flags().DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long to wait for the changes to be in force")
@@ -85,6 +89,12 @@ func (p *program) apply(ctx context.Context, client *api.Client, file string, o 
 	if len(omitted) > 0 {
 		fmt.Fprintf(p.stderr, "note: not applied, because each node reads them from its own file: %s\n", strings.Join(omitted, ", "))
 	}
+	trials := plan.Trials
+	if o.hideRows {
+		for i := range trials {
+			trials[i].Examples = nil
+		}
+	}
 	if o.asJSON {
 		p.showPlan(p.stderr, plan)
 	} else {
@@ -101,6 +111,7 @@ func (p *program) apply(ctx context.Context, client *api.Client, file string, o 
 		}
 	}
 	if o.asJSON {
+		plan.Trials = trials // only the dry run has them
 		err = p.printJSON(plan)
 	}
 	if err != nil || o.dryRun {
@@ -186,6 +197,9 @@ func (p *program) showPlan(w io.Writer, plan api.Plan) {
 	}
 	for _, text := range plan.Tested {
 		fmt.Fprintf(p.stderr, "tested: %s\n", text)
+	}
+	for _, t := range plan.Trials {
+		showTrial(p.stderr, t)
 	}
 	for _, text := range plan.Warnings {
 		fmt.Fprintf(p.stderr, "note: %s\n", text)

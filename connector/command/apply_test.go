@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"strings"
 	"testing"
 
 	"nyala/configs"
@@ -53,5 +54,26 @@ func TestApplyAddOutlastsUnrelatedRevisions(t *testing.T) {
 		})
 		c.run("apply", file, "--add", "--yes").want(t, code, "add table events",
 			map[int]string{exitDone: "in force", exitFailed: "changed"}[code])
+	}
+}
+
+func TestApplyPrintsTrialsToStandardError(t *testing.T) {
+	c, file := newCluster(t), writeConfig(t, "tables: []")
+	c.mux.HandleFunc("POST "+definitionPath, func(w http.ResponseWriter, _ *http.Request) {
+		c.json(w, api.Plan{Changes: []configs.Change{{Kind: "connector", Name: "app", Action: "add"}}, Trials: []api.Trial{{
+			Connector: "app", Topics: []string{"app"}, Records: 200, Rejected: 1, Reason: "too_old", Skipped: 50, Rows: 149,
+			Examples: []json.RawMessage{[]byte(`{"town":"Oslo"}`)}, EmptyColumns: []string{"age"}, MissingTopics: []string{"typo"},
+		}}})
+	})
+	got := c.run("apply", file, "--dry-run")
+	for _, text := range []string{"149 rows, under 1% rejected, 25% filtered", `{"town":"Oslo"}`, "topic typo, which does not exist",
+		"would reject 1 of 200 records, for example for too_old", "at their default: age"} {
+		got.want(t, exitDone, "add connector app", text)
+	}
+	if got.stdout != "add connector app\n" {
+		t.Errorf("got %q, want only the changes", got.stdout)
+	}
+	if got := c.run("apply", file, "--dry-run", "--hide-rows", "--json"); strings.Contains(got.stdout+got.stderr, "Oslo") {
+		t.Errorf("got %+v, want no rows", got)
 	}
 }

@@ -104,7 +104,7 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 	}
 	n.Changes = &definition.Server{
 		Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.Logger, OptionsOf: n.OptionsOf,
-		CheckCopy: rebuild.Planner{OptionsOf: n.OptionsOf}.Check, Prober: prober,
+		CheckCopy: rebuild.Planner{Kafkas: n.Connectors.Kafka}.Check, Prober: prober, Kafkas: n.Connectors.Kafka,
 	}
 }
 

@@ -69,6 +69,7 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 		case view.Rebuild != nil:
 			return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
 		case req.DryRun:
+			plan.Trials = s.tryConnectors(ctx, base, text, rebuild, view)
 			return plan, nil
 		case plan.Rebuild != "":
 			return plan, s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Submission), *rebuild)

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/probe"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/cluster/trial"
 	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 	"nyala/ingest"
@@ -27,6 +28,7 @@ type Server struct {
 	Nodes  func(context.Context) control.Nodes
 	Logger *slog.Logger
 	Prober *probe.Prober
+	Kafkas trial.Kafkas
 	// OptionsOf returns the options with which a connector would connect to Kafka.
 	OptionsOf func(configs.Connector) (ingest.Options, error)
 	// CheckCopy is rebuild.Planner.Check.

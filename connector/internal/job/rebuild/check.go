@@ -59,6 +59,7 @@ type feed struct {
 	name          string
 	before, after ingest.Settings // with their schemas
 	doubts        []doubt
+	samples       map[string]sample // by topic
 }
 
 // doubt is a change of a column whose copy is right only if the records write its values in a certain
@@ -71,7 +72,7 @@ type doubt struct {
 }
 
 func (p *Plan) newFeed(name string) *feed {
-	f := &feed{Plan: p, name: name}
+	f := &feed{Plan: p, name: name, samples: map[string]sample{}}
 	f.before.Options, f.after.Options = withoutConnector, withoutConnector
 	if name != "" {
 		before, existed := p.Before[name]

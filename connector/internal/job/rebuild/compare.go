@@ -10,9 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"nyala/configs"
+	"nyala/connector/internal/cluster/trial"
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
@@ -20,38 +19,24 @@ import (
 	"nyala/store/schema"
 )
 
-// A plan is computed within a request, so it reads little.
-const (
-	sampleRecords = 1000 // per topic
-	sampleTopics  = 8    // per connector
-	sampleTimeout = 10 * time.Second
-)
+// sample is the newest records of a topic, and the registry of their schemas.
+type sample struct {
+	records []decode.Record
+	schemas *registry.Client
+}
 
-// Sampler returns the newest records of a topic, and the registry of their schemas.
-type Sampler func(ctx context.Context, topic string) ([]decode.Record, *registry.Client, error)
-
-// sampler returns a Sampler that connects as a connector does, and reads each topic once.
-func (p Planner) sampler(k configs.Connector) Sampler {
-	taken := map[string][]decode.Record{}
-	return func(ctx context.Context, topic string) ([]decode.Record, *registry.Client, error) {
-		o, err := p.OptionsOf(k)
-		if err != nil {
+// sample reads each of the connector's topics once. A topic that does not exist has no records.
+func (f *feed) sample(ctx context.Context, topic string) ([]decode.Record, *registry.Client, error) {
+	s, taken := f.samples[topic]
+	if !taken {
+		var err error
+		s.records, s.schemas, err = f.Samplers[f.name](ctx, topic)
+		if err != nil && !errors.Is(err, ingest.ErrNoTopic) {
 			return nil, nil, err
 		}
-		if records, ok := taken[topic]; ok {
-			return records, o.Kafka.Registry, nil
-		}
-		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
-		defer cancel()
-		s, err := ingest.TakeSample(ctx, o.Kafka, topic, sampleRecords)
-		if errors.Is(err, ingest.ErrNoTopic) {
-			return nil, nil, nil
-		} else if err != nil {
-			return nil, nil, err
-		}
-		taken[topic] = s.Records
-		return s.Records, o.Kafka.Registry, nil
+		f.samples[topic] = s
 	}
+	return s.records, s.schemas, nil
 }
 
 // compare rejects each doubt that a record confirms, or that needs a record and has none.
@@ -59,7 +44,7 @@ func (f *feed) compare(ctx context.Context) {
 	f.after.Past, f.after.Future, f.after.RefuseUnknownFields = 0, 0, false // they change no value
 	f.after.Expiry = ingest.ColumnBounds{}
 	topics, equal := f.Topics[f.name], make([]int, len(f.doubts))
-	for _, topic := range topics[:min(len(topics), sampleTopics)] {
+	for _, topic := range topics[:min(len(topics), trial.TopicsMax)] {
 		if err := f.compareTopic(ctx, topic, equal); err != nil {
 			f.reject(nil, "run the command again when the connector can read its topics",
 				"%s, which must be compared with the records of connector %s: %v", f.doubts[0].change, f.name, err)
@@ -83,7 +68,7 @@ func (f *feed) compare(ctx context.Context) {
 
 // compareTopic adds the number of equal values to each doubt's count. Messages show no values.
 func (f *feed) compareTopic(ctx context.Context, topic string, equal []int) error {
-	records, schemas, err := f.Sample(ctx, topic)
+	records, schemas, err := f.sample(ctx, topic)
 	if err != nil {
 		return err
 	}

@@ -11,21 +11,21 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/trial"
 	"nyala/connector/internal/job/rescued"
-	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
 
 // Planner checks the rebuilds that definitions request.
 type Planner struct {
-	OptionsOf func(configs.Connector) (ingest.Options, error)
+	Kafkas trial.Kafkas
 }
 
 // Check is Plan.Check for a command and the definition that it stores.
 func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *configs.Config,
 	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
-	p := Plan{Command: c, Before: map[string]string{}, Topics: map[string][]string{}}
+	p := Plan{Command: c, Before: map[string]string{}, Topics: map[string][]string{}, Samplers: map[string]trial.Sampler{}}
 	p.Table, _ = view.TableByID(c.Old)
 	p.Pending = rescued.Pending(p.Table, view.ConnectorsOf(p.Table.Name))
 	p.Outdated = slices.ContainsFunc(view.ConnectorsOf(p.Table.Name), rescued.MayBeOutdated)
@@ -38,7 +38,7 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 		if k.TopicsRegex != "" {
 			p.Topics[k.Name] = known.Topics
 		}
-		p.Sample = o.sampler(k) // all connectors read the same cluster
+		p.Samplers[k.Name] = o.Kafkas.SamplerOf(k)
 	}
 	return p.Check(ctx)
 }
@@ -51,7 +51,7 @@ type Plan struct {
 	Topics   map[string][]string      // by connector: the topics that it has read
 	Pending  map[schema.ColumnID]bool // see rescued.Pending
 	Outdated bool                     // see rescued.MayBeOutdated
-	Sample   Sampler
+	Samplers map[string]trial.Sampler // by connector, because each may read another Kafka cluster
 
 	notes []string
 	no    []configs.Rejection

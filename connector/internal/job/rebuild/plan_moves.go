@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/trial"
 	"nyala/connector/internal/job/rescued"
 	"nyala/ingest"
 	"nyala/ingest/transform"
@@ -155,8 +156,8 @@ func (f *feed) tryMoves(ctx context.Context, moves []catalog.RescuedMove) ([]evi
 	for i := range blind.Schema.Columns {
 		c.positions = append(c.positions, i)
 	}
-	for _, topic := range topics[:min(len(topics), sampleTopics)] {
-		records, schemas, err := f.Sample(ctx, topic)
+	for _, topic := range topics[:min(len(topics), trial.TopicsMax)] {
+		records, schemas, err := f.sample(ctx, topic)
 		if err != nil {
 			return nil, err
 		}

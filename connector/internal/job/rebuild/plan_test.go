@@ -14,15 +14,16 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/trial"
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
 )
 
 // planOf plans a rebuild between two definitions of one table. Kafka has the records.
 func planOf(before, after string, records []decode.Record) (*Plan, error) {
-	p := &Plan{Before: map[string]string{}, Topics: map[string][]string{}}
+	p := &Plan{Before: map[string]string{}, Topics: map[string][]string{}, Samplers: map[string]trial.Sampler{}}
 	p.Table, p.Command = &catalog.Table{}, &catalog.BeginRebuild{Settings: map[string]string{}}
-	p.Sample = func(context.Context, string) ([]decode.Record, *registry.Client, error) { return records, nil, nil }
+	sampler := func(context.Context, string) ([]decode.Record, *registry.Client, error) { return records, nil, nil }
 	load := func(text string, spec *catalog.TableSpec, settings map[string]string) error {
 		c, err := configs.ParseStoredDefinition(text)
 		if err != nil {
@@ -34,7 +35,7 @@ func planOf(before, after string, records []decode.Record) (*Plan, error) {
 		}
 		*spec = w.Tables[len(w.Tables)-1]
 		for _, k := range w.Connectors {
-			settings[k.Name], p.Topics[k.Name] = k.Settings, []string{"t"}
+			settings[k.Name], p.Topics[k.Name], p.Samplers[k.Name] = k.Settings, []string{"t"}, sampler
 		}
 		return nil
 	}
@@ -116,8 +117,10 @@ func TestPlanSaysWhyItRejects(t *testing.T) {
 
 func TestPlanNeedsKafkaForSomeTypes(t *testing.T) {
 	p, _ := planOf(planDefinition, strings.Replace(planDefinition, "int64", "string", 1), nil)
-	p.Sample = func(context.Context, string) ([]decode.Record, *registry.Client, error) {
-		return nil, nil, errors.New("no broker")
+	for name := range p.Samplers {
+		p.Samplers[name] = func(context.Context, string) ([]decode.Record, *registry.Client, error) {
+			return nil, nil, errors.New("no broker")
+		}
 	}
 	if _, no := p.Check(t.Context()); !strings.Contains(fmt.Sprint(no), "no broker") {
 		t.Errorf("got %v, want the error of the sample", no)
