@@ -122,7 +122,7 @@ func flattenColumns(n *yamldoc.Node, prefix string) (leaves []leaf) {
 				text += " " + flag
 			}
 		}
-		for _, setting := range []string{"default", "merge", "by", "from", "set"} {
+		for _, setting := range []string{"default", "merge", "by", "from", "set", "past", "future"} {
 			if v := c.Get(setting); v != nil {
 				text += " " + setting + " " + cmp.Or(v.Text,
 					map[yamldoc.Kind]string{yamldoc.KindList: "[]", yamldoc.KindMapping: "{}"}[v.Kind])

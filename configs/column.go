@@ -137,6 +137,7 @@ func (r *reader) readColumn(n *yamldoc.Node, table string, number int, at yamldo
 	}
 	s.readMergeRule(&c)
 	s.readColumnRules(&c)
+	s.readBounds(&c)
 	return c, name.OK
 }
 

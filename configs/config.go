@@ -154,6 +154,9 @@ type Column struct {
 	Round schema.Rounding
 	// Set is SetWriteTime, or "".
 	Set string
+	// Past and Future limit how far a time may be before and after that of its write, in microseconds.
+	// They are 0 for Table.DefaultBounds, and negative for no bound. They need data format 10.
+	Past, Future int64
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string
 	// Default is the value for a record that lacks the field. If it is nil, the value is null, or

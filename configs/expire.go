@@ -104,18 +104,11 @@ func (t *tableSettings) readExpire() {
 		func(v yamldoc.Value) (time.Duration, error) { return parseExpireAfter(v, kind) })
 	t.Expire = Expire{
 		Column: name.Value, After: after.Value,
-		Past:      yamldoc.Optional(s.Section, "past", 0, parseExpiryBound).Value,
-		Future:    yamldoc.Optional(s.Section, "future", 0, parseExpiryBound).Value,
+		Past:      yamldoc.Optional(s.Section, "past", 0, parseOptionalBound).Value,
+		Future:    yamldoc.Optional(s.Section, "future", 0, parseOptionalBound).Value,
 		HoldRow:   yamldoc.Optional(s.Section, "hold_row", 0, parseHold).Value,
 		HoldTable: yamldoc.Optional(s.Section, "hold_table", 0, parseHold).Value,
 	}
-}
-
-func parseExpiryBound(v yamldoc.Value) (int64, error) {
-	if v.Text == "none" {
-		return setToNone, nil
-	}
-	return parseBound(v)
 }
 
 func parseHold(v yamldoc.Value) (time.Duration, error) {
@@ -139,13 +132,12 @@ func (p *printer) expire(e Expire) {
 		return
 	}
 	pairs := []string{"column", scalarText(e.Column), "after", formatDuration(e.After)}
+	pairs = append(pairs, boundPairs(e.Past, e.Future)...)
 	optional := func(key string, micros int64, isSet bool) {
 		if isSet {
 			pairs = append(pairs, key, formatBound(max(micros, 0)))
 		}
 	}
-	optional("past", e.Past, e.Past != 0)
-	optional("future", e.Future, e.Future != 0)
 	optional("hold_row", e.HoldRow.Microseconds(), e.HoldRow != 0)
 	optional("hold_table", e.HoldTable.Microseconds(), e.HoldTable != 0)
 	p.line(2, "expire: "+flowMapping(pairs...))

@@ -163,6 +163,7 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 	if c.Set != "" {
 		pairs = append(pairs, "set", c.Set)
 	}
+	pairs = append(pairs, boundPairs(c.Past, c.Future)...)
 	if c.Bloom {
 		pairs = append(pairs, "bloom", "true")
 	}

@@ -25,9 +25,9 @@ type converter struct {
 	transforms   *transform.Decoder // wraps format
 	plain        bool               // the settings have no transforms
 	record       decode.Record
-	follower     *follower   // nil: schema evolution is off
-	timeBounds   *timeBounds // of the range column; nil: it may have any time
-	expiryBounds *timeBounds // the same for the expiry column
+	follower     *follower     // nil: schema evolution is off
+	writeBounds  []*timeBounds // of the times in a row
+	deleteBounds []*timeBounds // the same for a delete
 	schemas      *schemaSource
 	unknown      offsetSet   // records of the current source that were rejected for an unknown schema
 	row          *decode.Row // the Row embedded in format
@@ -113,10 +113,11 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	}
 	f := t.Format
 	source.init(f.AsRow(), &options)
+	deleteBounds, writeBounds := newTimeBounds(o, s)
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
-		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "", source: source,
-		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s), expiryBounds: o.Expiry.bind(o, s, true),
+		truncations: o.Truncations, batches: o.Rows != "", source: source,
+		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s), writeBounds: writeBounds, deleteBounds: deleteBounds,
 	}, nil
 }
 
@@ -170,20 +171,21 @@ func (d *converter) convertRecord(r *kgo.Record, rows *batch.Builder) (batch.Op,
 
 // checkRow removes the last row again if its time or its fields do not fit the table.
 func (d *converter) checkRow(op batch.Op, rows *batch.Builder, recorded int64) *rejection {
-	// A delete may have any time: the row was within bounds when it arrived, and must stay
-	// deletable.
-	if p := d.timeBounds; p != nil && op != batch.Delete && !p.within(&rows.Columns[p.column], recorded) {
-		if why := p.check(&rows.Columns[p.column], recorded); why != nil {
+	bounds := d.writeBounds
+	if op == batch.Delete {
+		bounds = d.deleteBounds
+	}
+	for _, p := range bounds {
+		times := &rows.Columns[p.Position]
+		if p.lacksTime(times) || p.within(times, recorded) {
+			continue
+		}
+		if why := p.check(times, recorded); why != nil {
 			rows.Truncate(rows.Rows() - 1)
 			return why
 		}
 	}
-	if p := d.expiryBounds; p != nil && op != batch.Delete {
-		if why := p.checkExpiry(&rows.Columns[p.column], recorded); why != nil {
-			rows.Truncate(rows.Rows() - 1)
-			return why
-		}
-	}
+
 	earlier := len(d.rescued)
 	if op != batch.Delete {
 		d.rescued = d.row.AppendRescued(d.rescued)

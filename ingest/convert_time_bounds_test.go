@@ -126,7 +126,8 @@ func TestCopiedTimeFallsBackToTheRecords(t *testing.T) {
 func TestTimeBoundsDoNotOverflow(t *testing.T) {
 	for _, kind := range []schema.Kind{schema.Timestamp, schema.Date} {
 		o := Settings{Past: math.MaxInt64, Future: math.MaxInt64}
-		p := newTimeBounds(&o, timeTable(kind))
+		_, bounds := newTimeBounds(&o, timeTable(kind))
+		p := bounds[0]
 		for _, recorded := range []int64{recordedFirst, recordedLast} {
 			for v, code := range map[int64]string{math.MinInt64: "too_old", math.MaxInt64: "too_far_ahead"} {
 				rows := batch.NewBuilder(timeTable(kind).Columns, 1)

@@ -24,10 +24,18 @@ type Settings struct {
 	Past, Future int64
 	// Expiry has the same bounds for the column by which the rows expire.
 	Expiry ColumnBounds
+	// Bounds are those of single columns.
+	Bounds []ColumnBounds
 	// LateLetters turns records that arrive after their range was dropped into dead letters.
 	// Otherwise they are counted and skipped.
 	LateLetters bool
 	Truncations Truncations
+}
+
+// AcceptAnyTime removes all bounds.
+func (s *Settings) AcceptAnyTime() {
+	s.Past, s.Future = 0, 0
+	s.Expiry, s.Bounds = ColumnBounds{}, nil
 }
 
 // Check returns an error if the settings cannot produce rows of the table.

@@ -461,6 +461,7 @@ type TableDetail struct {
 	Retain      string            `json:"retain,omitempty"`    // how long rows are kept; "" means forever
 	KeptFrom    string            `json:"kept_from,omitempty"` // a value of the range column; older ranges are permanently dropped
 	Expire      *Expiry           `json:"expire,omitempty"`
+	TimeBounds  []TimeBounds      `json:"time_bounds,omitempty"`
 	History     string            `json:"history"`
 	Partitions  []PartitionDetail `json:"partitions"`
 
@@ -481,6 +482,14 @@ type TableDetail struct {
 
 	// ParquetExports is absent for a client that may only write to the table.
 	ParquetExports []ParquetExport `json:"parquet_exports,omitempty"`
+}
+
+// TimeBounds says how far a column's times may be from those of their writes.
+type TimeBounds struct {
+	Column string `json:"column"`
+	Past   string `json:"past"`   // such as 3650d, or none
+	Future string `json:"future"` // likewise
+	Of     string `json:"of"`     // what sets them: range, expire, column or default
 }
 
 // ParquetExport is what a reader must know about an export with format: parquet.

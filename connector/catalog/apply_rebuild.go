@@ -169,7 +169,7 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	hidden := cmd.Spec
 	hidden.Name, hidden.Retain = fmt.Sprint(hiddenPrefix, cmd.New), 0 // it must accept every row
 	hidden.Expire, hidden.Cold = Expiry{}, Cold{}                     // its ranges move after the swap
-	if r := (CreateTable{hidden}).apply(c); r.Err() != nil {
+	if r := (CreateTable{hidden}).create(c, old.HasDefaultBounds); r.Err() != nil {
 		return r
 	}
 	s = c.edit()

@@ -121,6 +121,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return needsFeature("a backup with the generations of logs", FeatureGenerations)
 	case !s.Supports(FeatureColdRanges) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Cold != Cold{} }):
 		return needsFeature("cold", FeatureColdRanges)
+	case !s.Supports(FeatureColumnBounds) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.HasDefaultBounds }):
+		return needsFeature("a table with default bounds", FeatureColumnBounds)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}

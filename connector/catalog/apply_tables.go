@@ -15,6 +15,10 @@ func tabletID(t *Tablet) TabletID { return t.ID }
 func tableID(t *Table) TableID    { return t.ID }
 
 func (cmd CreateTable) apply(c *change) Result {
+	return cmd.create(c, c.view().Supports(FeatureColumnBounds))
+}
+
+func (cmd CreateTable) create(c *change, hasDefaultBounds bool) Result {
 	if err := cmd.Spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
@@ -61,6 +65,7 @@ func (cmd CreateTable) apply(c *change) Result {
 	t := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
 	c.setProvenance(t, Provenance{Puts: NeverWritten})
 	t.Successor = c.followsFreedName()
+	t.HasDefaultBounds = hasDefaultBounds
 	if cmd.Spec.Schema.Range == nil {
 		if r, ok := c.createPartition(t, 0, 0); !ok {
 			return r

@@ -123,6 +123,9 @@ const FeatureProbes Feature = "probes of destinations"
 // FeatureFourthSemantics: any node applies entries of batch.FourthSemantics.
 const FeatureFourthSemantics Feature = "the fourth semantics of writes"
 
+// FeatureColumnBounds: a column may have past and future, and a new table has defaults for them.
+const FeatureColumnBounds Feature = "bounds of the times in any column"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -201,6 +204,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,
+	FeatureColumnBounds:    10,
 	FeatureProbes:          10,
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,

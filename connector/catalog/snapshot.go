@@ -136,6 +136,9 @@ type Table struct {
 	// Successor is set in a restored table, and in one that may have taken the name of another. See
 	// ReadableFrom.
 	Successor bool `json:"successor,omitempty"`
+	// HasDefaultBounds is set in a table that was created with FeatureColumnBounds. It never changes, also
+	// not in a rebuild or a restore, because it decides which records are dead letters.
+	HasDefaultBounds bool `json:"hasDefaultBounds,omitempty"`
 	// Expired has the latest Cutoff of each column by which rows have ever expired. NoteExpiry writes it
 	// and ExpiryPass. A rebuild resets both. ExpiredBy adds the rows that writes have restarted.
 	Expired    []Cutoff   `json:"expired,omitempty"`

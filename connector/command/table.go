@@ -165,6 +165,11 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 			line("Held", "by dead letters, until %s at the latest: see nyala status", until)
 		}
 	}
+	for _, b := range d.TimeBounds {
+		if b.Of == "column" || b.Of == "default" {
+			line("Bounds", "%s: past %s, future %s (%s)", b.Column, b.Past, b.Future, b.Of)
+		}
+	}
 	if history, err := time.ParseDuration(d.History); err == nil && history > 0 {
 		line("History", "%s", shortDuration(history))
 	}

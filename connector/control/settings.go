@@ -63,7 +63,8 @@ type settings struct {
 	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted without rule.HashedCopies
 	Source       mirror.Source         `json:"source,omitzero"`         // the table's; needs format 8 and decode.FifthRules
 
-	Expiry ingest.ColumnBounds `json:"expiry,omitzero"` // omitted without rule.ExpiryBounds
+	Expiry ingest.ColumnBounds   `json:"expiry,omitzero"`  // omitted without rule.ExpiryBounds
+	Bounds []ingest.ColumnBounds `json:"bounds,omitempty"` // of columnBounds; omitted without rule.ColumnBounds
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -150,6 +151,9 @@ func (s *settings) oldestRules() decode.Rules {
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
 	s.Rules = rules
+	if rules < decode.Rules(rule.ColumnBounds) {
+		s.Bounds = nil
+	}
 	if rules < decode.Rules(rule.ExpiryBounds) {
 		s.Expiry = ingest.ColumnBounds{}
 	}
@@ -241,7 +245,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	}
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
-		Expiry: s.Expiry,
+		Expiry: s.Expiry, Bounds: s.Bounds,
 		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
 			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{
@@ -290,7 +294,8 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	return out, nil
 }
 
-// ParseSettings parses settings as the catalog stores them.
+// ParseSettings parses settings as the catalog stores them. They include the default bounds, which only
+// SettingsVersions removes for a table that does not have them.
 func ParseSettings(text string) (ingest.Settings, error) {
 	return parseSettings(text, decode.NewestRules)
 }
@@ -306,6 +311,7 @@ func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rule
 		if err != nil {
 			err = fmt.Errorf("settings version %d is unknown here: %w", v.Version, err)
 		}
+		s.Bounds = applying(s.Bounds, t.HasDefaultBounds)
 		from := map[offsets.Source]int64{}
 		for _, p := range v.From {
 			from[offsets.Source{Connector: c.Name, Topic: p.Topic, Partition: p.Partition}] = p.Next

@@ -137,6 +137,7 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 		}
 		if i >= 0 {
 			s.Expiry = expiryBounds(c.Tables[i])
+			s.Bounds = columnBounds(&c.Tables[i])
 		}
 		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter ||
 			k.Rescue != "") {

@@ -185,5 +185,6 @@ func firstSettings(c *configs.Config) (*ingest.SettingsVersion, error) {
 		return nil, err
 	}
 	k := &catalog.Connector{Versions: []catalog.SettingsVersion{{Version: 1, Schema: 1, Settings: w.Connectors[0].Settings}}}
-	return &control.SettingsVersions(k, &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1]}, decode.NewestRules).Each[0], nil
+	t := &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1], HasDefaultBounds: true}
+	return &control.SettingsVersions(k, t, decode.NewestRules).Each[0], nil
 }

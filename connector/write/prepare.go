@@ -101,19 +101,6 @@ func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Sche
 	return b, b.hash(view, q.table, columns, q.op)
 }
 
-// checkTimes rejects implausible times in the range column and in the expiry column.
-func (s *Server) checkTimes(q *request, w *prepared) error {
-	if w.needsRanges(q.op) {
-		if err := s.checkRanges(w.table, w.body); err != nil {
-			return err
-		}
-	}
-	if !w.begun && q.op != batch.Delete && w.view.Supports(catalog.FeatureExpiryInApply) {
-		return s.checkExpiry(w.table.Name, w.layout.Schema, w.body)
-	}
-	return nil
-}
-
 // admit decides whether this attempt may send its rows, and then waits for their memory.
 func (s *Server) admit(ctx context.Context, q *request, w *prepared) (err error) {
 	isPut := q.source == ""

@@ -1,11 +1,10 @@
 package write
 
-// Rejects rows whose time is outside the table's bounds.
+// Rejects rows for which the table must not have a range.
 
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"nyala/configs"
@@ -15,77 +14,39 @@ import (
 	"nyala/store/schema"
 )
 
-// checkRanges rejects rows that retention would drop, and rows further from now than the range's
-// past and future allow. A number in the wrong unit would otherwise create useless ranges.
-func (s *Server) checkRanges(t *catalog.Table, b *body) error {
-	s.eachOutOfBounds(t, b, func(row int, format string, args ...any) bool { return b.reject(b.places[row], format, args...) })
-	return b.rejection()
-}
-
-// eachOutOfBounds calls visit with each row that checkRanges rejects and the reason, until it returns
-// false.
-func (s *Server) eachOutOfBounds(t *catalog.Table, b *body, visit func(row int, format string, args ...any) (more bool)) {
+// eachOutsideRanges calls visit with each row that is beyond the bounds of the range, or that retention
+// would drop, until it returns false. checks are all those of the table.
+func (b *body) eachOutsideRanges(t *catalog.Table, checks []*ingest.TimeCheck, now int64, visit func(row int, why error) (more bool)) {
 	r := t.Schema.Range
 	if r == nil {
 		return
 	}
-	now, c := s.Now().UnixMicro(), t.Schema.Columns[r.Column]
+	c := &t.Schema.Columns[r.Column]
+	text := func(v int64) []byte { return schema.AppendText(nil, c.Type, schema.Value{Int: v}) }
 	values := b.column(c.ID)
-	past, future := s.rangeBounds(t.Name)
-	bounds := newTimeBounds(&c, now, past, future, "range")
+	bounded := slices.IndexFunc(checks, func(check *ingest.TimeCheck) bool { return check.Of == ingest.BoundsOfRange })
 	kept := max(t.Floor, t.Retained(catalog.Micros(now)))
+
 	for row, more := 0, true; more && row < values.Rows; row++ {
 		v := values.Int(row)
-		if why := bounds.check(v); why != "" {
-			more = visit(row, "%s", why)
-		} else if v < kept && r.RangeOf(v)+r.Every <= kept {
-			more = visit(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
-				c.Name, bounds.text(v), bounds.text(r.RangeOf(kept)))
+		var why error
+		if bounded >= 0 {
+			why = checks[bounded].Value(v, now)
+		}
+		if why == nil && v < kept && r.RangeOf(v)+r.Every <= kept {
+			why = fmt.Errorf("column %s: got %s, want %s or later: the table keeps no older rows (retain)",
+				c.Name, text(v), text(r.RangeOf(kept)))
+		}
+		if why != nil {
+			more = visit(row, why)
 		}
 	}
 }
 
-// timeBounds are the lowest and the highest plausible value of a column.
-type timeBounds struct {
-	column    *schema.Column
-	low, high int64
-	section   string // the table's key that has past and future
-}
-
-// newTimeBounds takes microseconds. A past or future of 0 is no bound.
-func newTimeBounds(c *schema.Column, now, past, future int64, section string) timeBounds {
-	b := timeBounds{c, math.MinInt64, math.MaxInt64, section}
-	past, future = c.WidenBounds(past, future)
-	if past > 0 {
-		b.low = schema.TimeAs(c.Type.Kind, now-past)
-	}
-	if future > 0 {
-		b.high = schema.TimeAs(c.Type.Kind, now+future)
-	}
-	return b
-}
-
-// check returns why a value is implausible, or "".
-func (b *timeBounds) check(v int64) string {
-	const why = "column %s: got %s, want %s or %s: if it is a number in another unit, set timestamp_unit; if it is right, raise %s " +
-		"in the %s of the table"
-	switch {
-	case v < b.low:
-		return fmt.Sprintf(why, b.column.Name, b.text(v), b.text(b.low), "later", "past", b.section)
-	case v > b.high:
-		return fmt.Sprintf(why, b.column.Name, b.text(v), b.text(b.high), "earlier", "future", b.section)
-	}
-	return ""
-}
-
-func (b *timeBounds) text(v int64) []byte {
-	return schema.AppendText(nil, b.column.Type, schema.Value{Int: v})
-}
-
-// withinBounds returns the rows that checkRanges accepts. columns are those of b.
+// withinBounds returns the rows that may have a range. columns are those of b.
 func (s *Server) withinBounds(t *catalog.Table, b *body, columns []schema.Column) *batch.Builder {
 	outside := make([]bool, b.rows.Rows())
-	s.eachOutOfBounds(t, b, func(row int, _ string, _ ...any) bool {
+	b.eachOutsideRanges(t, s.timeChecks(t, t.Schema), s.Now().UnixMicro(), func(row int, _ error) bool {
 		outside[row] = true
 		return true
 	})
@@ -123,13 +84,6 @@ func (s *Server) defined(table string) *configs.Table {
 		}
 	}
 	return nil
-}
-
-func (s *Server) rangeBounds(table string) (past, future int64) {
-	if t := s.defined(table); t != nil && t.Range != nil {
-		return t.Range.Past, t.Range.Future
-	}
-	return 0, 0
 }
 
 // hasVersions reports whether any row has a value in the table's version column.

@@ -63,6 +63,9 @@ func (b *body) reject(place int64, format string, args ...any) (more bool) {
 	return len(*b.bad.Rows) < api.ListedRowsMax
 }
 
+// rejectRow is reject for a row that has been decoded.
+func (b *body) rejectRow(row int, why error) (more bool) { return b.reject(b.places[row], "%v", why) }
+
 // rejection returns the error about the rejected rows, or nil if there are none.
 func (b *body) rejection() error {
 	if b.bad == nil {

@@ -16,13 +16,14 @@ type Rules uint8
 
 // The versions. Package internal/rule lists what each of them changes.
 const (
-	FirstRules  Rules = 1 // for settings that specify no rules
-	SecondRules Rules = 2
-	ThirdRules  Rules = 3
-	FourthRules Rules = 4
-	FifthRules  Rules = 5
-	SixthRules  Rules = 6
-	NewestRules Rules = SixthRules
+	FirstRules   Rules = 1 // for settings that specify no rules
+	SecondRules  Rules = 2
+	ThirdRules   Rules = 3
+	FourthRules  Rules = 4
+	FifthRules   Rules = 5
+	SixthRules   Rules = 6
+	SeventhRules Rules = 7
+	NewestRules  Rules = SeventhRules
 )
 
 // Edition2 reports whether the connector has opted in to the results that differ from the

@@ -225,3 +225,10 @@ const (
 	// milliseconds, if its column has a merge rule or rounds its times.
 	MisreadTimes Rule = 6
 )
+
+// Version 7 came with data format 10.
+const (
+	// ColumnBounds rejects a time that is beyond the past or future of its column, such as a version in
+	// the year 2106.
+	ColumnBounds Rule = 7
+)

@@ -30,8 +30,10 @@ type tracking struct {
 
 	rows    map[trackedKey]leaves // by the first names of the columns
 	letters []leaves
-	written map[trackedKey]bool // in the current step
-	steps   []trackedStep
+	// hasWrongClock is set once a record has become a dead letter that no change repairs.
+	hasWrongClock bool
+	written       map[trackedKey]bool // in the current step
+	steps         []trackedStep
 }
 
 // period is the type and the round of the first key column.
@@ -133,7 +135,7 @@ func (s *tracking) sections() object {
 	add("began", "timestamp", object{"merge": "min"})
 	add("entry", "string", object{"merge": "first", "by": s.nameOf("began")})
 	add("exit", "string", object{"merge": "last", "by": "ended"})
-	add("ended", "timestamp", object{"merge": "max"})
+	add("ended", "timestamp", object{"merge": "max", "past": "365d", "future": "none"})
 	props := object{}
 	if s.propsType == "struct" {
 		props["fields"] = []any{object{"name": "plan", "type": "string"}, object{"name": "order", "type": "json"}}
@@ -306,6 +308,11 @@ func (s *tracking) sendRecords(t *rapid.T) {
 		s.consume(row)
 		records = append(records, jsonOf(record))
 	}
+	if chance(t, 3, "a wrong clock") { // the first is beyond the default of began, and the second beyond the past of ended
+		seen := pick(t, "wrong time", "2106-02-07T06:28:15Z", "1980-01-06T00:00:00Z")
+		records = append(records, jsonOf(object{"time": eventTimes[0], "id": 1, "seen": seen, "page": "/wrong"}))
+		s.hasWrongClock = true
+	}
 	s.step(fmt.Sprint("records ", records), func(c *trackedCluster) {
 		for _, record := range records {
 			c.send("app", nil, []byte(record))
@@ -393,7 +400,7 @@ func (s *tracking) deletePlan(t *rapid.T) {
 		t.Skip("the table has not always had the column plan")
 	}
 	maps.DeleteFunc(s.rows, func(_ trackedKey, row leaves) bool { return row["plan"] == "free" })
-	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil // it would erase those of the same keys
+	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil && !s.hasWrongClock // it would erase those of the same keys
 	if purges {
 		where = s.nameOf("props") + "." + where
 	}

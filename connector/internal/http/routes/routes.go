@@ -8,8 +8,10 @@ import (
 	"net/http"
 	"slices"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/connector/export"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/peer"
@@ -251,12 +253,26 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Writer.Now().UnixMicro()))
 	d.DeletesForgotten, d.InputWarnings = int64(u.ForgottenUntil()), u.InputWarnings(0)
 	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
+	d.TimeBounds = timeBounds(s.Definition.At(view).Config.Tables, t)
 	reports := func() map[string]api.Local { return s.SharedCluster.Nodes(r.Context()).Said }
 	d.ColdBytes, d.PendingBytes = status.ColdSizes(view, t, catalog.Micros(s.Writer.Now().UnixMicro()), reports)
 	if access.Allows(r.Context(), "read:"+t.Name) {
 		d.ParquetExports = parquetExports(s.Definition.At(view).Config.Exports, t.Name)
 	}
 	return web.WriteJSON(w, d)
+}
+
+// timeBounds lists the bounds of a table's times. A table that the definition lacks has none.
+func timeBounds(defined []configs.Table, t *catalog.Table) (list []api.TimeBounds) {
+	i := slices.IndexFunc(defined, func(d configs.Table) bool { return d.Name == t.Name })
+	if i < 0 {
+		return nil
+	}
+	for _, b := range control.TimeBounds(&defined[i], t) {
+		past, future := configs.FormatBound(b.Past), configs.FormatBound(b.Future)
+		list = append(list, api.TimeBounds{Column: b.Column, Past: past, Future: future, Of: string(b.Of)})
+	}
+	return list
 }
 
 // getSchema reads the current catalog, because a client rejects values by the result.

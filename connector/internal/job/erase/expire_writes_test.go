@@ -295,7 +295,7 @@ func TestRebuildConvertsNoImplausibleTime(t *testing.T) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
 		putSessions(c, `{"id":1,"text":"1970-01-01T00:00:00Z"}`)
 		c.BeginRebuild("text, type: string", "text, type: timestamp", "column: seen", "column: text")
-		c.AwaitRebuild("n1", "want a time within past and future")
+		c.AwaitRebuild("n1", "in the expire of the table")
 		wantAfterPass(c, "1")
 		plan := c.Apply(clustertest.Adding(c.EditedTable("timestamp,", `timestamp, default: "1970-01-01T00:00:00Z",`)))
 		wantText(c.T, plan.Warnings, "a new row without a time expires by 1970")

@@ -41,8 +41,10 @@ func (f *feed) sample(ctx context.Context, topic string) ([]decode.Record, *regi
 
 // compare rejects each doubt that a record confirms, or that needs a record and has none.
 func (f *feed) compare(ctx context.Context) {
-	f.after.Past, f.after.Future, f.after.RefuseUnknownFields = 0, 0, false // they change no value
-	f.after.Expiry = ingest.ColumnBounds{}
+	// These checks change no value.
+	f.after.AcceptAnyTime()
+	f.after.RefuseUnknownFields = false
+
 	topics, equal := f.Topics[f.name], make([]int, len(f.doubts))
 	for _, topic := range topics[:min(len(topics), trial.TopicsMax)] {
 		if err := f.compareTopic(ctx, topic, equal); err != nil {

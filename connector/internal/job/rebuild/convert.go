@@ -32,7 +32,9 @@ type converter struct {
 	collides bool
 	movers   []*mover
 	old      *schema.Schema
-	expiry   *expiryBounds // nil: the times are not checked
+
+	timeChecks []*ingest.TimeCheck
+	began      int64 // the time of the rebuild for those checks, which is the same on all nodes
 
 	// The plan has checked that the table's connectors agree on what the conversions need.
 	options decode.Options // of the first connector, from the swap on
@@ -43,7 +45,8 @@ type converter struct {
 func (s *step) newConverter() *converter {
 	c := newConverter(s.old.Schema, &s.BeginRebuild)
 	if c.err == nil {
-		c.expiry, c.err = s.expiryBounds()
+		c.timeChecks, c.err = s.timeChecks()
+		c.began = int64(s.hidden.Created)
 	}
 	return c
 }
@@ -159,7 +162,7 @@ func (c *converter) append(b *batch.Batch, row int) error {
 	if err := c.decoder.ApplyColumnRules(); err != nil {
 		return err
 	}
-	return c.checkExpiry(b, moved)
+	return c.checkTimes(b, moved)
 }
 
 // retiredPrefix starts the name of a cell that no column has.

@@ -197,8 +197,8 @@ func (f *feed) trialSettings(moves []catalog.RescuedMove) (seeing, blind ingest.
 	s.Columns = slices.Clone(s.Columns)
 	seeing = f.after
 	seeing.Schema, seeing.Transforms = &s, transform.Options{CloudEvents: f.after.Transforms.CloudEvents}
-	seeing.Past, seeing.Future, seeing.RefuseUnknownFields, seeing.Evolve = 0, 0, false, false
-	seeing.Expiry = ingest.ColumnBounds{}
+	seeing.RefuseUnknownFields, seeing.Evolve = false, false
+	seeing.AcceptAnyTime()
 	if recordformat.Of(seeing.Format).Delimited {
 		seeing.CSV.Names = namesOfLine(&seeing.Options)
 	}
