@@ -77,6 +77,16 @@ func (e *Expiry) recordTimes(connector string) (ordered, unordered int64) {
 	return ordered, unordered
 }
 
+// watermarkOf returns the time of a connector's watermark, or 0. Its unread records were produced later.
+func (e *Expiry) watermarkOf(connector string) int64 {
+	for _, w := range e.Watermarks {
+		if w.Connector == connector {
+			return w.Time
+		}
+	}
+	return 0
+}
+
 // boundAt returns the lowest value of the column that has not expired at a time.
 func (e *Expiry) boundAt(kind schema.Kind, at int64) int64 {
 	if at < recordedFirst*1000 {
@@ -139,7 +149,10 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 		}
 		c.bounds = append(c.bounds, e.boundAt(column.Type.Kind, at))
 	}
-	c.spareForExpiredWrites()
+	expired := c.spareForExpiredWrites(e.boundAt(column.Type.Kind, e.watermarkOf(w.source.Connector)))
+	if expired > 0 && options.Op == batch.Merge {
+		w.counters.recentCounts.countExpired(expired)
+	}
 }
 
 // eachOwnTime visits the rows that have a time in the expiry column.
@@ -163,16 +176,23 @@ func (c *chunk) eachOwnTime(visit func(row int, value int64)) {
 
 // spareForExpiredWrites keeps a write whose own time has expired from restarting a row. If the times are
 // right, that row expires either way. If the record's timestamp is ahead, it is still in use.
-func (c *chunk) spareForExpiredWrites() {
+//
+// It also counts the rows whose time is below passed. A pass may have deleted what the earlier records of
+// those rows have written.
+func (c *chunk) spareForExpiredWrites(passed int64) (below int) {
 	c.eachOwnTime(func(row int, value int64) {
+		if value < passed {
+			below++
+		}
 		if value < c.bounds[row] {
 			c.bounds[row] = batch.NothingExpired
 		}
 	})
+	return below
 }
 
-// expireByOwnTimes lowers the time of each direct merge to that in its expiry column. A file of a user's past
-// events then adds up as those events did when they happened.
+// expireByOwnTimes lowers the time of each direct merge to that in its expiry column. The past events of a user
+// then do not restart each other's row. A pass between them still deletes it, so package write warns.
 func (c *chunk) expireByOwnTimes(e *Expiry) {
 	c.eachOwnTime(func(row int, value int64) {
 		after := schema.TimeAs(c.schema.ByID(e.Column).Type.Kind, e.After.Microseconds())
@@ -186,7 +206,7 @@ func (c *chunk) expireClaims(e *Expiry) {
 	c.expireAt(e, e.Now)
 	c.replays = len(e.Watermarks) > 0 || c.expiryColumn != 0 && c.schema.ByID(e.Column).Merge == schema.MergeMin
 	if !c.replays {
-		c.spareForExpiredWrites()
+		c.spareForExpiredWrites(batch.NothingExpired)
 	}
 }
 

@@ -50,8 +50,9 @@ const partitionerSample = 64
 func (w *worker) orderOf(records []*kgo.Record) recordOrder {
 	p, client := &w.partitioning, w.session.client
 	counted := p.count(client, w.topic)
+	// Before its first watermark, a connector cannot know when the topic got its partitions.
 	grown := slices.ContainsFunc(w.layout.Expiry.Watermarks, func(m Watermark) bool {
-		return m.Connector == w.source.Connector && m.Partitions != 0 && m.Partitions != p.partitions
+		return m.Connector == w.source.Connector && max(m.Partitions, 1) != p.partitions
 	})
 	switch o := w.session.options; {
 	case grown, !counted, len(o.Topics) != 1 && len(client.GetConsumeTopics()) != 1:

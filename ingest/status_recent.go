@@ -20,6 +20,7 @@ type Recent struct {
 	Records  int64
 	Refused  int64
 	Refusals []Refusal // by reason, most frequent first
+	Expired  int64     // merged rows whose time had expired when their records were produced
 }
 
 // Refusal counts the records that were rejected for one reason.
@@ -38,6 +39,7 @@ type recentCounts struct {
 type recentSlot struct {
 	minute   int64
 	records  int64
+	expired  int64
 	rejected map[Letter]Refusal
 }
 
@@ -56,6 +58,12 @@ func (r *recentCounts) countRecords(records int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.slotLocked().records += int64(records)
+}
+
+func (r *recentCounts) countExpired(rows int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.slotLocked().expired += int64(rows)
 }
 
 func (r *recentCounts) countRejection(why *rejection) {
@@ -79,6 +87,7 @@ func (r *recentCounts) snapshot() (out Recent) {
 			continue
 		}
 		out.Records += s.records
+		out.Expired += s.expired
 		for k, f := range s.rejected {
 			out.Refused += f.Records
 			all[k] = Refusal{k, all[k].Records + f.Records, cmp.Or(all[k].Example, f.Example)}

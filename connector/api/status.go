@@ -355,6 +355,7 @@ type Recent struct {
 	Records  int64     `json:"records"`
 	Refused  int64     `json:"refused"`
 	Refusals []Refusal `json:"refusals,omitempty"`
+	Expired  int64     `json:"expired,omitempty"` // merges whose time had expired when they were produced
 }
 
 // Refusal counts the records that became dead letters for one reason, with an example.

@@ -87,7 +87,7 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 			err = p.confirmOverwrite(c.Context(), l, yes || c.Flags().Changed("op"))
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
-			err = p.loadFile(c.Context(), l, files[i])
+			err = p.loadFile(c.Context(), l, files[i], yes)
 		}
 		return err
 	}
@@ -179,9 +179,10 @@ func parquetPattern(folder string) string {
 }
 
 // asFlags rewrites the parameter names in a node's error message as this command's flags.
-var asFlags = strings.NewReplacer("ignore_unknown", "--ignore-unknown", "timestamp_unit", "--timestamp-unit", "time_zone", "--time-zone")
+var asFlags = strings.NewReplacer("ignore_unknown", "--ignore-unknown", "timestamp_unit", "--timestamp-unit", "time_zone", "--time-zone",
+	"use op=merge", "use --op merge")
 
-func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) error {
+func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes bool) error {
 	file, size, err := p.openToLoad(name)
 	if err != nil {
 		return err
@@ -200,6 +201,14 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		} else {
 			line.count("writing", rows, of, api.UnitRows)
 		}
+	}
+	l.Warn = func(ctx context.Context, warning string) error {
+		line.end()
+		fmt.Fprintf(p.stderr, "Warning: %s: %s.\n", name, asFlags.Replace(warning))
+		if yes || l.Dry || !p.isInteractive() { // scripts keep working
+			return nil
+		}
+		return p.confirm(ctx, "Load it anyway?")
 	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	line.end()

@@ -36,6 +36,9 @@ type Options struct {
 	// Progress is called after each part with the rows checked or written so far; of is 0 while
 	// checking.
 	Progress func(rows, of int64)
+	// Warn, unless nil, is called once for each warning about rows, before their file is written. An error
+	// ends the load.
+	Warn func(ctx context.Context, warning string) error
 }
 
 // Loader loads files into one table.
@@ -44,7 +47,8 @@ type Loader struct {
 	Versioned bool // the table has a version column
 	Detail    api.TableDetail
 	client    *api.Client
-	sum       string // a sum column to which the load adds, or ""
+	warned    []string // what Warn has been called with
+	sum       string   // a sum column to which the load adds, or ""
 }
 
 // Result is the outcome of loading a file.
@@ -213,9 +217,15 @@ func (l *Loader) sourceOf(file *io.SectionReader, partition []rowfile.PartitionV
 func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) (int64, error) {
 	p, err := openParts(file, l.File, skip)
 	for err == nil && !p.ended {
-		if err = p.buildNext(0); err == nil {
-			_, err = l.send(ctx, p, url.Values{"dry_run": {"true"}})
-			l.Progress(p.rows, 0)
+		if err = p.buildNext(0); err != nil {
+			break
+		}
+		var w api.Written
+		w, err = l.send(ctx, p, url.Values{"dry_run": {"true"}})
+		l.Progress(p.rows, 0)
+		if err == nil && w.RowWarning != "" && l.Warn != nil && !slices.Contains(l.warned, w.RowWarning) {
+			l.warned = append(l.warned, w.RowWarning)
+			err = l.Warn(ctx, w.RowWarning)
 		}
 	}
 	return p.rows, err

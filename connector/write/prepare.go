@@ -59,8 +59,12 @@ func (s *Server) prepare(ctx context.Context, q *request, p *progress, w *prepar
 	if w.body, err = s.rowsOf(q, w.view, w.layout.Schema, w.begun); err != nil {
 		return err
 	}
-	if err := s.checkTimes(q, w); err != nil || q.dry {
+	if err := s.checkTimes(q, w); err != nil {
 		return err
+	}
+	q.rowWarning = s.rowWarning(q, w)
+	if q.dry {
+		return nil
 	}
 	if err := s.admit(ctx, q, w); err != nil {
 		return err

@@ -38,6 +38,7 @@ type request struct {
 	doubt         string          // a warning about the clause
 	mayRead       bool            // the user may see stored rows; set only with a clause
 	lacksMerged   bool            // an upserted row has no value for a column with a merge rule; set by decode
+	rowWarning    string          // set by prepare
 	body          []byte
 	sum           string
 }

@@ -35,6 +35,8 @@ type body struct {
 	places   []int64 // each row's position in the body
 	needsRow bool    // its condition fails if no row is stored
 
+	roundedKey *schema.Column // a key column in which a row's time was not the start of its period, or nil
+
 	listsBad bool          // the client wants all bad rows, so that it can drop them in one step
 	bad      *web.RowError // about the rows that were rejected so far, or nil
 }
@@ -114,7 +116,8 @@ func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
 		return nil, err
 	}
 	return json.New(decode.Options{OtherRescues: rescues, Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
-		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown, TrustBase64: k.typed, DatesAtMidnight: k.typed})
+		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown, TrustBase64: k.typed, DatesAtMidnight: k.typed,
+		NotesRounding: k.op != batch.Merge && k.op != batch.Insert})
 }
 
 func (all *decoders) release(k decoderKey, d *json.Decoder) {
@@ -134,6 +137,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	if len(q.body) < chunkBytes {
 		defer decoders.release(key, d)
 	}
+	d.RoundedKey = nil
 	o := q.file
 	o.Columns, o.BatchBytes = s.Columns, 2*rowsBytesMax
 	in, err := rowfile.Open(io.NewSectionReader(bytes.NewReader(q.body), 0, int64(len(q.body))), o)
@@ -150,6 +154,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	for {
 		if f.row, err = in.Next(); err == io.EOF {
 			q.lacksMerged = f.lacksMerged
+			b.roundedKey = d.RoundedKey
 			return b, b.rejection()
 		} else if err != nil {
 			return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)

@@ -181,7 +181,9 @@ func (s *Server) respond(w http.ResponseWriter, q *request, on basis, done outco
 		return err
 	}
 	answer := answerOf(q.table, q.source, done.Write)
+	answer.RowWarning = q.rowWarning
 	if q.clause.Returning {
+		answer.Warning = q.rowWarning
 		return done.writeReturned(w, answer)
 	}
 	var warnings []string
@@ -191,6 +193,9 @@ func (s *Server) respond(w http.ResponseWriter, q *request, on basis, done outco
 	}
 	if warning := q.overwriteWarning(t.Schema); warning != "" {
 		warnings = append(warnings, warning)
+	}
+	if q.rowWarning != "" {
+		warnings = append(warnings, q.rowWarning)
 	}
 	if q.doubt != "" {
 		warnings = append(warnings, q.doubt)

@@ -53,7 +53,7 @@ func (s *Server) checkTimes(q *request, w *prepared) error {
 func (b *body) checkColumn(id schema.ColumnID, check *ingest.TimeCheck, now int64) {
 	values := b.column(id)
 	for row, more := 0, true; more && row < values.Rows; row++ {
-		if values.IsNull(row) || values.IsKept(row) {
+		if !hasValue(values, row) {
 			continue
 		}
 		if err := check.Value(values.Int(row), now); err != nil {

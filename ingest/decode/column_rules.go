@@ -93,14 +93,25 @@ func (row *Row) round(column int) {
 	if r == nil || k.LastIsNull() || k.KeepsLast() {
 		return
 	}
-	var rounded int64
+	var given, rounded int64
 	if k.Type.Kind == schema.Date {
-		rounded = r.Date(int64(k.LastInt32()))
+		given = int64(k.LastInt32())
+		rounded = r.Date(given)
 	} else {
-		rounded = max(r.Time(k.LastInt64()), timeMin)
+		given = k.LastInt64()
+		rounded = max(r.Time(given), timeMin)
+	}
+	if row.Options.NotesRounding && rounded != given {
+		row.noteRounded(column)
 	}
 	k.Truncate(k.Rows() - 1)
 	k.AppendInt(rounded)
+}
+
+func (row *Row) noteRounded(column int) {
+	if s := row.Options.Schema; slices.Contains(s.Key, column) {
+		row.RoundedKey = &s.Columns[column]
+	}
 }
 
 func lastValue(k *batch.ColumnBuilder) schema.Value {

@@ -74,6 +74,9 @@ func (row *Row) roundsToDate(column int) bool {
 // round. It appends nothing if there is a reason.
 func (row *Row) appendTime(column int, micros int64, reason Reason) Reason {
 	if reason == "" && row.roundsToDate(column) {
+		if row.Options.NotesRounding && row.times[column].rounder.Time(micros) != micros {
+			row.noteRounded(column)
+		}
 		micros = min(max(row.times[column].rounder.LocalDay(micros), dayMin), dayMax)
 	}
 	return appendInt(&row.Columns[column], micros, reason)

@@ -50,6 +50,10 @@ type Row struct {
 	// TypeName is the full name of the last value's record or message, or empty. The format sets it.
 	TypeName string
 
+	// RoundedKey is set, with Options.NotesRounding, to a key column whose time was not the start of its
+	// period. The caller resets it.
+	RoundedKey *schema.Column
+
 	// These describe the current record. Decode sets them.
 	Columns []batch.ColumnBuilder // the table's columns, in schema order; nil between records
 	Above   int                   // rows before this one; a column with more rows is filled

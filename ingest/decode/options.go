@@ -87,6 +87,8 @@ type Options struct {
 	// DatesAtMidnight reads a time at midnight as its own date, also for a date with round, because clients
 	// encode a date in that way.
 	DatesAtMidnight bool
+	// NotesRounding lets the decoder set Row.RoundedKey.
+	NotesRounding bool
 	// TypedNested lets schema evolution add lists, maps and structs, instead of json columns.
 	TypedNested bool
 	// schema evolution: the format ignores unknown fields, and lists them

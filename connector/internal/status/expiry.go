@@ -85,6 +85,15 @@ func (s *Builder) reportSpared(t *catalog.Table) {
 	}
 }
 
+// expiredFinding notes the merges that came too late for their rows. That may only be a straggler, so the
+// cluster stays healthy.
+func (m *mergedConnector) expiredFinding() Finding {
+	return Finding{Cause: Cause{CauseExpiredInput, m.Name}, Severity: api.SeverityOK,
+		Text: fmt.Sprintf("connector %s: %s of the last 5 minutes had already expired when produced, so rows of table %s may have been "+
+			"deleted between their events", m.Name, english.Plural(int(m.recent.Expired), "record", ""), m.Table),
+		Remedy: "pause the connector while you produce a history; if it has read part of one, read the topic into a new table afterwards"}
+}
+
 // expiryTime formats a time, or returns "" for 0.
 func expiryTime(at catalog.Micros) string {
 	if at == 0 {

@@ -45,6 +45,7 @@ const (
 	CauseExpiry       = "expiry"
 	CauseHeldRows     = "held_rows"
 	CauseTimelessRows = "rows_without_time"
+	CauseExpiredInput = "expired_records"
 	CauseScrub        = "scrub"
 	CauseCold         = "cold_storage"
 	CauseOther        = "other"
@@ -64,6 +65,7 @@ var runbooks = map[string]string{
 	CauseScrub:        OverdueRunbook,
 	CauseHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
 	CauseTimelessRows: "docs/operate/expiry.md#rows-without-a-time",
+	CauseExpiredInput: "docs/operate/expiry.md#write-a-history",
 	CauseDeadRows:     "docs/operate/delete.md#when-dead-rows-are-overdue",
 	CauseLink:         "docs/operate/runbooks.md#a-broken-link",
 	CauseSource:       "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
