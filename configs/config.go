@@ -148,6 +148,9 @@ type Column struct {
 	Cell     string // its name in Table.CellVersions and in HBase; "" means Name
 	// Merge combines a merged value with the stored one; "" replaces it.
 	Merge schema.MergeRule
+	// Counts is set for merge: count, which needs data format 10. Merge is then schema.MergeSum, and a
+	// connector adds 1 for each record that has a value in the column's field.
+	Counts bool
 	// By is the column with the times that decide which value is the first or last one, or "".
 	By string
 	// Round rounds each time down as it is written.

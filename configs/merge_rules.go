@@ -9,18 +9,37 @@ import (
 	"nyala/store/schema"
 )
 
+// mergeCount is a rule only in the configuration. The table stores a sum, so whatever protects sums, also
+// in released clients, protects a count too.
+const mergeCount schema.MergeRule = "count"
+
+// writtenMerge returns the rule as the configuration names it.
+func (c Column) writtenMerge() string {
+	if c.Counts {
+		return string(mergeCount)
+	}
+	return string(c.Merge)
+}
+
 // readMergeRule must run after the column's type and default are read.
 func (s *section) readMergeRule(c *columnSettings) {
 	rule := yamldoc.Optional(s.Section, "merge", "",
-		choice(schema.MergeSum, schema.MergeMin, schema.MergeMax, schema.MergeFirst, schema.MergeLast))
+		choice(schema.MergeSum, mergeCount, schema.MergeMin, schema.MergeMax, schema.MergeFirst, schema.MergeLast))
 	if rule.OK {
 		s.readBy(c, rule)
 	}
 	if rule.Value == "" || c.Type.Kind == "" {
 		return
 	}
+	if rule.Value == mergeCount {
+		c.Counts, rule.Value = true, schema.MergeSum
+	}
 	var p yamldoc.Problem
 	switch isSum, fits := rule.Value == schema.MergeSum, rule.Value.Accepts(c.Type.parsed()); {
+	case c.Counts && !slices.Contains([]schema.Kind{schema.Int8, schema.Int16, schema.Int32, schema.Int64}, c.Type.kind()):
+		p = yamldoc.Problemf("a count cannot be of type %s", c.Type).WithHint("use int64")
+	case c.Counts && (!rule.Value.AcceptsDefault(c.DefaultValue()) || (c.Default == nil && !c.Nullable)):
+		p = yamldoc.Problemf("a count starts at 0").WithHint("set default: 0")
 	case !fits && isSum:
 		p = yamldoc.Problemf("a sum cannot be of type %s", c.Type).WithHint("use an integer, a decimal or float64")
 	case !fits:
@@ -80,7 +99,7 @@ func (t *tableSettings) checkMergeRules() {
 		case slices.Contains(t.PrimaryKey, name):
 			t.Report(c.mergeAt, object, yamldoc.Problemf("a column of the primary key never changes").WithHint("remove merge"))
 		case t.VersionColumn != "":
-			t.Report(c.mergeAt, object, yamldoc.Problemf("%s combines all records, but version_column ignores the older ones", c.Merge).
+			t.Report(c.mergeAt, object, yamldoc.Problemf("%s combines all records, but version_column ignores the older ones", c.writtenMerge()).
 				WithHint("remove one of them, or use two tables"))
 		case c.By != "":
 			t.checkBy(c)
@@ -101,6 +120,10 @@ func (c *connectorSettings) checkMergeRules() {
 				WithHint("set write: merge to combine the records"))
 	}
 	for _, k := range columns {
+		if key, _ := c.filledBy(k.Name); k.Counts && key != "" && key != "fields" {
+			c.Report(c.Node(key).At, c.Object(key), yamldoc.Problemf("column %s has merge: count, which counts the values of a field", k.Name).
+				WithHint("name that field in fields; to count all records, use merge: sum with the constant 1"))
+		}
 		if (k.Merge == schema.MergeMin || k.Merge == schema.MergeMax) && slices.Contains(c.HashColumns, k.Name) {
 			c.Report(c.Node("hash_columns").At, c.Object("hash_columns"),
 				yamldoc.Problemf("column %s has merge: %s, but hashes do not keep the order of values", k.Name, k.Merge))

@@ -152,7 +152,7 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 		pairs = append(pairs, "default", formatDefault(c))
 	}
 	if c.Merge != "" {
-		pairs = append(pairs, "merge", string(c.Merge))
+		pairs = append(pairs, "merge", c.writtenMerge())
 	}
 	if c.By != "" {
 		pairs = append(pairs, "by", scalarText(c.By))

@@ -126,6 +126,9 @@ const FeatureFourthSemantics Feature = "the fourth semantics of writes"
 // FeatureColumnBounds: a column may have past and future, and a new table has defaults for them.
 const FeatureColumnBounds Feature = "bounds of the times in any column"
 
+// FeatureUnstoredFields: a connector may count or test a field whose values no column stores.
+const FeatureUnstoredFields Feature = "merge: count, and conditions on fields"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -205,6 +208,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,
 	FeatureColumnBounds:    10,
+	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,

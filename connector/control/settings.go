@@ -65,6 +65,8 @@ type settings struct {
 
 	Expiry ingest.ColumnBounds   `json:"expiry,omitzero"`  // omitted without rule.ExpiryBounds
 	Bounds []ingest.ColumnBounds `json:"bounds,omitempty"` // of columnBounds; omitted without rule.ColumnBounds
+
+	Counted []string `json:"counted,omitempty"` // the columns with merge: count, which needs format 10
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -259,6 +261,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			DroppedColumns:      s.DroppedColumns,
 			OtherRescues:        s.OtherRescues,
 			Source:              s.Source,
+			Counted:             s.Counted,
 		},
 	}
 	if s.Envelope.Like+s.Envelope.Op != "" {

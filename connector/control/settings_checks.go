@@ -8,6 +8,7 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest/decode"
+	"nyala/ingest/transform"
 	"nyala/store/where"
 )
 
@@ -21,10 +22,16 @@ func checkWhere(condition string, t configs.Table) (from, to int, err error) {
 	if err != nil {
 		return 0, 0, nil // the table's own errors are reported elsewhere
 	}
-	_, err = where.BindLasting(condition, t.Name, s)
+	_, _, err = transform.BindWhere(condition, t.Name, s)
 	if e, ok := errors.AsType[*where.Error](err); ok {
 		from = min(e.At, len(condition))
-		return from, min(from+len(e.Near), len(condition)), errors.New(e.What)
+		what := e.What
+		_, notColumn := where.Resolve(t.Name, s, e.Near)
+		_, wide, asField := transform.BindWhere(condition[:from]+"$."+condition[from:], t.Name, s)
+		if notColumn != nil && asField == nil && wide != s {
+			what += "; to test a field that has no column, write $." + e.Near
+		}
+		return from, min(from+len(e.Near), len(condition)), errors.New(what)
 	}
 	return 0, 0, err
 }
@@ -34,7 +41,9 @@ func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
 	if err != nil {
 		return "", nil // the table's own errors are reported elsewhere
 	}
-	text, err := settingsOf(k).text(decode.NewestRules)
+	own := settingsOf(k)
+	own.Counted = countedColumns(t)
+	text, err := own.text(decode.NewestRules)
 	if err != nil {
 		return "format", err
 	}

@@ -125,6 +125,15 @@ func expiryBounds(t configs.Table) ingest.ColumnBounds {
 	return ingest.ColumnBounds{Column: t.Expire.Column, Past: past, Future: future}
 }
 
+func countedColumns(t configs.Table) (names []string) {
+	for _, c := range t.Columns {
+		if c.Counts {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.ConnectorSpec, error) {
 	var specs []catalog.ConnectorSpec
 	for _, k := range c.Connectors {
@@ -138,6 +147,7 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 		if i >= 0 {
 			s.Expiry = expiryBounds(c.Tables[i])
 			s.Bounds = columnBounds(&c.Tables[i])
+			s.Counted = countedColumns(c.Tables[i])
 		}
 		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter ||
 			k.Rescue != "") {

@@ -40,6 +40,8 @@ type Options struct {
 	// Package transform sets the columns that it hashes or tests. Their values are never rescued.
 	Hashed []string
 	Tested []int
+	// Counted are the columns with merge: count. Package transform fills them, so they have no Path.
+	Counted []string
 	// HashedFields are the paths that package transform hides in every column, since FifthRules.
 	HashedFields Drops
 
@@ -183,7 +185,7 @@ func (o *Options) Path(column int) []string {
 		return o.Paths[column]
 	}
 	name := o.Schema.Columns[column].Name
-	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue {
+	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue || slices.Contains(o.Counted, name) {
 		return nil
 	}
 	if o.Schema.Columns[column].IsComputed() && !o.CurrentNames {

@@ -110,5 +110,11 @@ func (d *Decoder) release(batches *decode.Batches) {
 		if probe, ok := d.filter.probe.(*decode.Batches); ok {
 			probe.Release()
 		}
+		if d.filter.fields != nil {
+			d.filter.fields.release()
+		}
+	}
+	if d.counter != nil {
+		d.counter.release()
 	}
 }

@@ -36,6 +36,7 @@ type Decoder struct {
 	remover *remover            // nil: no json column holds a dropped field
 	gate    *gate               // nil: the condition excludes no source table
 	filter  *filter             // nil: all rows match
+	counter *counter            // nil: no column has merge: count
 	hasher  *hasher             // nil: no column is hashed
 	common  *common             // nil: records are not batches, or rows are not transformed
 }
@@ -58,6 +59,14 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 			return nil, err
 		}
 		o.Tested = d.filter.columns
+		if d.filter.fields != nil && o.RefuseUnknownFields {
+			for _, path := range d.filter.fields.paths {
+				ignoreField(&o, path)
+			}
+		}
+	}
+	if d.counter, err = newCounter(&o, newFormat); err != nil {
+		return nil, err
 	}
 	if d.Format, err = newFormat(o); err != nil {
 		return nil, err
@@ -122,12 +131,15 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 		return op, err
 	case d.filter == nil:
 	case err == nil:
-		op, err = d.filter.apply(op, rows, d.common)
+		op, err = d.filter.apply(op, r, rows, d.common)
 	case bad:
 		op, err = d.filterBadRecord(r, rows, err)
 	}
 	if err == nil && d.filter != nil {
 		d.Format.AsRow().RoundTested(rows)
+	}
+	if err == nil && d.counter != nil {
+		err = d.counter.apply(r, rows)
 	}
 	if err == nil && d.hasher != nil {
 		d.hasher.apply(op, rows, d.common)
@@ -163,7 +175,7 @@ func (d *Decoder) filterBadRecord(r *decode.Record, rows *batch.Builder, bad err
 	// The verdict on one row cannot stand for all rows of a record that only the probe can split.
 	probe, splits := d.filter.probe.(*decode.Batches)
 	if err == nil && op != batch.Delete && op != batch.Truncate && !(splits && probe.Len() > max(d.Len(), 1)) {
-		if op, err = d.filter.apply(op, rows, d.common); err == decode.ErrNoRow || op == batch.Delete {
+		if op, err = d.filter.apply(op, r, rows, d.common); err == decode.ErrNoRow || op == batch.Delete {
 			return op, err
 		}
 	}

@@ -5,7 +5,8 @@
 //  2. The format decodes the row, skipping the columns of dropped fields.
 //  3. Dropped fields are removed from json columns.
 //  4. The filter is evaluated. The times that it tests are rounded only after that.
-//  5. Columns are hashed, and their fields are hidden in all other columns.
+//  5. The columns with merge: count are filled.
+//  6. Columns are hashed, and their fields are hidden in all other columns.
 //
 // Constant columns are handled by package decode, along with the other added columns.
 //

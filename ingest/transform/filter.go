@@ -17,7 +17,8 @@ import (
 // filter evaluates the condition on rows. The package comment has the rules.
 type filter struct {
 	condition *where.Condition
-	table     *schema.Schema
+	table     *schema.Schema // with recordColumn at its end, if there are fields
+	fields    *testedFields  // nil: the condition tests only columns
 	columns   []int          // the columns that the condition uses
 	values    []schema.Value // their values in the current row, by index in the table
 	byKey     bool           // all of them are in the primary key
@@ -31,12 +32,19 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	if rule.Applies(rule.TypedJSON, o.Rules) {
 		semantics = where.TypedJSON
 	}
-	condition, err := semantics.BindLasting(text, "of the connector", o.Schema)
+	condition, table, err := bindWhere(semantics, text, "of the connector", o.Schema)
 	if err != nil {
 		return nil, fmt.Errorf("transform: where: %w", err)
 	}
-	f := &filter{condition: condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns)), byKey: true}
+	f := &filter{condition: condition, table: table, values: make([]schema.Value, len(table.Columns)), byKey: true}
 	for _, id := range condition.Columns() {
+		if id == recordColumn.ID {
+			if f.fields, err = newTestedFields(condition, table, o, newFormat); err != nil {
+				return nil, &decode.SettingError{Setting: "where", Err: err}
+			}
+			f.byKey = false
+			continue
+		}
 		column := f.table.PositionOf(id)
 		if f.table.Columns[column].Name == o.Rescue {
 			return nil, &decode.SettingError{Setting: "where",
@@ -46,6 +54,9 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 		if c.IsWriteTime {
 			return nil, &decode.SettingError{Setting: "where",
 				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", c.Name)}
+		}
+		if slices.Contains(o.Counted, c.Name) {
+			return nil, &decode.SettingError{Setting: "where", Err: fmt.Errorf("column %s is a count: test its field, as in $.name", c.Name)}
 		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 		if condition.TestsNull(id) && isRequired(c) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {
@@ -106,7 +117,7 @@ func (b *blind) Key([]byte) decode.Reason               { return decode.BadKey }
 func (b *blind) Describe([]byte, int) string            { return "" }
 
 // apply evaluates the condition on the last row. On error the row is removed.
-func (f *filter) apply(op batch.Op, rows *batch.Builder, shared *common) (batch.Op, error) {
+func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, shared *common) (_ batch.Op, err error) {
 	if op == batch.Delete && !f.byKey {
 		return op, nil
 	}
@@ -126,6 +137,12 @@ func (f *filter) apply(op batch.Op, rows *batch.Builder, shared *common) (batch.
 				Reason: decode.MissingValue, Column: f.table.Columns[column].Name, Got: "a value that the source did not send",
 				Want: "the value, because where tests it: " + advice,
 			}
+		}
+	}
+	if f.fields != nil {
+		if f.values[len(f.values)-1], err = f.fields.of(r); err != nil {
+			rows.Truncate(rows.Rows() - 1)
+			return 0, err
 		}
 	}
 	if f.condition.Fits(f.table, f.values) {

@@ -32,6 +32,9 @@ func (t Options) HashedPath(o decode.Options, table *schema.Schema, c *where.Con
 // pathInto returns the first path of c that ends at or below a field which its column loses.
 func pathInto(table *schema.Schema, c *where.Condition, lost func(column int) decode.Drops) *where.Path {
 	for _, path := range c.Paths() {
+		if path.IDs[0] == recordColumn.ID { // it is read before anything is removed
+			continue
+		}
 		fields := lost(table.PositionOf(path.IDs[0]))
 		if slices.ContainsFunc(path.RecordNames(table), func(name string) (isLost bool) {
 			fields, isLost = fields.Below(name, nil)

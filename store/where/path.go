@@ -16,7 +16,7 @@ const (
 	wordSyntax = `[\pL\pM\pN_-]+`
 	keySyntax  = `\[(?:'(?:[^']|'')*'|"(?:[^"]|"")*"|` + wordSyntax + `)\]` // a shell may have removed the quotes
 	stepSyntax = `(?:\.` + wordSyntax + `|` + keySyntax + `)`
-	pathSyntax = wordSyntax + stepSyntax + `*`
+	pathSyntax = `(?:\$|` + wordSyntax + `)` + stepSyntax + `*` // in a connector, $ is the record
 )
 
 var (

@@ -124,7 +124,8 @@ func (s *tracking) sections() object {
 		round = object{"every": s.period.every, "time_zone": s.period.zone}
 	}
 	columns := []any{object{"name": "period", "type": s.period.kind, "round": round}, object{"name": "id", "type": "int64"},
-		object{"name": "events", "type": "int64", "default": 0, "merge": "sum"}}
+		object{"name": "events", "type": "int64", "default": 0, "merge": "sum"},
+		object{"name": "pages", "type": "int64", "default": 0, "merge": "count"}}
 	add := func(name, kind string, settings object) {
 		maps.Copy(settings, object{"name": s.nameOf(name), "type": kind, "nullable": true})
 		if s.nameOf(name) != name {
@@ -156,12 +157,13 @@ func (s *tracking) sections() object {
 	if s.ranges {
 		table["range"] = object{"column": "period", "every": "1d", "past": "63d", "ahead": 0} // their weeks began earlier
 	}
-	fields := object{"period": "time", s.nameOf("began"): "seen", "ended": "seen", "entry": "page", "exit": "page"}
+	fields := object{"period": "time", s.nameOf("began"): "seen", "ended": "seen", "entry": "page", "exit": "page",
+		"pages": "page"}
 	if s.renamed {
 		fields["attributes"] = "props"
 	}
 	return object{"tables": []any{table}, "connectors": []any{object{"name": "app", "edition": 2, "topics": []any{"app"}, "table": "events",
-		"write": s.write, "fields": fields, "constants": object{"events": 1}}}}
+		"write": s.write, "fields": fields, "constants": object{"events": 1}, "where": "$.client.bot is null"}}}
 }
 
 // addedColumns lists the optional columns in the order in which the table got them.
@@ -233,7 +235,7 @@ func (s *tracking) apply(op string, given leaves) {
 		delete(s.rows, key)
 		return
 	}
-	row := leaves{"events": 0}
+	row := leaves{"events": 0, "pages": 0}
 	if op == "merge" || op == "update" {
 		maps.Copy(row, stored)
 	}
@@ -242,7 +244,9 @@ func (s *tracking) apply(op string, given leaves) {
 	delete(row, "period")
 	delete(row, "id")
 	if op == "merge" {
-		row["events"] = before["events"].(int) + cmp.Or(given["events"], any(0)).(int)
+		for _, sum := range []string{"events", "pages"} {
+			row[sum] = before[sum].(int) + cmp.Or(given[sum], any(0)).(int)
+		}
 		row["began"], row["entry"] = chooseByTime(before["began"], before["entry"], given["began"], given["entry"], -1)
 		row["ended"], row["exit"] = chooseByTime(before["ended"], before["exit"], given["ended"], given["exit"], +1)
 	}
@@ -275,6 +279,9 @@ func (s *tracking) drawEvent(t *rapid.T) leaves {
 	if !chance(t, 5, "no page") {
 		page := pick[any](t, "page", "/", "/cart", "/paid", nil)
 		row["entry"], row["exit"] = page, page
+		if page != nil {
+			row["pages"] = 1
+		}
 	}
 	if !chance(t, 4, "no props") {
 		row["props"] = pick[any](t, "props", object{"plan": "pro"}, object{"plan": "free", "order": object{"revenue": 5}},
@@ -305,7 +312,11 @@ func (s *tracking) sendRecords(t *rapid.T) {
 			at, _ := time.Parse(time.RFC3339, row["period"].(string))
 			record["time"] = at.UnixMilli()
 		}
-		s.consume(row)
+		if chance(t, 6, "a bot") {
+			record["client"] = object{"bot": true}
+		} else {
+			s.consume(row)
+		}
 		records = append(records, jsonOf(record))
 	}
 	if chance(t, 3, "a wrong clock") { // the first is beyond the default of began, and the second beyond the past of ended

@@ -29,7 +29,7 @@ type layout struct {
 
 // nameOf returns the name of a column's value, or "" if the column reads none.
 func nameOf(o decode.Options, column int) string {
-	o.Unread = nil // an unread column still has a position in the line
+	o.Unread, o.Counted = nil, nil // an unread column still has a position in the line
 	return strings.Join(o.Path(column), ".")
 }
 

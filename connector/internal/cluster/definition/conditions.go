@@ -24,15 +24,19 @@ func checkConditions(current, next *configs.Config, w catalog.Wanted, view *cata
 		if k.Where == "" || table < 0 {
 			continue
 		}
-		condition, err := where.BindLasting(k.Where, k.Table, w.Tables[table].Schema)
+		condition, tested, err := transform.BindWhere(k.Where, k.Table, w.Tables[table].Schema)
 		if err != nil {
 			continue // control.DecodingChecks reports it
 		}
 		path, isNew := []string{"connectors", k.Name, "where"}, !hasCondition(current, k, view)
-		if doubt := doubtOf(condition, w, k.Name, w.Tables[table].Schema); doubt != "" && isNew {
+		if doubt := doubtOf(condition, w, k.Name, tested); doubt != "" && isNew {
 			no = append(no, reject(path, "change the condition", "the condition of connector %s is doubtful: %s", k.Name, doubt))
 		} else if doubt != "" {
 			warnings = append(warnings, fmt.Sprintf("the condition of connector %s is doubtful: %s", k.Name, doubt))
+		}
+		if testsFields := tested != w.Tables[table].Schema; testsFields && !view.Supports(catalog.FeatureUnstoredFields) {
+			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a field without a column, "+
+				"which needs data format %d", k.Name, catalog.FeatureUnstoredFields.Format()))
 		}
 		if isNew && condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
 			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a json value, "+

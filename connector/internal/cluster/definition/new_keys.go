@@ -32,6 +32,7 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 			check(c.By != "", "a column's by", catalog.FeatureColumnRules)
 			check(c.Round.IsSet(), "a column's round", catalog.FeatureColumnRules)
 			check(c.From != "", "a column's from", catalog.FeatureColumnRules)
+			check(c.Counts, "merge: count", catalog.FeatureUnstoredFields)
 			check(c.Past != 0, "a column's past", catalog.FeatureColumnBounds)
 			check(c.Future != 0, "a column's future", catalog.FeatureColumnBounds)
 			check(c.Set != "", "a column's set", catalog.FeatureColumnRules)

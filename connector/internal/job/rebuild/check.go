@@ -14,11 +14,11 @@ import (
 	"nyala/connector/control"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/ingest/transform"
 	"nyala/internal/recordformat"
 	"nyala/internal/translate/envelope"
 	"nyala/store/batch"
 	"nyala/store/schema"
-	"nyala/store/where"
 )
 
 // effect is what a connector's setting does to rows.
@@ -128,13 +128,16 @@ func (f *feed) check(first *feed) {
 	if f.after.Transforms.Where == "" {
 		return
 	}
-	condition, err := where.BindLasting(f.after.Transforms.Where, f.Table.Name, f.after.Schema)
+	condition, _, err := transform.BindWhere(f.after.Transforms.Where, f.Table.Name, f.after.Schema)
 	if err != nil {
 		f.reject(nil, separately, "connector %s: where: %v", f.name, err)
 		return
 	}
 	for _, id := range condition.Columns() {
 		i, old := f.after.Schema.PositionOf(id), f.before.Schema.Columns
+		if i < 0 { // a field of the record
+			continue
+		}
 		c, at := &f.after.Schema.Columns[i], f.before.Schema.PositionOf(f.Command.Sources[i].Column)
 		changes := at >= 0 && (c.Type != old[at].Type && !f.sameNumber(old[at].Type, c.Type) || f.changesRules(i))
 		if f.doubted(i) || changes {
