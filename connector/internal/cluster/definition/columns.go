@@ -132,11 +132,25 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 				warn("gets column %s, which is null in its existing rows until you run nyala apply --rebuild", c.Name)
 			}
 		}
+		for _, name := range widenedFloats(has, t.Following(spec)) {
+			warn("keeps float32 values of %s in its existing files until it is rebuilt, so in a condition on it DuckDB rounds the "+
+				"constant to seven digits, and Trino fails: in SQL, compare %[1]s + 0", name)
+		}
 		if spec.History < t.History && !t.HasHistory(spec.History) {
 			warn("will keep %s of history instead of %s: older versions of rows are deleted permanently", spec.History, t.History)
 		}
 	}
 	return list
+}
+
+// widenedFloats names the columns and fields that change from float32 to float64.
+func widenedFloats(from, to *schema.Schema) (names []string) {
+	for c := range schema.Walk(to.Columns) {
+		if was := from.ByID(c.ID); was != nil && was.Type.Kind == schema.Float32 && c.Type.Kind == schema.Float64 {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }
 
 // exceptRescued completes the warning of a dropped column.

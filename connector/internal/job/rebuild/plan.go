@@ -92,6 +92,10 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 	if c.collides {
 		p.note("of the rows that get the same key, only one with the highest %s is kept", to.VersionColumnName())
 	}
+	if i := to.WriteTimeColumn(); i >= 0 && old.WriteTimeColumn() >= 0 {
+		p.note("the rows keep their write time in column %s, so incremental readers do not see what the rebuild changes: "+
+			"let them read the entire table again", to.Columns[i].Name)
+	}
 	if old.VersionColumn() >= 0 && to.VersionColumn() >= 0 {
 		p.noteForgottenDeletes(c.keepsMarkers(old, to))
 	}

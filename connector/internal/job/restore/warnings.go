@@ -85,6 +85,10 @@ func (p *plan) warnOfLosses(now time.Time, current *configs.Config) {
 			p.warn("the rows of table %s expire %s, so older ones are deleted once it has caught up: pass --retain-all to keep them",
 				t.Name, t.ExpiryText())
 		}
+		if s := t.Newest(); s.WriteTimeColumn() >= 0 && !t.Retired && p.request.As == "" {
+			p.warn("the rows of table %s return with their earlier write times in column %s, so incremental readers do not see "+
+				"what the restore changes: let them read the entire table again", t.Name, s.Columns[s.WriteTimeColumn()].Name)
+		}
 	}
 	for _, e := range p.definition.Exports {
 		if q := p.request; q.As == "" && (q.Table == "" || q.Table == e.Table) {
