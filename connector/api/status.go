@@ -476,6 +476,9 @@ type TableDetail struct {
 	DeletesForgotten int64    `json:"deletes_forgotten,omitempty"`
 	InputWarnings    []string `json:"input_warnings,omitempty"`
 	DirectWrites     string   `json:"direct_writes,omitempty"` // whether it has had any: yes, no or unknown
+	// OtherTables read a topic of this table, and do not follow its direct writes. Only those that the client
+	// may read or write are listed.
+	OtherTables []string `json:"other_tables,omitempty"`
 
 	Cold         *Cold `json:"cold,omitempty"`          // absent if the table has no such setting
 	ColdBytes    int64 `json:"cold_bytes,omitempty"`    // as in Table

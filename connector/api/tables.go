@@ -147,8 +147,11 @@ type Deletion struct {
 	Remaining  []string `json:"remaining,omitempty"`    // what Nyala still stores, and what to do about it
 	OutOfReach []string `json:"out_of_reach,omitempty"` // copies that a purge cannot find or change
 	// UncheckedTables are the copies by a rebuild or restore in which a purge by value has found nothing, but
-	// which may have the rows with other values. OutOfReach has them too, and Complete does not cover them.
+	// which may have the rows with other values. Remaining has them too, or OutOfReach the original of a copy.
 	UncheckedTables []string `json:"unchecked_tables,omitempty"`
+
+	OtherTables []string `json:"other_tables,omitempty"` // that read a topic of this table, and keep their rows
+	Warnings    []string `json:"warnings,omitempty"`
 
 	Done     bool   `json:"done"`
 	Complete bool   `json:"complete"` // done, not a dry run, and nothing is in Remaining

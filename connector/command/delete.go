@@ -120,6 +120,9 @@ func (p *program) delete(ctx context.Context, t *target, table string, f deleteF
 	dry := f.DeleteRequest
 	dry.DryRun = true
 	d, err := p.requestDelete(ctx, client, table, dry)
+	for _, warning := range d.Warnings {
+		fmt.Fprintf(p.stderr, "Warning: %s.\n", warning)
+	}
 	if err == nil && !f.DryRun {
 		fmt.Fprint(p.stderr, deletionText(api.Deletion{Table: d.Table, DryRun: true, Rows: d.Rows, DeadLetters: d.DeadLetters,
 			Tablets: d.Tablets, Letters: d.Letters}, f.Purge))

@@ -56,7 +56,7 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		"merge (update or insert) or delete")
 	f.StringArrayVar(&o.File.Set, "set", nil, "fill a column that the files lack, as `COLUMN=VALUE`; may be repeated")
 	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
-	f.BoolVar(&yes, "yes", false, "skip the confirmations: for a version from --set, and for overwriting counters")
+	f.BoolVar(&yes, "yes", false, "skip the confirmations: for a version from --set, and for overwriting counters or absent columns")
 	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
 	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")
 	f.StringVar(&o.File.TimeZone, "time-zone", "", "time `zone` for times without one, such as UTC or Europe/Berlin")
@@ -80,14 +80,20 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		}
 		o.Table, o.File.RejectThousands = args[0], !*decimalPoint
 		l, err := load.New(c.Context(), o)
-		if err == nil {
-			err = p.confirmOldRows(c.Context(), l, yes)
+		if err != nil {
+			return err
 		}
+		if others := l.Detail.OtherTables; len(others) > 0 {
+			fmt.Fprintf(p.stderr, "Warning: a load does not change the other tables that read the same topic: %s.\n",
+				strings.Join(others, ", "))
+		}
+		clearing := &clearedColumns{confirmed: yes || c.Flags().Changed("op")}
+		err = p.confirmOldRows(c.Context(), l, yes)
 		if err == nil {
-			err = p.confirmOverwrite(c.Context(), l, yes || c.Flags().Changed("op"))
+			err = p.confirmOverwrite(c.Context(), l, clearing.confirmed)
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
-			err = p.loadFile(c.Context(), l, files[i], yes)
+			err = p.loadFile(c.Context(), l, files[i], yes, clearing)
 		}
 		return err
 	}
@@ -136,6 +142,32 @@ func (p *program) confirmOverwrite(ctx context.Context, l *load.Loader, confirme
 	return p.confirm(ctx, "Overwrite them?")
 }
 
+// clearedColumns is what the user knows of the columns that a load's files lack.
+type clearedColumns struct {
+	confirmed bool     // by a flag
+	warned    []string // for earlier files
+}
+
+// confirmClearing warns if an upsert resets columns that its file lacks, once for each column. It asks only on a
+// terminal, so that scripts keep working.
+func (p *program) confirmClearing(ctx context.Context, l *load.Loader, name string, file *io.SectionReader, known *clearedColumns) error {
+	columns := slices.DeleteFunc(l.ClearedColumns(file), func(column string) bool { return slices.Contains(known.warned, column) })
+	if len(columns) == 0 {
+		return nil
+	}
+	known.warned = append(known.warned, columns...)
+	lacked, them := "column "+columns[0], "it"
+	if len(columns) > 1 {
+		lacked, them = "the columns "+strings.Join(columns, ", "), "them"
+	}
+	fmt.Fprintf(p.stderr, "Warning: %s lacks %s, so its upsert resets %s in stored rows, to null or the default. "+
+		"To change only the file's columns, pass --op update, or --op merge if it also has new rows.\n", name, lacked, them)
+	if known.confirmed || l.Dry || !p.isInteractive() {
+		return nil
+	}
+	return p.confirm(ctx, "Replace the entire rows?")
+}
+
 // filesToLoad checks that the files exist, and expands an export's directory to its files.
 func filesToLoad(names []string) (files []string, err error) {
 	for _, name := range names {
@@ -182,17 +214,20 @@ func parquetPattern(folder string) string {
 var asFlags = strings.NewReplacer("ignore_unknown", "--ignore-unknown", "timestamp_unit", "--timestamp-unit", "time_zone", "--time-zone",
 	"use op=merge", "use --op merge")
 
-func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes bool) error {
+func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes bool, clearing *clearedColumns) error {
 	file, size, err := p.openToLoad(name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	l.File.Path = ""
-	if name != "-" {
-		if l.File.Path, err = filepath.Abs(name); err != nil {
-			return err
-		}
+	if name == "-" {
+		name = "standard input"
+	} else if l.File.Path, err = filepath.Abs(name); err != nil {
+		return err
+	}
+	if err := p.confirmClearing(ctx, l, name, io.NewSectionReader(file, 0, size), clearing); err != nil {
+		return err
 	}
 	line := &progressLine{p: p}
 	l.Progress = func(rows, of int64) {
@@ -212,9 +247,6 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes
 	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	line.end()
-	if name == "-" {
-		name = "standard input"
-	}
 	text := plural(r.Rows, "row")
 	row, _ := errors.AsType[*load.RowError](err)
 	switch {
@@ -224,7 +256,8 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes
 	case err != nil && ctx.Err() != nil:
 		return err
 	case l.Versioned && row != nil && row.MissingColumn != "" && row.MissingColumn == l.Detail.VersionColumn:
-		return fmt.Errorf("%s was not loaded: %v; --set %s=0 lets its rows lose against newer ones", name, err, l.Detail.VersionColumn)
+		return fmt.Errorf("%s was not loaded: %v. To correct stored rows, pass --op update. To add old rows that lose against "+
+			"all stored ones, pass --set %s=0", name, err, l.Detail.VersionColumn)
 	case err != nil:
 		return fmt.Errorf("%s was not loaded: %s", name, asFlags.Replace(err.Error()))
 	case r.Rows == 0:

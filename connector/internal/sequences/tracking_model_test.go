@@ -412,7 +412,7 @@ func (s *tracking) deletePlan(t *rapid.T) {
 	}
 	maps.DeleteFunc(s.rows, func(_ trackedKey, row leaves) bool { return row["plan"] == "free" })
 	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil && !s.hasWrongClock // it would erase those of the same keys
-	if purges {
+	if byPath := len(s.steps)%2 == 0; purges && byPath {
 		where = s.nameOf("props") + "." + where
 	}
 	s.step(fmt.Sprint("delete ", where, ", purge: ", purges), func(c *trackedCluster) { c.delete(where, purges) })

@@ -243,6 +243,13 @@ func TestChangedKafkaRestartsTheConnector(t *testing.T) {
 		r.Send(0, idRecords(5, 8)...)
 		r.AwaitRowCount("n1", "events", 8)
 		moveTo("west", "kafka: west, ")
+
+		purge := api.DeleteRequest{Where: []string{"id = 1"}, Purge: true, DryRun: true}
+		d, err := clustertest.RequestDelete(t.Context(), r.AsAdmin("n1", true), "events", purge)
+		got := fmt.Sprint(d.OutOfReach)
+		if !strings.Contains(got, "Kafka: the records in app") || !strings.Contains(got, "west: the records") {
+			t.Errorf("got %s, %v, want a purge to name both Kafka clusters", got, err)
+		}
 	})
 }
 

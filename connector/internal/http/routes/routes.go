@@ -238,8 +238,13 @@ func (s *Routes) getConnectors(w http.ResponseWriter, r *http.Request) error {
 
 func (s *Routes) getTables(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.SharedCluster.Status(r.Context()).Tables), func(t api.Table) bool {
-		return !access.Allows(r.Context(), "read:"+t.Name) && !access.Allows(r.Context(), "write:"+t.Name)
+		return !mayUse(r, t.Name)
 	}))
+}
+
+// mayUse reports whether the client of a request may read or write a table.
+func mayUse(r *http.Request, table string) bool {
+	return access.Allows(r.Context(), "read:"+table) || access.Allows(r.Context(), "write:"+table)
 }
 
 func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
@@ -254,6 +259,7 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	d.DeletesForgotten, d.InputWarnings = int64(u.ForgottenUntil()), u.InputWarnings(0)
 	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
 	d.TimeBounds = timeBounds(s.Definition.At(view).Config.Tables, t)
+	d.OtherTables = slices.DeleteFunc(view.TablesSharingTopics(t.Name), func(name string) bool { return !mayUse(r, name) })
 	reports := func() map[string]api.Local { return s.SharedCluster.Nodes(r.Context()).Said }
 	d.ColdBytes, d.PendingBytes = status.ColdSizes(view, t, catalog.Micros(s.Writer.Now().UnixMicro()), reports)
 	if access.Allows(r.Context(), "read:"+t.Name) {

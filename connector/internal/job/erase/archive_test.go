@@ -132,7 +132,7 @@ func TestArchiveFollowsARebuildAndARestore(t *testing.T) {
 		_, err := c.Submit("n1", rebuild)
 		c.Must(err)
 		c.AwaitRebuild("n1")
-		wantDeleted(c, "events", purging("email = 'eve'"), 0, 0, "former archive in /lake/events")
+		wantDeleted(c, "events", purging("email = 'eve'"), 0, 0, "table events_before_3", "former archive in /lake/events")
 
 		c.BackUp(clustertest.Vault)
 		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events", nil, nil))
@@ -140,7 +140,7 @@ func TestArchiveFollowsARebuildAndARestore(t *testing.T) {
 		c.Restore(api.RestoreRequest{Table: "events"})
 		c.WantWarning("n1", "held for the archive in /lake/new/events")
 		release(c)
-		wantDeleted(c, "events", purging("email = 'eve'"), 0, 0, "former archive in /lake/new/events")
+		wantDeleted(c, "events", purging("email = 'eve'"), 0, 0, "table events_before_3", "former archive in /lake/new/events")
 	})
 }
 

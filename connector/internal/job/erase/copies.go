@@ -45,13 +45,17 @@ func (r *run) listTable(ctx context.Context, view *catalog.Snapshot, t *catalog.
 		if moreKeys {
 			keys += ", and others"
 		}
-		r.remains(mayHave+"drop it, or purge it by their keys (%s), and only then repeat the command, which cannot find these keys again",
-			t.Name, keys)
+		r.remains(mayHave+"drop it, and repeat the command. To keep it, purge both tables by these keys, which a repeated command "+
+			"cannot find again (%s)", t.Name, keys)
 	case r.copyMayStore(ctx, view, t):
 		r.remains(mayHave+"purge or drop it, and repeat the command", t.Name)
 	case r.byValue(r.selected.rows):
-		r.outOfReach("table %s, a copy by a rebuild or restore, if its version of a row has other values: drop it, or purge it by key",
-			t.Name)
+		if isOriginal := t.Lineage == "" && !t.Retired; isOriginal { // nobody should drop it for the sake of its copy
+			r.outOfReach("table %s, of which this one is a copy, if its version of a row has other values", t.Name)
+		} else {
+			r.remains(mayHave+"a version with other values cannot be found there, so drop it, and repeat the command. "+
+				"To keep it, purge both tables by key", t.Name)
+		}
 		r.update(func(d *api.Deletion) { d.UncheckedTables = append(d.UncheckedTables, t.Name) })
 	}
 }

@@ -307,7 +307,8 @@ func TestPurgeListsWhatRemains(t *testing.T) {
 		repair()
 		wantDeleted(c, "events_before_2", q, 1, 0)
 		q.Contains = []string{ann}
-		d := wantDeleted(c, "events", q, 0, 1)
+		d := wantDeleted(c, "events", q, 0, 1, "events_before_2")
+		c.DropNow("n1", "events_before_2")
 		for _, want := range []string{"1 dead letter with binary data", "/vault", time.Now().AddDate(0, 0, 15).Format(time.DateOnly)} {
 			if !strings.Contains(fmt.Sprint(d.OutOfReach), want) {
 				t.Errorf("got %q, want %q", d.OutOfReach, want)

@@ -111,3 +111,41 @@ func TestPurgeByAPathFindsARescuedLeaf(t *testing.T) {
 		wantInExport(c, "id", "1", "2", "3")
 	})
 }
+
+func TestPurgeByAPromotedColumnLeavesNoBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPeople(t, 1)
+		defer c.StopAll()
+		with := func(daysAgo, id int, account any, text string) string {
+			return strings.Replace(person(daysAgo, id, "bob", text), `"extra":{`, fmt.Sprintf(`"extra":{"account":%v,`, account), 1)
+		}
+
+		// These rows, and their archive, are from before the column.
+		c.ProduceValues(with(5, 11, 42, street), with(0, 12, `"42"`, street), with(5, 1, 420, ""), with(0, 2, `"n/a"`, ""))
+		c.AwaitDecided("n1", 4)
+		exportNow(c)
+		c.Apply(edited(c, "    primary_key", "      - {name: account, type: int64, nullable: true, from: extra.account}\n    primary_key"))
+		c.ProduceValues(with(0, 13, `"42"`, street), with(0, 3, 7, ""), `{"extra":{"account":"42"},"text":"`+street+`"}`)
+		c.AwaitDecided("n1", 7)
+
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"account is null"}, DryRun: true}, 1, 0)
+		wantDeleted(c, "events", purging("account = 42"), 3, 1)
+		wantErased(c, "n1", "lake")
+		c.WantColumn("events", "id", "1", "2", "3")
+		wantInExport(c, "id", "1", "2", "3")
+	})
+}
+
+func TestPurgeByAPromotedColumnFindsItsRescuedParent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPlainPeople(t, "table: events\n", "table: events\n    rescue: extra\n")
+		defer c.StopAll()
+		c.ProduceValues(withFields(0, 11, `"home":{"street":%q}`, street), withFields(0, 1, `"home":{"street":"other"}`))
+		c.AwaitDecided("n1", 2)
+		c.Apply(edited(c, "    primary_key", "      - {name: home, type: json, nullable: true}\n"+
+			"      - {name: street, type: string, nullable: true, from: home.street}\n    primary_key"))
+		wantDeleted(c, "events", purging("street = '"+street+"'"), 1, 0)
+		wantErased(c, "n1")
+		c.WantColumn("events", "id", "1")
+	})
+}

@@ -38,6 +38,7 @@ var holders = []holder{
 	{"the caches of the nodes", (*run).clearCaches, notDry},
 	{"rescued values that match only by text", (*run).listTextMatches, ofRows},
 	{"columns for other spellings of a field", (*run).listSpellings, ofRows},
+	{"JSON values of another type", (*run).listOtherJSONTypes, ofRows},
 	{"the error of a rebuild", (*run).listRebuildError, notDry},
 	{"Kafka, backups and other copies outside the cluster", (*run).listCopies, 0},
 }

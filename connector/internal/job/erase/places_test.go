@@ -114,8 +114,8 @@ func TestPurgeLeavesNoTrace(t *testing.T) {
 
 		wantDeleted(c.Cluster, "events", purgingTexts, 3, 2, "table events_before_2", "table copy")
 		wantDeleted(c.Cluster, "events_before_2", purging(isErased), 2, 0)
-		wantDeleted(c.Cluster, "copy", purgingTexts, 2, 1)
-		wantDeleted(c.Cluster, "events", purging(isErased), 0, 0)
+		wantDeleted(c.Cluster, "copy", purgingTexts, 2, 1, "table events_before_2")
+		wantDeleted(c.Cluster, "events", purging(isErased), 0, 0, "table events_before_2", "table copy")
 		if found := c.serving(ann, street, future); found != nil {
 			t.Errorf("purged values are served at %q", found)
 		}

@@ -79,6 +79,7 @@ func TestPurgeByValueRemovesVersionsThatNoLongerMatch(t *testing.T) {
 						deleteFirst(c)
 					}
 				})
+				var remaining []string
 				switch how {
 				case "beside a match":
 					produceAndFlush(c, person(0, 2, zoe, ""))
@@ -88,11 +89,12 @@ func TestPurgeByValueRemovesVersionsThatNoLongerMatch(t *testing.T) {
 				case "in an old table":
 					c.BeginRebuild("history: 1m", "history: 1m", "buckets: 1", "buckets: 2")
 					c.AwaitRebuild("n1")
+					remaining = []string{"table events_before_2"}
 				case "in a dropped range":
 					retain(c, "2d")
 					c.AwaitThat("the range is dropped", func() bool { return len(c.EventsTable().Dropped) > 0 })
 				}
-				wantDeleted(c, "events", purging(isErased), matches, 0)
+				wantDeleted(c, "events", purging(isErased), matches, 0, remaining...)
 				wantErased(c, "n1")
 			})
 		})
@@ -151,17 +153,17 @@ func TestPurgeFindsRowsInAnOldTableByKey(t *testing.T) {
 		produceAndFlush(c, person(0, 1, ann, ""))
 		d := wantDeleted(c, "events", purging(isErased), 1, 0, "table events_before_2")
 		keys := d.Remaining[0][strings.Index(d.Remaining[0], "(")+1 : strings.LastIndex(d.Remaining[0], ")")]
-		if again := wantDeleted(c, "events", purging(isErased), 0, 0); fmt.Sprint(again.UncheckedTables) != "[events_before_2]" {
+		again := wantDeleted(c, "events", purging(isErased), 0, 0, "table events_before_2")
+		if fmt.Sprint(again.UncheckedTables) != "[events_before_2]" {
 			t.Errorf("got the unchecked tables %q, want the old table", again.UncheckedTables)
 		}
 		wantDeleted(c, "events_before_2", purging(keys), 1, 0)
 		if byKey := wantDeleted(c, "events", purging(keys), 0, 0); byKey.UncheckedTables != nil {
 			t.Errorf("got the unchecked tables %q after a purge by key", byKey.UncheckedTables)
 		}
-		d = wantDeleted(c, "events", purging(isErased), 0, 0)
-		if !strings.Contains(fmt.Sprint(d.OutOfReach), "table events_before_2") {
-			t.Errorf("got %q, want the old table", d.OutOfReach)
-		}
 		wantErased(c, "n1")
+		wantDeleted(c, "events", purging(isErased), 0, 0, "so drop it, and repeat the command")
+		c.DropNow("n1", "events_before_2")
+		wantDeleted(c, "events", purging(isErased), 0, 0)
 	})
 }

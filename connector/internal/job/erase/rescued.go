@@ -26,6 +26,7 @@ type rescueMatcher struct {
 	plan                   *query.Plan
 	cells                  []int // the positions of the rescue columns
 	readers                []rescueReader
+	promoted               promotions
 	contains, values, long search
 	unevaluated            *textMatches
 	mu                     sync.Mutex // for the converters
@@ -41,22 +42,37 @@ type rescueReader struct {
 	converter   *rescued.Converter
 }
 
-// selectRows is selectFrom for the rows of the request. In a purge it includes those with rescued values.
+// selectRows is selectFrom for the rows of the request. It includes those that lack the value of a promoted
+// column, and in a purge those with rescued values.
 func (r *run) selectRows(view *catalog.Snapshot, table string, contains search) (*selection, error) {
 	s, err := r.selectFrom(view, table, r.Where, nil)
-	if err != nil || !r.Purge {
-		return s, err
+	if err != nil {
+		return nil, err
 	}
 	m := &rescueMatcher{table: s.table, plan: s.plan, contains: contains, unevaluated: &r.unevaluated}
-	m.values, m.long = searchesOf(s.plan)
-	m.learn(settingsOf(view, s.table))
-	if m.cells == nil || m.readers == nil && contains == nil {
+	if m.promoted, err = promotionsOf(s.plan); err != nil {
+		return nil, err
+	}
+	if r.Purge {
+		m.values, m.long = searchesOf(s.plan)
+		m.learn(settingsOf(view, s.table))
+	}
+
+	// The tablets cannot decide such rows, so they return all of them.
+	var undecided []string
+	include := func(columns []int, op rowset.Op) {
+		for _, i := range columns {
+			undecided = append(undecided, where.Text(&rowset.Predicate{Column: s.plan.Schema.Columns[i].ID, Op: op}, s.plan.Schema))
+		}
+	}
+	include(m.promoted.unfilled(s.plan.Schema), rowset.IsNull)
+	if m.readers != nil || contains != nil {
+		include(m.cells, rowset.IsNotNull)
+	}
+	if undecided == nil {
 		return s, nil
 	}
-	wider := "(" + strings.Join(r.Where, ") and (") + ")"
-	for _, cell := range m.cells {
-		wider += " or " + where.Text(&rowset.Predicate{Column: s.plan.Schema.Columns[cell].ID, Op: rowset.IsNotNull}, s.plan.Schema)
-	}
+	wider := "(" + strings.Join(r.Where, ") and (") + ") or " + strings.Join(undecided, " or ")
 	if s, err = r.selectFrom(view, table, []string{wider}, m.matches); err == nil {
 		s.requested, s.fits = m.plan, m.fits
 	}
@@ -73,7 +89,7 @@ func (m *rescueMatcher) learn(all []connectorSettings) {
 		}
 	}
 	for _, id := range m.plan.Condition().Columns() {
-		column := s.PositionOf(id)
+		column := m.promoted.parentOf(s.PositionOf(id))
 		for _, k := range all {
 			k.Schema = s
 			reader := rescueReader{column: column, path: k.RescuedPath(column), ignoresCase: k.IgnoresCase(),
@@ -92,18 +108,15 @@ func (m *rescueMatcher) learn(all []connectorSettings) {
 }
 
 func (m *rescueMatcher) matches(b *batch.Batch, row int) bool {
-	values := make([]schema.Value, len(m.plan.Schema.Columns))
-	for i, c := range m.plan.Schema.Columns {
-		values[i] = b.Column(c.ID).Value(row)
-	}
-	return m.fits(values)
+	return m.fits(valuesOf(m.plan.Schema, b, row))
 }
 
 // fits reports whether a row is selected. It may change the row.
 func (m *rescueMatcher) fits(row []schema.Value) bool {
 	condition, s := m.plan.Condition(), m.plan.Schema
-	if condition.Fits(s, row) {
-		return true
+	m.promoted.fill(row)
+	if fits := condition.Fits(s, row); fits || m.cells == nil {
+		return fits
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -126,11 +139,12 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 		}
 		unread, open[r.column] = append(unread, rest...), open[r.column] || rest != nil
 	}
+	m.promoted.fill(row)
 	if condition.Fits(s, row) || recordOf(nil, all...).has(m.contains) {
 		return true
 	}
 	unread = recordOf(nil, unread...)
-	possible := condition.MayFit(s, row, func(column int) bool { return !open[column] })
+	possible := condition.MayFit(s, row, func(column int) bool { return !open[m.promoted.parentOf(column)] })
 	switch {
 	case possible && unread.has(m.long):
 		m.unevaluated.add(keyText(s, row), true)

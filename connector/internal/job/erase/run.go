@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/dustin/go-humanize/english"
 	"golang.org/x/sync/errgroup"
@@ -30,13 +31,14 @@ var errReplaced = errors.New("the table was rebuilt, renamed or dropped meanwhil
 type run struct {
 	*Server
 	*request
-	selected    selections
-	progress    job.Progress
-	connectors  []configs.Connector // of the active definition
-	logs        sync.Map            // by connector: a function that lists its partitions once
-	unevaluated textMatches
-	inCopies    []catalog.TabletID // whose remnants are being purged; set by listTables
-	mu          struct {
+	selected       selections
+	progress       job.Progress
+	connectors     []configs.Connector // of the active definition
+	logs           sync.Map            // by connector: a function that lists its partitions once
+	unevaluated    textMatches
+	inCopies       []catalog.TabletID // whose remnants are being purged; set by listTables
+	versionIsAhead atomic.Bool        // a selected row has a version in the future
+	mu             struct {
 		sync.Mutex
 		report   api.Deletion
 		holding  []uint64        // the tablets that had selected rows
@@ -126,6 +128,7 @@ func (r *run) attempt(ctx context.Context) error {
 	if err := r.checkTable(ctx); err != nil {
 		return err
 	}
+	r.addWarnings()
 	if r.Purge {
 		return r.purge(ctx)
 	}

@@ -38,7 +38,7 @@ type selection struct {
 	plan  *query.Plan                        // its columns include the key
 	test  func(b *batch.Batch, row int) bool // applies after the plan's conditions; nil accepts all
 	// requested has the request's conditions, and fits selects a row by its values. plan and test may
-	// read more rows to find rescued values.
+	// read more rows to find rescued values, and those that lack a promoted column.
 	requested *query.Plan
 	fits      func([]schema.Value) bool
 	before    int64        // unless 0, rows that were written after this time stay
@@ -107,19 +107,13 @@ func (q *request) checkConditions(view *catalog.Snapshot) error {
 	if err != nil {
 		return nil
 	}
-	computed, unfilled := plan.Tests((*schema.Column).IsComputed), plan.Tests((*schema.Column).IsUnfilled)
+	writeTime := plan.Tests(func(c *schema.Column) bool { return c.IsWriteTime })
 	switch {
 	case plan.Doubt() != nil:
 		return web.BadRequest("%v", plan.Doubt())
-	case q.Purge && computed != nil && computed.IsWriteTime:
+	case q.Purge && writeTime != nil:
 		return web.BadRequest("a purge cannot test column %s, because dead letters have no write time: "+
-			"test the values that it should erase, or only delete the rows", computed.Name)
-	case q.Purge && computed != nil:
-		return web.BadRequest("a purge cannot test column %s, which rescued values, older exports and old tables may lack: test %s instead",
-			computed.Name, computed.From)
-	case unfilled != nil:
-		return web.BadRequest("column %s is null in the rows from before it was added, so the condition could select the wrong rows: "+
-			"test %s instead, or first run nyala apply --rebuild", unfilled.Name, unfilled.From)
+			"test the values that it should erase, or only delete the rows", writeTime.Name)
 	case q.Purge && plan.Condition().NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON): // other nodes purge the exports
 		return web.Errorf(http.StatusConflict, "not_ready", "a purge that tests a json value needs data format %d: "+
 			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())
@@ -186,7 +180,7 @@ func (r *run) checkRemovedPaths(view *catalog.Snapshot, t *catalog.Table, h *has
 	return nil
 }
 
-// selectFrom reads all columns if there is a test, and otherwise the key.
+// selectFrom reads all columns if there is a test, and otherwise the key and a version that is a time.
 func (q *request) selectFrom(view *catalog.Snapshot, table string, conditions []string,
 	test func(*batch.Batch, int) bool) (*selection, error) {
 	t, ok := view.Table(table)
@@ -196,6 +190,9 @@ func (q *request) selectFrom(view *catalog.Snapshot, table string, conditions []
 	read := query.Request{Where: conditions, Now: q.Now}
 	for i := 0; test == nil && i < len(t.Schema.Key); i++ {
 		read.Columns = append(read.Columns, t.Schema.Columns[t.Schema.Key[i]].Name)
+	}
+	if c := timeVersion(t.Schema); c != nil && test == nil {
+		read.Columns = append(read.Columns, c.Name)
 	}
 	plan, err := query.Bind(table, t.Schema, read)
 	if err != nil {
@@ -223,12 +220,9 @@ func replayMatches(of *selection, entry []byte) (matches, known bool) {
 	if err != nil || w.Batch.Column(s.Columns[s.Key[0]].ID) == nil {
 		return false, false
 	}
-	b, values := rowset.Fill(&w.Batch, s.Columns), make([]schema.Value, len(s.Columns))
+	b := rowset.Fill(&w.Batch, s.Columns)
 	for row := range b.Rows {
-		for i := range values {
-			values[i] = b.Columns[i].Value(row)
-		}
-		matches = matches || of.fits(values)
+		matches = matches || of.fits(valuesOf(s, b, row))
 	}
 	return matches, !slices.ContainsFunc(droppedWithSameName(of.requested), func(d schema.Former) bool {
 		return w.Batch.Column(d.ID) != nil || len(of.requested.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
@@ -245,6 +239,15 @@ func writes(view *catalog.Snapshot, s offsets.Source, table string) bool {
 
 func cell(s *schema.Schema, b *batch.Batch, column string, row int) schema.Value {
 	return b.Column(s.Columns[s.Position(column)].ID).Value(row)
+}
+
+// valuesOf returns a row of a batch that has all columns.
+func valuesOf(s *schema.Schema, b *batch.Batch, row int) []schema.Value {
+	values := make([]schema.Value, len(s.Columns))
+	for i := range s.Columns {
+		values[i] = b.Column(s.Columns[i].ID).Value(row)
+	}
+	return values
 }
 
 func keyOf(s *schema.Schema, b *batch.Batch, row int) (key []byte) {

@@ -79,6 +79,7 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 	err := d.each(ctx, d.selection, d.id, d.at, false, func(b *batch.Batch, row int) error {
 		found, d.holds = found+1, true
 		d.noteKey(b, row)
+		d.noteVersion(b, row)
 		return d.add(ctx, b, row)
 	})
 	if err == nil {

@@ -5,6 +5,7 @@ package erase
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,28 +42,59 @@ func (r *run) listRebuildError(context.Context) error {
 	return nil
 }
 
+// listTopics lists the topics that have fed the table, each under the Kafka cluster that a definition has
+// named for it.
+func (r *run) listTopics(view *catalog.Snapshot) {
+	defined := slices.Clone(r.connectors)
+	for _, revision := range view.Definition.Revisions {
+		if d, err := configs.ParseStoredDefinition(revision.Text); err == nil { // only recent ones have their text
+			defined = append(defined, d.Connectors...)
+		}
+	}
+	topics := map[string][]string{} // by the noun for a Kafka cluster
+	for _, known := range view.Connectors {
+		if known.Table != r.Table && r.selected.rows != nil {
+			continue
+		}
+		var placed []string
+		for _, k := range defined {
+			if k.Name == known.Name {
+				noun, read := kafkaname.Noun(k.Kafka), topicsRead(k, known)
+				topics[noun], placed = slices.Concat(topics[noun], read, strings.Fields(k.DeadLetterTopic)), append(placed, read...)
+			}
+		}
+
+		// A move may be older than those revisions, or have changed only the brokers in the nodes' files.
+		former := slices.DeleteFunc(slices.Clone(known.Topics), func(topic string) bool { return slices.Contains(placed, topic) })
+		for _, topic := range known.Known {
+			if topic.Moved {
+				former = append(former, topic.Name)
+			}
+		}
+		noun := "any Kafka cluster that connector " + known.Name + " read earlier"
+		topics[noun] = former
+	}
+	for _, noun := range slices.Sorted(maps.Keys(topics)) {
+		if names := slices.Compact(slices.Sorted(slices.Values(topics[noun]))); len(names) > 0 {
+			r.outOfReach("%s: the records in %s; a seek or a recovery can read them again", noun, strings.Join(names, ", "))
+		}
+	}
+}
+
+// topicsRead returns the topics that a definition of a connector lists, or matches among those that it has read.
+func topicsRead(k configs.Connector, known *catalog.Connector) []string {
+	pattern, err := regexp.Compile(k.TopicsRegex)
+	if k.TopicsRegex == "" || err != nil {
+		return k.Topics
+	}
+	return slices.DeleteFunc(slices.Clone(known.Topics), func(topic string) bool { return !pattern.MatchString(topic) })
+}
+
 // listCopies lists the copies outside the cluster.
 func (r *run) listCopies(context.Context) error {
 	view, config := r.System.Catalog.Snapshot(), r.Definition.Now().Config
 	var former []string
-	topics, kafkaOf := map[string][]string{}, map[string]string{}
-	for _, k := range r.connectors {
-		kafkaOf[k.Name] = k.Kafka
-		if k.Table == r.Table || r.selected.rows == nil {
-			topics[k.Kafka] = slices.Concat(topics[k.Kafka], k.Topics, strings.Fields(k.DeadLetterTopic))
-		}
-	}
-	for _, k := range view.Connectors {
-		if k.Table == r.Table || r.selected.rows == nil {
-			topics[kafkaOf[k.Name]] = append(topics[kafkaOf[k.Name]], k.Topics...)
-		}
-	}
-	for _, kafka := range slices.Sorted(maps.Keys(topics)) {
-		if names := slices.Compact(slices.Sorted(slices.Values(topics[kafka]))); len(names) > 0 {
-			r.outOfReach("%s: the records in %s; a seek or a recovery can read them again",
-				kafkaname.Noun(kafka), strings.Join(names, ", "))
-		}
-	}
+	r.listTopics(view)
 	for _, b := range config.Backups {
 		r.outOfReach("the backups in %s: those of this cluster up to now are deleted by about %s, if later ones succeed", b.To,
 			time.UnixMicro(int64(r.Clocks.Times().Now)).Add(b.Keep+b.Every).UTC().Format(time.RFC3339))

@@ -25,7 +25,7 @@ func inPlace(rebuilding edited, edits ...string) api.ApplyRequest {
 	return req
 }
 
-// wantUnfilled checks whether reads of the column plan warn, and deletes by it are rejected.
+// wantUnfilled checks whether reads of the column plan warn, and conditional writes by it are rejected.
 func wantUnfilled(c *clustertest.Cluster, want bool) {
 	c.T.Helper()
 	for _, query := range []string{"where=plan=8", "columns=plan", "group_by=plan&aggregate=count", "aggregate=max(plan)"} {
@@ -34,9 +34,9 @@ func wantUnfilled(c *clustertest.Cluster, want bool) {
 			c.T.Errorf("%s: got the warning %q, want one: %t", query, got, want)
 		}
 	}
-	_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", api.DeleteRequest{Where: []string{"plan = 8"}})
-	if (err != nil) != want || want && !strings.Contains(err.Error(), "test p.plan instead") {
-		c.T.Errorf("a delete: got %v, want a rejection: %t", err, want)
+	q := api.DeleteRequest{Where: []string{"plan = 7"}, DryRun: true}
+	if d, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", q); err != nil || d.Rows != 1 {
+		c.T.Errorf("a delete: got %d rows, %v, want the row with that property", d.Rows, err)
 	}
 	n := clustertest.OneNode{Cluster: c}
 	if want {
@@ -110,17 +110,15 @@ func TestDirectWriteCannotContradictAPromotedColumn(t *testing.T) {
 
 // A dead letter is decoded with a placeholder for its write time, and a value that does not fit a struct is
 // rescued under the path of the source.
-func TestPurgeCannotTestAComputedColumn(t *testing.T) {
+func TestPurgeCannotTestTheWriteTime(t *testing.T) {
 	table := strings.Replace(propertiesTable, "}], primary", "}, {name: w, type: timestamp, set: write_time"+withPlan, 1)
 	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, _ edited) {
 		c.Send(0, `{"id":1,"p":{"plan":"pro"}}`)
 		c.AwaitDeadLetters("n1", 1)
-		for where, want := range map[string]string{"w < '1999-01-01'": "have no write time", "plan = 7": "test p.plan instead"} {
-			purge := api.DeleteRequest{Where: []string{where}, Purge: true}
-			_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", purge)
-			if !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%s: got %v, want %s", where, err, want)
-			}
+		purge := api.DeleteRequest{Where: []string{"w < '1999-01-01'"}, Purge: true}
+		_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", purge)
+		if !strings.Contains(fmt.Sprint(err), "have no write time") {
+			t.Errorf("got %v, want a rejection", err)
 		}
 		c.AwaitDeadLetters("n1", 1)
 	})
@@ -149,6 +147,22 @@ func TestComputedColumnsAreRenamedWithoutAField(t *testing.T) {
 		c.Send(0, `{"id":1,"p":{"plan":7}}`)
 		c.AwaitDecided("n1", 1)
 		c.WantEvents("n1", []string{"1|7"}, "id", "tier")
+	})
+}
+
+func TestPlansWarnTheReadersOfATable(t *testing.T) {
+	const table = "columns: [{name: id, type: int64}, {name: price, type: float32}, {name: w, type: timestamp, set: write_time}], " +
+		"primary_key: [id]"
+	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+		if plan := c.Apply(inPlace(rebuilding, "float32", "float64")); !strings.Contains(fmt.Sprint(plan.Warnings), "compare price + 0") {
+			t.Errorf("got the warnings %q", plan.Warnings)
+		}
+		c.BackUp(clustertest.Vault)
+		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events", nil, nil))
+		time.Sleep(5 * time.Second)
+		if got := c.Restore(api.RestoreRequest{Table: "events"}); !strings.Contains(got, "in column w, so incremental readers") {
+			t.Errorf("got the warnings %q", got)
+		}
 	})
 }
 
@@ -200,7 +214,10 @@ func TestWriteTimesRiseAcrossARebuildWithWrongClocks(t *testing.T) {
 		before, err := c.Table("n1", "events", "written_at")
 		c.Must(err)
 		c.SetClocks(0)
-		submit(c, rebuilding("[id]", "[id], hash: {buckets: 8}"))
+		plan := submit(c, rebuilding("[id]", "[id], hash: {buckets: 8}"))
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "in column written_at, so incremental readers") {
+			t.Errorf("got the warnings %q", plan.Warnings)
+		}
 		c.AwaitRebuild("n1")
 		c.WantEvents("n1", before, "written_at")
 		var want []string

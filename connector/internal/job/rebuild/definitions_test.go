@@ -21,6 +21,7 @@ func withDefinition(t *testing.T, nodes int, table, connector string, test func(
 		head, _, _ := strings.Cut(clustertest.Config, "tables:")
 		text := "tables: [{name: events, " + table + "}]\nconnectors: [{name: app, topics: [app], table: events, " + connector + "}]"
 		c := clustertest.NewOf(t, nodes, nodes, 1, head+text, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.AllowVault()
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitRevision(1)
