@@ -64,7 +64,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 	m.hint = max(m.hint, int(base)+max(n, t.rowsAhead(n, bytes)))
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
-	if p.UnlessDeleted != nil || t.needsDeletedVersions(p) {
+	if p.UnlessDeleted != nil || p.UnlessWritten != nil || t.needsDeletedVersions(p) {
 		m.buildIndex() // a traceSearch must not build it after allNew is decided
 	}
 	allNew := !byCell && m.counters.add(&p.Batch, int(base)+n)
@@ -84,6 +84,9 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 		return r, err
 	}
 	if err := t.rejectRevivals(p, keys); err != nil {
+		return r, err
+	}
+	if err := t.rejectOverwrites(p, keys); err != nil {
 		return r, err
 	}
 	if p.Clauses != nil {

@@ -99,6 +99,9 @@ type Deletes struct {
 	// Versions has, for each key without a row, the version below which records are ignored anyway. It is
 	// empty without a version column, and with cell versions.
 	Versions []batch.Version `json:"versions,omitempty"`
+	// Written has, for each key, the time at which its row was last written, or 0 if it has no row. A node
+	// of data format 9 leaves it empty.
+	Written []Timestamp `json:"written,omitempty"`
 }
 
 // Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
@@ -129,6 +132,7 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 			return Deletes{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
 		}
 		out.Until = append(out.Until, until)
+		out.Written = append(out.Written, trace.written)
 	}
 	return out, nil
 }
@@ -149,6 +153,29 @@ func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
 			return err
 		}
 		if until >= since {
+			t.scratch.verdicts.reject(i, 0)
+		}
+	}
+	return nil
+}
+
+// rejectOverwrites rejects the rows that batch.Write.UnlessWritten keeps out.
+func (t *Tablet) rejectOverwrites(p *batch.Parsed, keys *batch.Keys) error {
+	search := traceSearch{Tablet: t, after: endOfTime} // only live rows matter
+	for i, since := range p.UnlessWritten {
+		if since == 0 || t.scratch.isDuplicate(p, i) {
+			continue
+		}
+
+		var trace deleteTrace
+		err := t.untilRead(func() error {
+			trace = search.inMemory(keys.At(i))
+			return search.onDisk(keys.At(i), &trace)
+		})
+		if err != nil {
+			return err
+		}
+		if trace.written >= since {
 			t.scratch.verdicts.reject(i, 0)
 		}
 	}

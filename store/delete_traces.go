@@ -26,7 +26,8 @@ type traceSearch struct {
 
 // deleteTrace is the result for one key. Its times are 0 if nothing was found.
 type deleteTrace struct {
-	alive      bool          // the key has a live row, and the other fields are meaningless
+	alive      bool          // the key has a live row, and the fields after written are meaningless
+	written    Timestamp     // when that row was written
 	marked     Timestamp     // its newest marker
 	marker     batch.Version // the highest of its markers, in a table without cell versions
 	rowDeleted Timestamp     // when the newest row that readers could see was deleted
@@ -171,6 +172,7 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 	}
 	if deleted := m.deletions.at(row1 - 1); deleted == 0 {
 		trace.alive = true
+		trace.written = m.insertTime(row1 - 1)
 	} else if deleted > max(s.after, trace.rowDeleted) {
 		trace.rowDeleted, trace.inMemory = deleted, m.cell(row1-1)
 	}
@@ -187,6 +189,7 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 			switch {
 			case deleted == 0:
 				trace.alive = true
+				trace.written = inserted
 			case deleted <= s.after:
 				return
 			case deleted == inserted:

@@ -33,7 +33,8 @@
 //	12  1  operation of all rows: 0 upsert, 1 insert, 2 delete, 3 update, 4 truncate, 5 merge, 6 remember;
 //	       or 255: one byte a row. A truncation has no rows, or one with the columns of its Scope
 //	13  1  1: rows have origins (segment and offset); 2: they have none, and segments carry their sources' progress; 0: neither
-//	14  1  flags: 1 rows have clauses (data format 8); 2 an Expiry, 4 UnlessDeleted (data format 9)
+//	14  1  flags: 1 rows have clauses (data format 8); 2 an Expiry, 4 UnlessDeleted (data format 9);
+//	       8 UnlessWritten (data format 10)
 //	15  1  zero
 //	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero,
 //	       4 name length, name, zeros to 8 bytes
@@ -42,6 +43,7 @@
 //	 .     if rows have clauses: 8 count; each: 4 row, 4 returning, 4 and 4 lengths, condition, table, zeros to 8 bytes
 //	 .     with an Expiry: 4 column id, 4 whether the rows are late; then 8 bytes a row, its bound
 //	 .     with UnlessDeleted: 8 bytes a row
+//	 .     with UnlessWritten: 8 bytes a row
 //	 .     column directory, 32 bytes a column:
 //	         4 column id, 1 kind, 1 precision, 1 scale, 1 form (0 dense, 1 sparse, 2 dictionary, 3 prefix),
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,

@@ -24,8 +24,9 @@ type Parsed struct {
 	Delta    []uint32 // per row, nil without origins
 	Clauses  []Clause
 	Expiry   Expiry
-	// UnlessDeleted is that of the Write.
+	// UnlessDeleted and UnlessWritten are those of the Write.
 	UnlessDeleted []int64
+	UnlessWritten []int64
 
 	op  byte
 	ops []Op

@@ -1,6 +1,6 @@
 package batch
 
-// The times of a Write's rows, by which a tablet decides about expired and deleted rows.
+// The times of a Write's rows, by which a tablet decides about expired, deleted and newer rows.
 
 import (
 	"encoding/binary"
@@ -24,10 +24,11 @@ type Expiry struct {
 // NothingExpired is the bound of a row whose time is unknown or doubtful.
 const NothingExpired int64 = math.MinInt64
 
-// The flags of an entry with an Expiry, and with Write.UnlessDeleted.
+// The flags of an entry with an Expiry, with Write.UnlessDeleted, and with Write.UnlessWritten.
 const (
 	hasExpiry        = 2
 	hasUnlessDeleted = 4
+	hasUnlessWritten = 8
 )
 
 func (w *Write) timeFlags() (flags byte) {
@@ -37,11 +38,14 @@ func (w *Write) timeFlags() (flags byte) {
 	if len(w.UnlessDeleted) > 0 {
 		flags |= hasUnlessDeleted
 	}
+	if len(w.UnlessWritten) > 0 {
+		flags |= hasUnlessWritten
+	}
 	return flags
 }
 
 func (w *Write) timesBytes() int {
-	n := 8 * len(w.UnlessDeleted)
+	n := 8 * (len(w.UnlessDeleted) + len(w.UnlessWritten))
 	if len(w.Expiry.Bounds) > 0 {
 		n += 8 + 8*len(w.Expiry.Bounds)
 	}
@@ -58,7 +62,8 @@ func (w *Write) appendTimes(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint32(dst, late)
 		dst = append(dst, BytesOf(e.Bounds)...)
 	}
-	return append(dst, BytesOf(w.UnlessDeleted)...)
+	dst = append(dst, BytesOf(w.UnlessDeleted)...)
+	return append(dst, BytesOf(w.UnlessWritten)...)
 }
 
 // times parses the output of appendTimes.
@@ -78,6 +83,13 @@ func (c *cursor) times(p *Parsed, flags byte, rows int) error {
 			return err
 		}
 		p.UnlessDeleted = View[int64](b, rows)
+	}
+	if flags&hasUnlessWritten != 0 {
+		b, err := c.take(8 * rows)
+		if err != nil {
+			return err
+		}
+		p.UnlessWritten = View[int64](b, rows)
 	}
 	return nil
 }

@@ -64,6 +64,9 @@ type Write struct {
 	// UnlessDeleted is empty, or has a time for each row. Unless that is 0, the row is rejected if its key
 	// may have been deleted at or after that time. It needs data format 9, and origins.
 	UnlessDeleted []int64
+	// UnlessWritten is like UnlessDeleted, but rejects the row if its key has a row that was written at or
+	// after that time. It needs data format 10.
+	UnlessWritten []int64
 
 	gathering gathering // scratch
 }
