@@ -3,7 +3,6 @@ package configs
 // Parsing of a connector: its topics, policies, field paths and added columns.
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -79,6 +78,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkKafka()
 	c.checkTranslated()
 	c.checkDeadLetterTopic()
+	c.checkStartOffsets()
 	c.readFields()
 	c.checkDebezium()
 	c.readAdd()
@@ -185,19 +185,6 @@ func (c *connectorSettings) readTableName(known tables) {
 		}
 		c.Report(found.At, c.Object("table"), yamldoc.Problem{Message: "there is no table " + yamldoc.Quote(found.Value), Hint: hint})
 	}
-}
-
-func parseStartFrom(v yamldoc.Value) (StartFrom, error) {
-	if v.Text == string(StartEarliest) || v.Text == string(StartLatest) {
-		return StartFrom{At: StartPosition(v.Text)}, nil
-	}
-	want := "earliest, latest or a time in RFC 3339 such as 2026-01-31T12:00:00Z"
-	p := yamldoc.Got(v, want)
-	if at, err := parseTime(v, want); err == nil {
-		return StartFrom{At: StartAtTime, Time: at}, nil
-	}
-	p.Hint = cmp.Or(yamldoc.Suggest(v.Text, []string{string(StartEarliest), string(StartLatest)}), withoutZone(v.Text))
-	return StartFrom{}, p
 }
 
 func (c *connectorSettings) checkDeadLetterTopic() {

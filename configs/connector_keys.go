@@ -4,7 +4,6 @@ package configs
 
 import (
 	"slices"
-	"time"
 
 	"nyala/configs/internal/yamldoc"
 	"nyala/internal/recordformat"
@@ -75,7 +74,7 @@ func (k *Connector) keySpecs() []keySpec {
 		defaultKey("write", &k.Write, defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges, WriteMerge)),
 		defaultKey("timestamp_unit", &k.TimestampUnit, k.Format.defaultUnit(), choice(timestampUnits...)),
 		defaultKey("time_zone", &k.TimeZone, "", parseZone),
-		defaultKey("start_from", &k.StartFrom, StartFrom{At: defaultStartPosition}, parseStartFrom),
+		k.StartFrom.keySpec(),
 		defaultKey("on_offset_out_of_range", &k.OnOffsetOutOfRange, defaultOnOffsetOutOfRange, choice(OutOfRangeFail, OutOfRangeSkip)),
 		defaultKey("on_bad_record", &k.OnBadRecord, defaultOnBadRecord, choice(BadRecordDeadLetter, BadRecordFail)),
 		defaultKey("on_unknown_field", &k.OnUnknownField, defaultOnUnknownField,
@@ -158,30 +157,6 @@ const (
 )
 
 var timestampUnits = []TimestampUnit{Seconds, Milliseconds, Microseconds, Nanoseconds}
-
-// StartFrom is the starting position of a source that has neither a checkpoint nor a commit.
-type StartFrom struct {
-	At   StartPosition
-	Time time.Time // UTC; only with StartAtTime
-}
-
-// StartPosition is the kind of a StartFrom.
-type StartPosition string
-
-// The starting positions. In the file, StartAtTime is written as an RFC 3339 time.
-const (
-	StartEarliest StartPosition = "earliest"
-	StartLatest   StartPosition = "latest"
-	StartAtTime   StartPosition = "time"
-)
-
-// String returns the position as it is written in the file.
-func (s StartFrom) String() string {
-	if s.At == StartAtTime {
-		return s.Time.UTC().Format(time.RFC3339Nano)
-	}
-	return string(s.At)
-}
 
 // OnOffsetOutOfRange determines what happens when Kafka no longer has the offset to resume from.
 type OnOffsetOutOfRange string
