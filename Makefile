@@ -379,7 +379,7 @@ pairs: ## each pair of features in both orders; make test-long runs one
 .PHONY: sequences
 SEQUENCES ?= 1000
 sequences: ## random settings and operations against a model; prints a shrunk failure; SEQUENCES=1000 FROM=1
-	GOGC=300 $(GOTEST) -tags invariants -cpu 1 -count 1 -timeout 0 -v -run '^Test(Sequences|Lifetimes|Tracking)$$' \
+	GOGC=300 $(GOTEST) -tags invariants -cpu 1 -count 1 -timeout 0 -v -run '^Test(Sequences|Lifetimes|Tracking|Repairs)$$' \
 		./connector/internal/sequences -sequences $(SEQUENCES) -rapid.seed $(FROM) -rapid.shrinktime 3m -rapid.nofailfile $(ARGS)
 
 test-mistakes: ## the mutations that are detected quickly

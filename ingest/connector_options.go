@@ -53,12 +53,16 @@ type SASL struct {
 	Password  string
 }
 
-// Start is where a topic's partitions start when it is first read, unless the group has a commit.
+// Start is where a topic's partitions start when it is first read, unless another program has
+// committed offsets in the group.
 // Partitions that are added later start at their first offset.
 type Start struct {
 	Latest bool // after the last record
 	// at the first record with this timestamp or a later one; zero: earliest, or Latest
 	Time time.Time
+	// Offsets is empty, or a list such as "orders:0:6, orders:1:9". A listed partition starts at its offset
+	// even if the group has a commit, and any other one at its first record.
+	Offsets string
 }
 
 // OutOfRange is the policy for a next offset that the log no longer has.

@@ -37,7 +37,7 @@ const (
 	ClaimSeen                         // the tablet had already applied it
 	ClaimSent
 	ClaimOverflowed // its tablet has rejected it, now or earlier
-	ClaimDeleted    // the same, because of Claim.UnlessDeleted
+	ClaimDeleted    // the same, because of Claim.UnlessDeleted or UnlessWritten
 )
 
 // Send writes claims to their table, and returns the outcome of each.
@@ -70,7 +70,7 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 			for _, r := range s.rows {
 				i := c.records[r]
 				note(r, ClaimSeen)
-				if k := &claims[i]; k.UnlessDeleted != 0 { // only the response says whether it was rejected
+				if k := &claims[i]; k.UnlessDeleted != 0 || k.UnlessWritten != 0 { // only the response says whether it was rejected
 					next[k.Source] = min(next[k.Source], k.Sequence)
 				}
 				if claims[i].Sequence >= next[claims[i].Source] {
@@ -88,26 +88,39 @@ type ClaimedKey struct {
 	Claim   int // its position in the list
 	Key     []byte
 	Version batch.Version
+	Op      batch.Op
 }
 
-// KeysByTablet returns the keys that claims write, without those that they delete. It creates no range, and
-// omits the keys that have none.
+// KeysByTablet is like AllKeysByTablet, but omits the keys that the claims delete.
 func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
+	byTablet, err := w.AllKeysByTablet(ctx, table, claims)
+	for tablet, keys := range byTablet {
+		byTablet[tablet] = slices.DeleteFunc(keys, func(k ClaimedKey) bool { return k.Op == batch.Delete })
+		if len(byTablet[tablet]) == 0 {
+			delete(byTablet, tablet)
+		}
+	}
+	return byTablet, err
+}
+
+// AllKeysByTablet returns the keys that claims write or delete. It creates no range, and omits the keys that
+// have none.
+func (w *ClaimWriter) AllKeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
 	l, err := w.Router.Layout(table)
 	if err != nil {
 		return nil, err
 	}
 	c := &chunk{decoded: newDecoded(l.Schema, len(claims)), schema: l.Schema}
+	var ops []batch.Op // per row
 	for i := range claims {
 		p, err := batch.ParseWrite(alignedCopy(claims[i].Row))
 		if err != nil {
 			return nil, err
 		}
 		for row, op := range ClaimOps(p, claims[i].Op) {
-			if op != batch.Delete {
-				appendKey(c.rows, l.Schema, &p.Batch, row)
-				c.records = append(c.records, int32(i))
-			}
+			appendKey(c.rows, l.Schema, &p.Batch, row)
+			c.records = append(c.records, int32(i))
+			ops = append(ops, op)
 		}
 	}
 	c.seal()
@@ -118,7 +131,7 @@ func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []C
 	keys.Append(&c.view, 0, c.view.Rows)
 	for _, s := range c.slots {
 		for _, row := range s.rows {
-			key := ClaimedKey{Claim: int(c.records[row]), Key: keys.At(int(row))}
+			key := ClaimedKey{Claim: int(c.records[row]), Key: keys.At(int(row)), Op: ops[row]}
 			if position := l.Schema.VersionColumn(); position >= 0 {
 				key.Version = c.view.Columns[position].Version(int(row))
 			}
@@ -188,10 +201,14 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 			assert.That(after > segments[i].Next, "ingest: claims of %s are not in order: %d after %d", source, after-1, segments[i].Next-1)
 			segments[i].Next = after
 		}
+		guarded := slices.ContainsFunc(rows[:n], func(r uint32) bool { return claimOf(r).UnlessWritten != 0 })
 		answer, err := w.answerOf(ctx, tablet, c, rows[:n], func(e *batch.Write, r uint32) {
 			i := of[claimOf(r).Source]
 			e.Segments, e.Segment = segments, append(e.Segment, uint16(i))
 			e.Delta = append(e.Delta, uint32(claimOf(r).Sequence-segments[i].First))
+			if guarded {
+				e.UnlessWritten = append(e.UnlessWritten, claimOf(r).unlessWrittenByOthers())
+			}
 		})
 		if err != nil {
 			return err
@@ -200,11 +217,14 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 			note(r, ClaimSent)
 		}
 		for _, r := range rows[:n] {
-			why, rejected := answer.Report.Rejection(of[claimOf(r).Source], claimOf(r).Sequence)
-			if rejected && why.Column == 0 {
+			k := claimOf(r)
+			switch why, rejected := answer.Report.Rejection(of[k.Source], k.Sequence); {
+			case rejected && why.Column == 0:
 				note(r, ClaimDeleted)
-			} else if rejected {
+			case rejected:
 				note(r, ClaimOverflowed)
+			case k.Replayed != nil && answer.Seen == 0: // a duplicate was written at an unknown time
+				*k.Replayed = answer.Timestamp
 			}
 		}
 		for _, g := range segments {
@@ -213,6 +233,15 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 		rows = rows[n:]
 	}
 	return nil
+}
+
+// unlessWrittenByOthers returns Claim.UnlessWritten, raised above the writer's own last write of the key. That
+// write has passed the same check, so its row has nothing newer.
+func (k *Claim) unlessWrittenByOthers() int64 {
+	if k.UnlessWritten == 0 || k.Replayed == nil {
+		return k.UnlessWritten
+	}
+	return max(k.UnlessWritten, *k.Replayed+1)
 }
 
 // Put writes claims to their table, and returns the positions of those whose range the table

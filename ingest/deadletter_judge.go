@@ -200,6 +200,11 @@ type Claim struct {
 	Row      []byte
 	// UnlessDeleted is 0, or as in batch.Write. The claim must then have only one row.
 	UnlessDeleted int64
+	// UnlessWritten is 0, or as in batch.Write. The claim must then have only one row.
+	UnlessWritten int64
+	// Replayed may be set together with UnlessWritten, and is shared by the claims of one key. The
+	// ClaimWriter stores in it when it has last written that key. That write then keeps no claim out.
+	Replayed *int64
 }
 
 // ErrClaim is returned for a claim that does not fit its table.

@@ -54,7 +54,7 @@ type candidate struct {
 	mark    offsets.Mark // of its checkpoint
 	stop    failure      // why it must not be read; its text is empty if it may
 
-	ignoredCommit int64   // offset of a commit that is ignored because another cluster wrote it
+	ignoredCommit int64   // offset of a commit that is ignored because Nyala wrote it for other rows
 	committer     Cluster // the cluster that wrote ignoredCommit; an empty ID means none
 }
 
@@ -135,10 +135,11 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	return committed, nil
 }
 
-// candidate decides whether a source without a checkpoint can use the group's commit. A commit is
-// ignored if it is for another topic with the same name, or if another Nyala cluster wrote it,
-// because the rows are then in that cluster. A cluster with this name but another id is a previous
-// incarnation of this one, whose data are lost.
+// candidate decides whether a source without a checkpoint can use the group's commit. Only another
+// program's commit can be used, such as that of a sink which the connector replaces. A connector keeps its
+// own progress in checkpoints, so a commit of Nyala describes the rows of another connector, table or
+// cluster. A cluster with this name but another id is a previous incarnation of this one, whose data are
+// lost.
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
 	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition},
 		commit: commit}
@@ -147,7 +148,10 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	s.mu.Lock()
 	made := parseCommit(s.mu.commits[at])
 	s.mu.Unlock()
-	if commit.Offset < 0 || made.topic == "" {
+	if c.isNew && s.options.Start.Offsets != "" {
+		c.commit.Offset = -1
+	}
+	if c.commit.Offset < 0 || made.topic == "" {
 		return c
 	}
 	switch {
@@ -157,6 +161,9 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 		return c
+	case c.isNew && s.options.Run == 0:
+		c.ignoredCommit, c.committer = commit.Offset, made.cluster
+		c.commit.Offset = -1
 	case made.cluster.ID == "" && s.options.Life == 0:
 		c.commit.Epoch = -1 // release 0.1.0 also committed epochs from before a gap
 	case made.cluster.ID != s.options.committer().ID:
@@ -181,15 +188,15 @@ func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	if len(which) == 0 {
 		return
 	}
-	whose := "another Nyala cluster, " + by.Name
+	whose, lacks := "another Nyala cluster, "+by.Name, "this cluster does not have the rows"
 	if id, _, _ := strings.Cut(by.ID, "."); id == s.options.Cluster.ID {
-		whose = "a connector of this name that was dropped with its table"
+		whose, lacks = "another connector of this cluster, or one that was dropped with its table", "they do not describe this one's rows"
 	} else if by.Name == s.options.Cluster.Name {
 		whose = "a previous incarnation of this cluster"
 	}
-	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and this cluster does not have the rows: "+
+	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and %s: "+
 		"reading starts at `start_from`: %s",
-		s.options.Group, whose, by.ID, abridged(which, ", "))
+		s.options.Group, whose, by.ID, lacks, abridged(which, ", "))
 	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text, time.Now().Add(ignoredShown)})
 }
 

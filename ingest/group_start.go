@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/startoffsets"
 	"nyala/offsets"
 )
 
-// findStarts sets where each candidate starts if it has no checkpoint: at the group's commit;
+// findStarts sets where each candidate starts if it has no checkpoint: at another program's commit;
 // otherwise at start_from, if its topic is read for the first time; otherwise at its first offset.
 //
 // On a first read it also returns the topic's other partitions, whose checkpoints must be created
@@ -64,7 +65,7 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 }
 
 // skips reports whether start_from may skip records.
-func (s Start) skips() bool { return s.Latest || !s.Time.IsZero() }
+func (s Start) skips() bool { return s.Latest || !s.Time.IsZero() || s.Offsets != "" }
 
 // findFirstReads moves the starts of the topics that are read for the first time to start_from, and
 // returns those of their partitions that are not candidates.
@@ -125,6 +126,9 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 // the first open transaction starts. The end of the log may be inside a transaction, and the table
 // would get only its second half.
 func (s Start) list(ctx context.Context, admin *kadm.Client, topic string) (kadm.ListedOffsets, error) {
+	if s.Offsets != "" {
+		return s.listOffsets(ctx, admin, topic)
+	}
 	stable, err := admin.ListCommittedOffsets(ctx, topic)
 	if err != nil || s.Latest {
 		return stable, err
@@ -134,6 +138,19 @@ func (s Start) list(ctx context.Context, admin *kadm.Client, topic string) (kadm
 		// No record is that recent, so use the end of the log.
 		if end, ok := stable.Lookup(topic, p); ok && l.Err == nil && l.Timestamp < 0 {
 			listed[topic][p] = end
+		}
+	}
+	return listed, err
+}
+
+// listOffsets is list for Start.Offsets. An offset that the log does not have is returned as it is, so that
+// the owner reports it like any such checkpoint.
+func (s Start) listOffsets(ctx context.Context, admin *kadm.Client, topic string) (kadm.ListedOffsets, error) {
+	listed, err := admin.ListStartOffsets(ctx, topic)
+	for _, p := range startoffsets.Split(s.Offsets) {
+		if l, ok := listed.Lookup(p.Topic, p.Partition); ok {
+			l.Offset = p.Offset
+			listed[topic][p.Partition] = l
 		}
 	}
 	return listed, err
@@ -163,7 +180,8 @@ func (c *Connector) appeared(topic string) bool {
 func (s *session) noteTopics(ctx context.Context) {
 	noted := map[string]bool{}
 	for _, o := range s.all() {
-		if noted[o.topic] {
+		// An owner without a checkpoint has stopped at a copy, and reads nothing.
+		if _, begun := s.options.Checkpoint(o.source); noted[o.topic] || !begun {
 			continue
 		}
 		noted[o.topic] = true

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/offsets"
 )
@@ -88,6 +89,35 @@ func (l *Logs) Commit(ctx context.Context, p Log) (int64, error) {
 		return commit.At, nil
 	}
 	return -1, nil
+}
+
+// FirstOffset returns where the connector would start in a partition of a topic that it has never read, and
+// whether the commit of another program decides that.
+func (l *Logs) FirstOffset(ctx context.Context, p Log) (next int64, byCommit bool, _ error) {
+	commit, err := l.Commit(ctx, p)
+	if err != nil {
+		return 0, false, err
+	}
+	found, _ := l.commits.Lookup(p.Topic, p.Source.Partition)
+	if commit >= 0 && parseCommit(found.Metadata).topic == "" && l.options.Start.Offsets == "" {
+		return commit, true, nil
+	}
+	next, err = l.At(ctx, p, l.options.Start)
+	return next, false, err
+}
+
+// Records returns up to a number of the first data records in a log's range, in the form that a Judge takes.
+func (l *Logs) Records(ctx context.Context, p Log, most int) (list []DeadLetter, err error) {
+	err = l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+		for _, r := range records {
+			if !r.Attrs.IsControl() && len(list) < most {
+				list = append(list, DeadLetter{Topic: p.Topic, TopicID: p.Source.Topic, Partition: r.Partition, Offset: r.Offset,
+					Timestamp: r.Timestamp.UnixMicro(), Key: r.Key, Value: r.Value, Headers: headersJSON(r.Headers)})
+			}
+		}
+		return len(list) == 0 // one fetch, so that large records are bounded too
+	})
+	return list, err
 }
 
 // TombstonesKept returns the delete.retention.ms of those topics that are compacted.

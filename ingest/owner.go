@@ -44,6 +44,8 @@ type owner struct {
 	position int64 // next offset to decode
 	lanes    map[uint64]*lane
 	versions *SettingsVersions // pinned for its first record
+	// mayBeCopy is set if the checkpoint has no stored record, and reset by stopsAsNewCopy.
+	mayBeCopy bool
 
 	dateAfter time.Time // when its backlog may be dated again; owned by the survey
 
@@ -113,6 +115,7 @@ func newOwner(s *session, topic string, at Checkpoint, committed int64) *owner {
 	o.mu.tracker = offsets.NewTracker(start)
 	o.mu.position, o.mu.nextFromKafka, o.mu.checkpoint = start, start, start
 	o.mu.committed, o.mu.high = committed, -1
+	o.mayBeCopy = at.Mark.Tail.Empty()
 	o.mu.tails, o.mu.epoch = []chunkTail{{start, at.Mark.Tail}}, at.Mark.Epoch
 	o.mu.state = Running
 	return o

@@ -85,7 +85,7 @@ func (w *worker) process(records []*kgo.Record) {
 		if w.stopsAtCut(at) {
 			break
 		}
-		if w.stopsForCopy() || !w.admits(records[0]) || w.stopsAtLateCopy(records[0]) {
+		if w.stopsForCopy() || !w.admits(records[0]) || w.stopsAtLateCopy(records[0]) || w.stopsAsNewCopy() {
 			break
 		}
 		if err := w.recallLetters(at); err != nil {

@@ -54,12 +54,14 @@ type Divergence struct {
 	Exact  bool // leader epochs show it; otherwise it is estimated from timestamps
 }
 
-// Original is a partition that a connector of the table has read.
+// Original is a partition that a connector of the table has read, or is about to read.
 type Original struct {
 	Source  offsets.Source
 	Topic   string
-	Tail    offsets.Tail // of its checkpoint; never empty
+	Tail    offsets.Tail // of its checkpoint; empty only if Kafka is set
 	Counted bool         // the table has a sum, so it must not read a copy even beside the original
+	// Kafka is set if the partition is Counted, and is still being read. It is that connector's cluster.
+	Kafka *Kafka
 }
 
 func (o *Options) keepsPositions() bool { return o.Positions != nil && o.Positions.Kept() }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -203,68 +202,4 @@ func (w *worker) stopsAtLateCopy(r *kgo.Record) bool {
 
 func (w *worker) mayBeStored(r *kgo.Record) bool {
 	return w.storedUntil != math.MinInt64 && !r.Attrs.IsControl() && r.Timestamp.UnixMilli() <= w.storedUntil
-}
-
-// findCopies sets the stop of each candidate whose topic has records that the table got from another
-// topic. Reading it would store them again. It examines only the sources that are about to start.
-func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
-	o := s.options
-	if !o.keepsPositions() {
-		return nil
-	}
-	remedy := "run nyala connector seek " + o.Name + " --to mirror"
-	stops := map[offsets.TopicID]codes.Reason{}
-	for id, known := range o.knownTopics() {
-		if known.Moved {
-			stops[id] = codes.Reasonf(codes.TopicCopied, "the connector has left topic %s for a copy, and has read on there: "+
-				"to continue after the stored records, %s", known.Name, remedy)
-		}
-	}
-	for _, c := range slices.Concat(lists...) {
-		if !c.isNew || stops[c.source.Topic].Text != "" {
-			continue
-		}
-		original, found, err := s.originalOf(ctx, c)
-		switch {
-		case err != nil:
-			return fmt.Errorf("ingest: cannot check whether topic %s is a copy of one that was already read: %w", c.topic, err)
-		case found && original.Source.Connector == o.Name:
-			stops[c.source.Topic] = codes.Reasonf(codes.TopicCopied, "topic %s has records that were already read from topic %s with "+
-				"the id %s: to continue right after them, %s", c.topic, original.Topic, original.Source.Topic, remedy)
-		case found:
-			stops[c.source.Topic] = codes.Reasonf(codes.TopicCopied, "topic %s has records that connector %s has already counted from "+
-				"topic %s: remove this connector, point that one at the copy, and run nyala connector seek %[2]s --to mirror",
-				c.topic, original.Source.Connector, original.Topic)
-		}
-	}
-	for _, list := range lists {
-		for i := range list {
-			list[i].stop.Reason = stops[list[i].source.Topic]
-		}
-	}
-	return nil
-}
-
-// originalOf returns the partition whose stored records a candidate would read again.
-func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, found bool, _ error) {
-	reader := newLogReader(s.client)
-	for _, original := range s.options.Positions.Originals(c.topic, c.source) {
-		if !original.Counted && s.options.selects(original.Topic) {
-			if ids, _ := s.topicIDs(ctx, original.Topic); ids[original.Topic] == original.Source.Topic {
-				continue
-			}
-		}
-		in, err := reader.bounds(ctx, c.topic, c.partition)
-		if err != nil {
-			return original, false, err
-		}
-		match, err := reader.find(ctx, Log{c.source, c.topic, in}, original.Tail)
-		if err != nil {
-			return original, false, err
-		}
-		if len(match.Ends) > 0 && c.start <= match.Ends[len(match.Ends)-1] {
-			return original, true, nil
-		}
-	}
-	return Original{}, false, nil
 }

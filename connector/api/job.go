@@ -61,6 +61,9 @@ type Replay struct {
 	// have forgotten. Warnings has the reasons. Each is reported before its first row is written.
 	MayUndoDeletes int64    `json:"may_undo_deletes,omitempty"`
 	Warnings       []string `json:"warnings,omitempty"`
+
+	// Remedies say, in the last report, what to do about the dead letters whose rows are newer.
+	Remedies []string `json:"remedies,omitempty"`
 }
 
 // ReplayRefusal counts the dead letters that are still rejected, by stage and code. Reason is an

@@ -159,6 +159,9 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 	if c.view().Supports(featureDistinctSettings) {
 		next.Versions = withoutRepeat(next.Versions)
 	}
+	if c.view().Supports(FeatureOldRecords) {
+		next.Former = old.formerAfterChange(c.now)
+	}
 	next.Coming, next.Cutting, next.Unread, next.Carried = nil, false, nil, nil
 	return &next
 }

@@ -129,6 +129,10 @@ const FeatureColumnBounds Feature = "bounds of the times in any column"
 // FeatureUnstoredFields: a connector may count or test a field whose values no column stores.
 const FeatureUnstoredFields Feature = "merge: count, and conditions on fields"
 
+// FeatureOldRecords: a tablet keeps a dead letter from replacing a newer row, a connector remembers its
+// former settings, and start_from may list offsets.
+const FeatureOldRecords Feature = "guards against old records, and start_from with offsets"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -212,6 +216,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureProbes:          10,
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,
+	FeatureOldRecords:      10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -315,6 +315,9 @@ type Connector struct {
 	// alike during a rolling restart.
 	Versions []SettingsVersion `json:"decisions"`
 	Coming   *ComingSettings   `json:"change,omitempty"` // the pending version, or nil
+	// Former are the settings that it had before the active ones, oldest first. They are recorded from format
+	// 10 on (former_settings.go).
+	Former []FormerSettings `json:"former,omitempty"`
 	// Reread are the checkpoints from before a recovery, sorted by source. Records below them were
 	// already processed once, and are being read again.
 	Reread []Position `json:"reread,omitempty"`

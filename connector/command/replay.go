@@ -27,6 +27,7 @@ type replayFlags struct {
 	limit            int64
 	dry, asJSON      bool
 	yes, keepDeleted bool
+	overwrite        bool
 }
 
 func (p *program) replayCommand() *cobra.Command {
@@ -41,9 +42,9 @@ to the table and marked as replayed. The others are left unchanged and counted b
 Each dead letter is replayed only once, even if the command is interrupted or repeated. The next
 replay finishes an interrupted one.
 
-A replayed record counts as the newest version of its key. With write: upsert, it replaces any row
-that was written since. With write: insert, an existing row is kept. In a table with a
-version_column, the higher version wins.
+A dead letter is left if its row was written after its record was produced, because it could undo
+a later update. --overwrite applies it anyway. That check is not needed, and not made, if a
+version_column decides, if the record only feeds counters, or with write: insert.
 
 A dead letter that is older than a delete which its table has forgotten can bring the row back. The
 command warns of such dead letters, and on a terminal asks first. --keep-deleted leaves them out.`,
@@ -63,6 +64,7 @@ command warns of such dead letters, and on a terminal asks first. --keep-deleted
 	s.Int64Var(&f.limit, "limit", 0, "read at most this `number` of dead letters; 0 means all")
 	s.BoolVar(&f.dry, "dry-run", false, "print the outcome for each dead letter without writing")
 	s.BoolVar(&f.keepDeleted, "keep-deleted", false, "leave out the dead letters that could bring a deleted row back")
+	s.BoolVar(&f.overwrite, "overwrite", false, "also apply the dead letters whose rows were written after their records")
 	s.BoolVar(&f.yes, "yes", false, "skip the confirmation on a terminal")
 	s.BoolVar(&f.asJSON, "json", false, "print the result as JSON")
 	c.MarkFlagsMutuallyExclusive("offset", "from")
@@ -119,6 +121,9 @@ func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 	}
 	if f.keepDeleted {
 		q.Set("keep_deleted", "true")
+	}
+	if f.overwrite {
+		q.Set("overwrite", "true")
 	}
 	if f.dry {
 		q.Set("dry_run", "true")
@@ -220,7 +225,13 @@ func (p *program) printReplay(r api.Replay) error {
 	for _, f := range r.Refused {
 		g.add(count(f.Letters), f.Connector, f.Stage, f.Reason)
 	}
-	return g.write(p.stdout)
+	if err := g.write(p.stdout); err != nil {
+		return err
+	}
+	for _, remedy := range r.Remedies {
+		fmt.Fprintf(p.stderr, "\n%s\n", remedy)
+	}
+	return nil
 }
 
 // sampleRows is the number of dead letters that a dry run prints. More would crowd out the summary.

@@ -25,7 +25,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
 	healthGuards(), totalGuards(), verdictGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
-	rereadGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
+	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
 	gatewayGuards(), duckDBGuards(), coldGuards(), lakeGuards())
 
 // guardRules returns the mutations of the guards.

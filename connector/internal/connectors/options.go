@@ -13,6 +13,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/position"
 	"nyala/ingest"
 	"nyala/ingest/decode"
@@ -54,7 +55,7 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
 		Life:    incarnation, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
 		Instance: s.Self.ID, Table: c.Table, Start: ingest.Start{Latest: c.StartFrom.At == configs.StartLatest,
-			Time: c.StartFrom.Time},
+			Time: c.StartFrom.Time, Offsets: c.StartFrom.Offsets},
 		Unread:           s.unread(c),
 		DeadLetterTopic:  c.DeadLetterTopic,
 		SettingsVersions: (&settingsVersions{catalog: s.Catalog, connector: c.Name, incarnation: incarnation, rules: s.Rules}).get,
@@ -81,7 +82,7 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 	o.Mirrors, o.Awaited = sources, sources.awaited
 	o.Lookout, o.Reaches = s.groupWatcher(c.Kafka), s.Raft.Connected
 	o.Positions = position.Record{System: s.System, Reader: s.Reader, Connector: c.Name, Incarnation: incarnation,
-		KafkaName: c.Kafka}
+		KafkaName: c.Kafka, KafkaOf: s.kafkaOf}
 	o.BrokerFailed = s.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, s.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
@@ -93,6 +94,19 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 		o.BadRecords = ingest.BadRecordFail
 	}
 	return o, nil
+}
+
+// kafkaOf implements position.Record.KafkaOf.
+func (s *Set) kafkaOf(connector, topic string) *ingest.Kafka {
+	for _, k := range s.Definition.Connectors() {
+		if k.Name != connector || !definition.ReadsTopic(k, topic) {
+			continue
+		}
+		if kafka, err := s.Kafka(k.Kafka); err == nil {
+			return &kafka
+		}
+	}
+	return nil
 }
 
 // OptionsInRun implements verify.Server.InRun.

@@ -23,6 +23,7 @@ import (
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
+	"nyala/connector/internal/cluster/reread"
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
@@ -63,8 +64,9 @@ type Host struct {
 	Tablets  *store.Manager
 	Cold     *coldstore.Client // the destinations of cold ranges
 	Space    *diskspace.Monitor
-	Reader   *read.Reader   // reads from any tablet of the cluster
-	Router   *router.Router // writes to any tablet of the cluster
+	Reader   *read.Reader    // reads from any tablet of the cluster
+	Router   *router.Router  // writes to any tablet of the cluster
+	Rereads  *reread.Checker // says what reading records again would do to a table
 
 	// OptionsOf returns the options with which a connector reads and decodes its records.
 	OptionsOf func(configs.Connector) (ingest.Options, error)

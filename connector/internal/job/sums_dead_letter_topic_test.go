@@ -7,6 +7,7 @@ import (
 
 	"nyala/connector/internal/clustertest"
 	replays "nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 )
 
 const (
@@ -69,7 +70,14 @@ func TestReplayRejectsDeadLettersThatAConnectorReads(t *testing.T) {
 		wantRejected()
 		c.Apply(c.edited(appWithTopic+readerOfTopic, lenient))
 		wantRejected()
+		printed := remedytest.Try(c.Cluster, "status").String() + remedytest.Nyala(c.Cluster, "dead-letters", "replay").String()
 		wantPlanWarning(c, c.edited(appWithTopic+readerOfTopic, strictApp).Text, "delete those dead letters")
+
+		r := remedytest.Follow(c.Cluster, printed, "replay only that connector's dead letters, and delete these",
+			"so replay only those that it rejects too")
+		r.Nyala("dead-letters", "replay", "--connector", r.Value(`because connector (\w+)`))
+		r.Nyala("dead-letters", "delete", "--connector", "app")
+		r.WantRows("events", "n", "103")
 	}, strictApp, appWithTopic+readerOfTopic)
 }
 

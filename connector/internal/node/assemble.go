@@ -18,6 +18,7 @@ import (
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/probe"
+	"nyala/connector/internal/cluster/reread"
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/feature"
@@ -102,8 +103,12 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 		Raft: n.Raft, File: func() *configs.Config { return n.Definition.Now().File.Config },
 		Public: n.ExportPlaces(), Private: n.BackupPlaces(),
 	}
+	n.Rereads = &reread.Checker{
+		Tablets: reread.Tablets{Reader: n.Reader, Replicas: n.Replicas}, System: n.System, OptionsOf: n.OptionsOf, Rules: n.rules(),
+	}
 	n.Changes = &definition.Server{
-		Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.Logger, OptionsOf: n.OptionsOf,
+		Rereads: n.Rereads,
+		Keeper:  n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.Logger, OptionsOf: n.OptionsOf,
 		CheckCopy: rebuild.Planner{Kafkas: n.Connectors.Kafka}.Check, Prober: prober, Kafkas: n.Connectors.Kafka,
 	}
 }

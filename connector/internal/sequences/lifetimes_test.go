@@ -193,7 +193,7 @@ func (c *timedCluster) act(action string, id int) {
 		deleteWhere(schema.DeadLettersTable, "connector = 'app'")
 	case "replay", "replay --keep-deleted":
 		c.Apply(clustertest.Replacing(c.of.definition("ignore")))
-		_, err := c.ReplayOn("n1", replay.Request{KeepDeleted: action != "replay"})
+		_, err := c.ReplayOn("n1", replay.Request{KeepDeleted: action != "replay", Overwrite: true})
 		check(err)
 		c.Apply(clustertest.Replacing(c.of.definition("dead_letter")))
 	}

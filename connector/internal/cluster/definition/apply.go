@@ -225,6 +225,11 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		if len(no) > 0 { // only a valid definition may make nodes connect to a destination
 			return no
 		}
+		startWarnings, startRejections := s.checkStarts(ctx, base.Config, next, wanted, renamed, plan.Rebuild)
+		if len(startRejections) > 0 {
+			return startRejections
+		}
+		plan.Warnings = appendNew(plan.Warnings, startWarnings)
 		return s.probeDestinations(ctx, base.Config, next, &plan)
 	}, control.DecodingChecks(), configs.Doubts(func(f configs.Fault) { plan.Warnings = append(plan.Warnings, f.Error()) }))
 	if err != nil {

@@ -300,7 +300,7 @@ func purgeWarnings(current, next *configs.Config, view *catalog.Snapshot) (list 
 		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			before = current.Connectors[i]
 		}
-		added := func(topic string) bool { return readsTopic(k, topic) && !readsTopic(before, topic) }
+		added := func(topic string) bool { return ReadsTopic(k, topic) && !ReadsTopic(before, topic) }
 		if !slices.ContainsFunc(k.Topics, added) && (k.TopicsRegex == "" || k.TopicsRegex == before.TopicsRegex) {
 			continue
 		}
@@ -322,7 +322,8 @@ func purgeWarnings(current, next *configs.Config, view *catalog.Snapshot) (list 
 	return list
 }
 
-func readsTopic(k configs.Connector, topic string) bool {
+// ReadsTopic reports whether a connector lists a topic, or has a pattern that matches it.
+func ReadsTopic(k configs.Connector, topic string) bool {
 	if k.TopicsRegex == "" {
 		return slices.Contains(k.Topics, topic)
 	}

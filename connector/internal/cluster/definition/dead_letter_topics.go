@@ -25,7 +25,7 @@ func DeadLetterReader(connector string, defined []configs.Connector, view *catal
 	for next := 0; next < len(topics); next++ {
 		for _, k := range defined {
 			known, exists := view.Connector(k.Name)
-			reads := readsTopic(k, topics[next]) || exists && slices.Contains(known.Topics, topics[next])
+			reads := ReadsTopic(k, topics[next]) || exists && slices.Contains(known.Topics, topics[next])
 			if !reads || k.Kafka != of.Kafka || k.Name == of.Name {
 				continue
 			}
@@ -97,7 +97,7 @@ func checkEarlierDeadLetterTopics(current, next *configs.Config, view *catalog.S
 			continue
 		}
 		for _, of := range senders() {
-			begins := readsTopic(k, of.DeadLetterTopic) && !readsTopic(was, of.DeadLetterTopic)
+			begins := ReadsTopic(k, of.DeadLetterTopic) && !ReadsTopic(was, of.DeadLetterTopic)
 			if begins && of.Table == k.Table && of.Kafka == k.Kafka {
 				no = append(no, reject([]string{"connectors", k.Name}, "use nyala dead-letters replay instead, or fill another table",
 					"column %s is a sum, and could count records twice: connector %s reads topic %s, which has dead letters of "+

@@ -83,10 +83,7 @@ func keySettings(k configs.Connector, rename func(string) string) map[string]str
 
 // columnSettings returns the settings that say which value a connector of a definition writes to a column.
 func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) map[string]string {
-	format, field := recordformat.Of(k.Format), configs.Field{Path: c.Name}
-	if i := slices.IndexFunc(k.Fields, func(f configs.Field) bool { return f.Column == c.Name }); i >= 0 {
-		field = k.Fields[i]
-	}
+	format, field := recordformat.Of(k.Format), fieldOf(k, c.Name)
 	source := "field " + field.Path
 	if i := slices.IndexFunc(k.Constants, func(o configs.Constant) bool { return o.Column == c.Name }); i >= 0 {
 		source = "constant " + k.Constants[i].Text
@@ -105,11 +102,32 @@ func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) 
 	if at := slices.Index(k.CSV.Names, field.Path); at >= 0 {
 		settings["the position in csv.names"] = fmt.Sprint(at)
 	}
-	if c.Type.Kind == schema.Timestamp.String() {
-		settings["the unit"], settings["the time zone"] = string(cmp.Or(field.Unit, k.TimestampUnit)), cmp.Or(field.Zone, k.TimeZone)
+	if time, decoded := timeField(k, c); decoded {
+		settings["the unit"], settings["the time zone"] = string(cmp.Or(time.Unit, k.TimestampUnit)), cmp.Or(time.Zone, k.TimeZone)
 	}
 	if c.Type.Kind == schema.Decimal.String() {
 		settings["decimals"] = string(k.Decimals)
 	}
 	return settings
+}
+
+func fieldOf(k configs.Connector, column string) configs.Field {
+	if i := slices.IndexFunc(k.Fields, func(f configs.Field) bool { return f.Column == column }); i >= 0 {
+		return k.Fields[i]
+	}
+	return configs.Field{Path: column}
+}
+
+// timeField returns the field whose unit and time zone decide a column's value, if there is one. Kafka's own
+// timestamp has neither, and a copy of another column has those of that column.
+func timeField(k configs.Connector, c *configs.Column) (_ configs.Field, decoded bool) {
+	if i := slices.IndexFunc(k.Add, func(a configs.Add) bool { return a.Column == c.Name }); i >= 0 {
+		switch a := k.Add[i]; a.From {
+		case configs.AddTimestamp:
+			return configs.Field{}, false
+		case configs.AddTime:
+			return fieldOf(k, a.Header), true
+		}
+	}
+	return fieldOf(k, c.Name), c.Type.Kind == schema.Timestamp.String() || c.Round.IsSet()
 }

@@ -20,6 +20,7 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 	}
 	for _, k := range slices.Concat(next.Connectors, next.Creators) {
 		check(k.Kafka != "", "a connector's kafka", catalog.FeatureKafkaClusters)
+		check(k.StartFrom.At == configs.StartAtOffsets, "a start_from with offsets", catalog.FeatureOldRecords)
 	}
 	for _, e := range next.Exports {
 		check(e.Format != "", "an export's format: parquet", catalog.FeatureExportFormats)

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/probe"
+	"nyala/connector/internal/cluster/reread"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/cluster/trial"
 	"nyala/connector/internal/http/params"
@@ -31,6 +32,7 @@ type Server struct {
 	Kafkas trial.Kafkas
 	// OptionsOf returns the options with which a connector would connect to Kafka.
 	OptionsOf func(configs.Connector) (ingest.Options, error)
+	Rereads   *reread.Checker
 	// CheckCopy is rebuild.Planner.Check.
 	CheckCopy func(context.Context, *catalog.BeginRebuild, *configs.Config, *catalog.Snapshot) (notes []string, no []configs.Rejection)
 }

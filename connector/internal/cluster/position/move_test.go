@@ -160,8 +160,9 @@ func TestMirrorThatCatchesUpAfterTheMoveStops(t *testing.T) {
 		away.Append("home.app", c.home.Records("app", 0, 64, 82))
 		reason := c.awaitStop("the table may already have it")
 		c.wantTotal(83)
-		c.continueAt(c.advised(reason))
-		c.wantTotal(85)
+		r := remedytest.Follow(c.Cluster, reason, "so the table may already have it: to continue after the stored records")
+		r.Run("nyala connector seek")
+		r.WantRows("events", "id,n", "0|30", "1|30", "2|25")
 		c.wantNoLoss()
 	})
 }
@@ -304,11 +305,17 @@ func TestCopyInAClusterWithTheSameIDIsNotReadAgain(t *testing.T) {
 		c.switchTo(twin)
 		reason := c.awaitStop("has records that were already read from topic app")
 		c.wantTotal(70)
-		c.continueAt(c.advised(reason))
-		c.wantTotal(73)
+		r := remedytest.Follow(c.Cluster, reason, "with the id %s: to continue right after them")
+		r.Run("nyala connector seek")
+		wantCounted(r, 10, 20, 20, 10, 10, 3)
 
 		c.switchTo(c.home.OtherKafka)
 		c.awaitStop("has left topic app for a copy")
+		c.home.Append("app", twin.Records("home.app", 0, 50, 53))
+		count(c.home.OtherKafka, "app", 0, 6)
+		r = remedytest.FollowStatus(c.Cluster, "for a copy, and has read on there: to continue after the stored records")
+		r.Run("nyala connector seek")
+		wantCounted(r, 10, 20, 20, 10, 10, 3, 6)
 	})
 }
 

@@ -9,33 +9,95 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
-func TestSumCountsASecondRegionButNotAMirror(t *testing.T) {
-	const second = "connectors: [{name: west, kafka: west, topics: [app], table: events, write: merge}]"
-	for name, isMirror := range map[string]bool{"region": false, "mirror": true} {
-		t.Run(name, func(t *testing.T) {
-			var west *clustertest.OtherKafka
-			withCounting(t, 1, func(c *counting) {
-				c.countSome()
-				if isMirror {
-					mirror(c.home.OtherKafka, "app", west, "app", 0)
-				}
-				count(west, "app", 0, 9)
-				c.Apply(clustertest.Adding(second))
-				if isMirror {
-					c.AwaitStatusText(false, "has records that connector app has already counted")
-					c.wantTotal(70)
-				} else {
-					c.wantTotal(79)
-					c.AwaitHealthy("n1")
-				}
-			}, func(c *counting) {
-				west = c.startAway("app")
-				c.Config.KafkaClusters = map[string]*configs.Kafka{"west": clustertest.WithBrokers(c.Config, west).Kafka}
-			})
+const secondConnector = "connectors: [{name: west, kafka: west, topics: [app], table: events, write: merge}]"
+
+// withWest is withCounting with a second Kafka cluster, whose topic app is empty.
+func withWest(t *testing.T, test func(c *counting, west *clustertest.OtherKafka)) {
+	var west *clustertest.OtherKafka
+	withCounting(t, 1, func(c *counting) { test(c, west) }, func(c *counting) {
+		west = c.startAway("app")
+		c.Config.KafkaClusters = map[string]*configs.Kafka{"west": clustertest.WithBrokers(c.Config, west).Kafka}
+	})
+}
+
+func TestSumCountsASecondRegion(t *testing.T) {
+	withWest(t, func(c *counting, west *clustertest.OtherKafka) {
+		c.countSome()
+		count(west, "app", 0, 9)
+		c.Apply(clustertest.Adding(secondConnector))
+		c.wantTotal(79)
+		c.AwaitHealthy("n1")
+	})
+}
+
+// The mirror of a busy topic always lacks the last stored records.
+func TestSumRejectsALaggingMirror(t *testing.T) {
+	withWest(t, func(c *counting, west *clustertest.OtherKafka) {
+		count(c.home.OtherKafka, "app", 0, 6)
+		mirror(c.home.OtherKafka, "app", west, "app", 0)
+		count(c.home.OtherKafka, "app", 0, 3)
+		c.wantTotal(9)
+
+		printed := remedytest.Try(c.Cluster, "apply", "--add", remedytest.File(c.T, "west.yaml", secondConnector), "--yes")
+		r := remedytest.Follow(c.Cluster, printed.String(), "leave out connector %s, so that the table gets each record once")
+		r.WantRows("events", "id,n", "0|3", "1|3", "2|3")
+	})
+}
+
+// A plan cannot recognize a mirror that has no record yet, or a topic that a pattern matches later.
+func TestSumStopsAtAMirrorThatAppearsLater(t *testing.T) {
+	const remedy = "to count each once, take topic"
+	t.Run("in another cluster", func(t *testing.T) {
+		withWest(t, func(c *counting, west *clustertest.OtherKafka) {
+			c.Apply(clustertest.Adding(secondConnector))
+			time.Sleep(10 * time.Second)
+			count(c.home.OtherKafka, "app", 0, 6)
+			c.wantTotal(6)
+			copied := c.home.Records("app", 0, 0, 6)
+			count(c.home.OtherKafka, "app", 0, 3)
+			west.Append("app", copied)
+
+			r := remedytest.FollowStatus(c.Cluster, "to count each once, take topic %s out of connector %s with nyala apply")
+			r.Nyala("connector", "remove", r.Value(`out of connector (\w+)`))
+			r.WantRows("events", "id,n", "0|3", "1|3", "2|3")
 		})
-	}
+	})
+	t.Run("under another name", func(t *testing.T) {
+		withCounting(t, 1, func(c *counting) {
+			count(c.home.OtherKafka, "app", 0, 6)
+			count(c.home.OtherKafka, "app", 0, 3)
+			c.wantTotal(9)
+			c.Must(c.home.CreateTopic("west.app", 2, nil))
+			c.home.Append("west.app", c.home.Records("app", 0, 0, 6))
+			c.AwaitStatusText(false, remedy)
+			c.wantTotal(9)
+		})
+	})
+}
+
+// The connector of the original is gone, so only its last stored records show that.
+func TestSumRejectsTheMirrorOfARemovedConnector(t *testing.T) {
+	withWest(t, func(c *counting, west *clustertest.OtherKafka) {
+		count(c.home.OtherKafka, "app", 0, 6)
+		c.wantTotal(6)
+		c.SetDesired(catalog.Paused)
+		mirror(c.home.OtherKafka, "app", west, "app", 0)
+		count(west, "app", 0, 3)
+		c.Must(west.CreateTopic("west.app", 2, nil))
+		mirror(west, "app", west, "west.app", 0)
+		remedytest.Nyala(c.Cluster, "connector", "remove", "app")
+		c.Apply(clustertest.Adding(strings.Replace(secondConnector, "[app]", "[west.app]", 1)))
+
+		r := remedytest.FollowStatus(c.Cluster, "remove this connector, point that one at the copy, and run nyala connector seek")
+		r.Nyala("connector", "remove", "west")
+		c.Apply(clustertest.Adding("connectors: [{name: app, kafka: west, topics: [west.app], table: events, write: merge}]"))
+		r.Run("nyala connector seek")
+		r.Nyala("connector", "resume", "app")
+		r.WantRows("events", "id,n", "0|3", "1|3", "2|3")
+	})
 }
 
 // Retention, expiry and old versions wait for the time up to which a connector has consumed its topics.

@@ -29,6 +29,8 @@ type Record struct {
 	Connector   string
 	Incarnation uint32
 	KafkaName   string // in kafka_clusters; "" is the section kafka
+	// KafkaOf returns the cluster in which a connector of the definition reads a topic, or nil if it does not.
+	KafkaOf func(connector, topic string) *ingest.Kafka
 }
 
 // Kept implements ingest.Positions.
@@ -148,8 +150,13 @@ func (r Record) Originals(topic string, source offsets.Source) (list []ingest.Or
 				continue
 			}
 			of := offsets.Source{Connector: k.Name, Topic: t.ID, Partition: source.Partition}
-			if _, mark, _ := r.System.Catalog.Mark(of); !mark.Tail.Empty() {
-				list = append(list, ingest.Original{Source: of, Topic: t.Name, Tail: mark.Tail, Counted: counted})
+			_, mark, _ := r.System.Catalog.Mark(of)
+			original := ingest.Original{Source: of, Topic: t.Name, Tail: mark.Tail, Counted: counted}
+			if counted && !t.Deleted && !t.Moved {
+				original.Kafka = r.KafkaOf(k.Name, t.Name)
+			}
+			if original.Kafka != nil || !mark.Tail.Empty() {
+				list = append(list, original)
 			}
 		}
 	}

@@ -13,11 +13,11 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/reread"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
 	"nyala/ingest"
-	"nyala/store/batch"
-	"nyala/store/schema"
+	"nyala/offsets"
 )
 
 const (
@@ -125,7 +125,37 @@ func (s *Server) command(ctx context.Context, k *catalog.Connector, req api.Seek
 	if rejected, ok := errors.AsType[*catalog.RefusedError](s.System.Catalog.CheckSums(c)); ok {
 		return c, nil, web.Errorf(http.StatusBadRequest, "may_count_twice", "%s", rejected.Reason)
 	}
-	return c, warnings, nil
+	doubts, err := s.checkReread(ctx, view, k, c, o, logs)
+	return c, append(warnings, doubts...), err
+}
+
+// checkReread rejects a seek that would store a record twice, unless it is forced. It returns the warnings
+// that the plan cannot derive from the connector's own checkpoints.
+func (s *Server) checkReread(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector, c catalog.Seek, o ingest.Options,
+	logs *ingest.Logs) (warnings []string, _ error) {
+	t, ok := view.Table(k.Table)
+	if !ok {
+		return nil, nil
+	}
+	reading := reread.Reading{Connector: k.Name, Table: t, Settings: k.InForce().Settings, Schema: t.SchemaAt(k.InForce().Schema),
+		Options: o, Logs: logs, From: map[offsets.Source]int64{}, Defined: s.Definition.Connectors()}
+	for _, m := range c.To {
+		reading.From[m.Source(k.Name)] = m.Next
+	}
+
+	found := s.Rereads.Check(ctx, view, reading)
+	if found.Unchecked != nil {
+		warnings = append(warnings, fmt.Sprintf("whether the seek stores a record twice could not be checked: %v", found.Unchecked))
+	}
+	switch {
+	case found.Rejection == nil:
+	case c.Force:
+		warnings = append(warnings, found.Rejection.Reason)
+	default:
+		return nil, web.Errorf(http.StatusBadRequest, found.Rejection.Code, "%s: %s. If that is intended, pass --force",
+			found.Rejection.Reason, found.Rejection.Remedy)
+	}
+	return warnings, nil
 }
 
 // awaitCut waits briefly until a paused connector has no pending version and, unless force is set,
@@ -186,30 +216,11 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 	warn(p.State == api.ConnectorRunning && !p.Recovers, "the connector is running, so these numbers change: pause it before the seek")
 	warn(p.State == api.ConnectorPausing, "the pause is incomplete: the table has only some of the records that were in flight")
 	view := s.System.Catalog.Snapshot()
-	t, ok := view.Table(k.Table)
-	versioned := ok && t.Schema.VersionColumn() >= 0
-	warn(back && versioned, "table %s ignores the records whose version is lower than their row's", k.Table)
-	warn(back && versioned && settings.Changes, "a delete without a version, such as a tombstone, deletes its row again, "+
-		"even if other partitions, connectors or direct writes have stored a higher version since")
-	if back && ok && t.KeptFrom() != "" {
-		warn(true, "table %s has dropped its ranges before %s, so their records are late even under a longer retain: "+
-			"to get them back, read the topics into a new table", k.Table, t.KeptFrom())
+	if t, ok := view.Table(k.Table); ok && back {
+		p.Warnings = append(p.Warnings, s.Rereads.Warnings(view, t, settings)...)
+	} else if ok && slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
+		p.Warnings = append(p.Warnings, s.Rereads.UndoWarnings(view, t)...)
 	}
-	warn(back && !versioned && settings.Op != batch.Insert, "rows of table %s go back in time until the connector has caught up, "+
-		"and records overwrite what other partitions, connectors and direct writes stored later", k.Table)
-	warn(back && settings.Op == batch.Insert, "with write: insert, existing rows of table %s are not corrected", k.Table)
-	warn(back, "deleted rows can return, and stay unless their deletes are read again too")
-	if ok && (back || slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 })) {
-		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.System.Now().UnixMicro()))
-		warn(u.DirectWrites == catalog.Written, "table %s has had direct writes, which old records can undo: repeat them later", t.Name)
-		warn(u.DirectWrites == catalog.WritesUnknown, "if table %s has had direct writes, old records can undo them", t.Name)
-		warn(t.Schema.VersionColumn() >= 0 && (len(t.Expired) > 0 || u.Deleted > 0),
-			"a row of table %s that was deleted or has expired within its history ignores its earlier versions, so partial records do "+
-				"not restore it completely: to get it back, seek after that history, and after a nyala tablet flush", t.Name)
-		p.Warnings = slices.Concat(p.Warnings, u.InputWarnings(0), view.RereadWarnings(schema.DeadLettersTable))
-	}
-	warn(back && settings.Changes && settings.Truncations != ingest.TruncateNever,
-		"a truncation that is read again empties the table again")
 	warn(back && (len(k.Ended) > 0 || k.Versions[0].Settings != k.InForce().Settings),
 		"a row stays as it is if the current settings reject or filter its record, or map it to another key")
 	warn(p.Skipped > 0, "skipped records, including updates and deletes, never reach table %s; nyala gaps will list them", k.Table)

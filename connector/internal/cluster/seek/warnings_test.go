@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 func wantWarning(t *testing.T, warnings []string, text string) {
@@ -41,6 +41,9 @@ func TestLongerRetainAndRewindWarnOfDroppedRanges(t *testing.T) {
 		c.AwaitThat("ranges are dropped", func() bool { return c.EventsTable().KeptFrom() != "" })
 		longer := strings.Replace(c.Config.StoredDefinition(), "retain: 2d", "retain: 9d", 1)
 		wantWarning(t, c.Apply(clustertest.Replacing(longer)).Warnings, "does not reopen the dropped ranges")
-		wantWarning(t, c.Seek(api.SeekRequest{To: api.SeekEarliest}).Warnings, "has dropped its ranges before")
+		plan := remedytest.Nyala(c, "connector", "seek", "app", "--to", "earliest", "--dry-run")
+		r := remedytest.Follow(c, plan.String(), "even under a longer retain: to get them back, read the topics into a new table")
+		r.Nyala("apply", r.Edited("events", "again", "name: app", "name: again"))
+		r.WantRows("again", "kafka_offset", "0")
 	})
 }

@@ -45,6 +45,7 @@ func (s *Replayer) routes() []feature.Route {
 					openapi.Optional("limit", openapi.Count, "The maximum number of them."),
 					openapi.DryRun,
 					openapi.Optional("keep_deleted", false, "Leave out those that could bring a deleted row back."),
+					openapi.Optional("overwrite", false, "Also apply those whose row was written after their record."),
 				},
 				Details: "There is one line per step, and the last has `done` or `error`.",
 				Event:   "replay dead letters",

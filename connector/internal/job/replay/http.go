@@ -49,6 +49,7 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
 	err := r.asJob(ctx)
 	last := r.progress
+	last.Remedies = r.left.remedies(r.System.Catalog.Snapshot())
 	last.Sample = r.sample
 	last.Done = err == nil
 	if !last.Done {
@@ -75,7 +76,7 @@ func textIs(column, text string) string {
 
 // requestOf returns the selection in a URL's query.
 func requestOf(q *params.Query) Request {
-	r := Request{Limit: q.Count("limit"), Dry: q.Bool("dry_run"), KeepDeleted: q.Bool("keep_deleted")}
+	r := Request{Limit: q.Count("limit"), Dry: q.Bool("dry_run"), KeepDeleted: q.Bool("keep_deleted"), Overwrite: q.Bool("overwrite")}
 	for _, column := range []string{"connector", "topic"} {
 		if q.Has(column) {
 			r.Where = append(r.Where, textIs(column, q.Get(column)))

@@ -189,17 +189,24 @@ func bytesOrNil(v schema.Value) []byte {
 	return append([]byte{}, v.Bytes...)
 }
 
+// origin is where a dead letter's record is in Kafka, and when it was produced at the earliest.
+type origin struct {
+	source   offsets.Source
+	topic    string
+	offset   int64
+	produced catalog.Micros
+}
+
 // judgedLetter is a dead letter with its verdict, without its record.
 type judgedLetter struct {
 	ingest.Verdict
-	source       offsets.Source
-	offset       int64
-	topic, table string
-	produced     catalog.Micros
+	origin
+	table string
 
-	// findDeleted sets these.
-	revives  bool // a row may have been deleted since the record
-	outdated bool // a row is ignored anyway, because its deleted one had a higher version
+	// findStoredRows sets these.
+	replaces []storedKey // the keys whose values it would replace, however new those are
+	revives  bool        // a row may have been deleted since the record
+	outdated bool        // a row is ignored anyway, because its deleted one had a higher version
 }
 
 func (l *judgedLetter) sample() api.ReplayLetter {
@@ -254,6 +261,18 @@ func (o *openClaims) run(row int) offsets.TopicID {
 }
 
 func (o *openClaims) marked(row int) bool { return !o.Columns[replayReplayed].IsNull(row) }
+
+// letter returns the origin of a claim's dead letter. A claim does not have the record's time, so its own time
+// stands in for that.
+func (o *openClaims) letter(row int) origin {
+	source := offsets.Source{
+		Connector: string(o.Columns[replayConnector].Bytes(row)),
+		Topic:     offsets.TopicID(o.Columns[replayTopicID].Value(row).Bytes),
+		Partition: int32(o.Columns[replayPartition].Int(row)),
+	}
+	return origin{source: source, topic: string(o.Columns[replayTopic].Bytes(row)), offset: o.Columns[replayOffset].Int(row),
+		produced: catalog.Micros(o.Columns[replayClaimed].Int(row))}
+}
 
 func (o *openClaims) claim(row int) (ingest.Claim, error) {
 	name := string(o.Columns[replayOperation].Bytes(row))

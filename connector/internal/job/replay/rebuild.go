@@ -47,7 +47,7 @@ func (r *Replay) sendable(ctx context.Context, open *openClaims) (map[string][]i
 			delete(byTable, table)
 		}
 	}
-	if marks.Rows() > 0 {
+	if marks.Rows() > 0 && !r.request.Dry {
 		err = r.writer.WriteRows(ctx, schema.ReplaysTable, marks, batch.Upsert)
 	}
 	return byTable, err

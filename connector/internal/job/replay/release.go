@@ -1,7 +1,7 @@
 package replay
 
-// Releases the claims whose rows would overflow a sum or undo a delete, so that their dead letters can be
-// replayed again.
+// Releases the claims whose rows would overflow a sum, undo a delete or replace a newer row, so that their
+// dead letters can be replayed again.
 
 import (
 	"context"
@@ -17,15 +17,15 @@ import (
 // every sender of the claim learns that it must not mark it.
 const releasedMax = 1000
 
-var errReleased = fmt.Errorf("the replay stopped after %d overflows or deleted rows: widen the column, or select other dead letters",
-	releasedMax)
+var errReleased = fmt.Errorf("the replay stopped after %d overflows, or deleted or newer rows: "+
+	"widen the column, or select other dead letters", releasedMax)
 
 func isRejected(o ingest.ClaimOutcome) bool {
 	return o == ingest.ClaimOverflowed || o == ingest.ClaimDeleted
 }
 
 // release deletes the rejected claims. One that another run has written since they were read stays.
-func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
+func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, claims []ingest.Claim, outcomes []ingest.ClaimOutcome) error {
 	keys := batch.NewKeys(schema.Replays())
 	for i, row := range rows {
 		if !isRejected(outcomes[i]) {
@@ -37,8 +37,11 @@ func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, outc
 		}
 		why := ingest.Verdict{Stage: "route", Code: ingest.Overflow,
 			Reason: ingest.Overflow + ": a sum would not fit its column: widen it, and replay again"}
-		if outcomes[i] == ingest.ClaimDeleted {
-			table := string(open.Columns[replayTable].Bytes(row))
+		table := string(open.Columns[replayTable].Bytes(row))
+		switch {
+		case outcomes[i] == ingest.ClaimDeleted && claims[i].UnlessWritten != 0:
+			why = r.leave(open.letter(row), table)
+		case outcomes[i] == ingest.ClaimDeleted:
 			why = ingest.Verdict{Stage: "connector", Code: deletesForgotten, Reason: deletedSince(table)}
 		}
 		r.released++

@@ -71,6 +71,8 @@ type Replay struct {
 	released    int64                       // own claims that were released
 	lacksClaims map[string]bool             // by connector: the result of findLostClaims
 	lastReader  deadLetterReader
+	replayed    replayedKeys
+	left        leftLetters
 }
 
 // Replayer starts the replays of a node.
@@ -98,6 +100,7 @@ type Request struct {
 	Dry   bool
 
 	KeepDeleted bool // reject the dead letters that could undo a delete
+	Overwrite   bool // apply a dead letter even if its row was written after its record
 }
 
 const (
@@ -120,6 +123,7 @@ func (s *Replayer) Begin(request Request, report func(api.Replay) error) (*Repla
 func (s *Replayer) newReplay(request Request) *Replay {
 	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
 	r.forgotten, r.lacksClaims = map[string]forgottenDeletes{}, map[string]bool{}
+	r.replayed, r.left = replayedKeys{}, leftLetters{}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
 	r.writer.TableWriter = ingest.TableWriter{Router: s.Router.ForTablesOf(s.Catalog.Snapshot()), Write: r.write,
 		EntryRows: s.Breaks.EntryRows}
@@ -132,10 +136,8 @@ func (r *Replay) all(ctx context.Context) error {
 		return err
 	}
 	r.writer.Router = r.Router.ForTablesOf(r.Catalog.Snapshot())
-	if !r.request.Dry {
-		if err := r.apply(ctx, r.request.ours...); err != nil {
-			return err
-		}
+	if err := r.apply(ctx, r.request.ours...); err != nil {
+		return err
 	}
 	letters, err := r.letters(ctx)
 	if err != nil {
@@ -181,10 +183,12 @@ func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *b
 	if err != nil && err != io.EOF {
 		return claims, held, err
 	}
-	if err := r.checkDeletes(ctx, judged); err != nil {
+	if err := r.findStoredRows(ctx, judged); err != nil {
 		return claims, held, err
 	}
 	for _, l := range judged {
+		r.checkNewerRows(l)
+		r.checkDeletes(l)
 		switch {
 		case l.Row == nil:
 			r.reject(l.source.Connector, &l.Verdict)
@@ -220,7 +224,7 @@ func (r *Replay) judgeNext(ctx context.Context, letters *unclaimedLetters) (judg
 		}
 		r.progress.Letters++
 		letter := letters.letter()
-		l := &judgedLetter{topic: letter.Topic, produced: letters.producedAt()}
+		l := &judgedLetter{origin: origin{topic: letter.Topic, produced: letters.producedAt()}}
 		l.source, l.offset = letters.position()
 		if l.Verdict, l.table, err = r.judge(ctx, l.source.Connector, letter); err != nil {
 			return judged, held, err
@@ -279,6 +283,15 @@ func (r *Replay) reject(connector string, v *ingest.Verdict) {
 		Reason: v.Reason})
 }
 
+// warn adds the warnings that the report does not have yet.
+func (r *Replay) warn(warnings ...string) {
+	for _, warning := range warnings {
+		if !slices.Contains(r.progress.Warnings, warning) {
+			r.progress.Warnings = append(r.progress.Warnings, warning)
+		}
+	}
+}
+
 // claim writes claims. A claim for an already claimed dead letter has no effect.
 func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 	if err := r.hook(ctx, "judged"); err != nil {
@@ -292,7 +305,7 @@ func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 
 // apply sends the rows of the selected claims and marks them. It works in the order of the dead
 // letters' keys, which is also each run's sequence order. Claims marked by an older release have no
-// row.
+// row. A dry run only learns which keys the claims have written.
 func (r *Replay) apply(ctx context.Context, where ...string) error {
 	out, err := r.Reader.Rows(ctx, schema.ReplaysTable, query.Request{
 		Columns: schema.Names(schema.Replays().Columns), Where: append([]string{"row is not null"}, where...), Order: query.OrderKey,
@@ -312,14 +325,22 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 	}
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		rows := byTable[table]
-		outcomes, err := r.send(ctx, table, open, rows)
+		claims, err := r.claimsOf(ctx, table, open, rows)
 		if err != nil {
 			return err
 		}
-		if err := r.release(ctx, open, rows, outcomes); err != nil {
+		if r.request.Dry {
+			continue
+		}
+
+		outcomes, err := r.send(ctx, table, claims)
+		if err != nil {
 			return err
 		}
-		if err := r.mark(ctx, open, rows, outcomes); err != nil {
+		if err := r.release(ctx, open, rows, claims, outcomes); err != nil {
+			return err
+		}
+		if err := r.mark(ctx, open, rows, claims, outcomes); err != nil {
 			return err
 		}
 		for i, row := range rows {
@@ -336,14 +357,19 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 	return nil
 }
 
-// send writes the rows of some claims to a table, and returns the outcome of each.
-func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows []int) (outcomes []ingest.ClaimOutcome, err error) {
-	claims := make([]ingest.Claim, len(rows))
+// claimsOf returns some claims of one table, ready to be sent.
+func (r *Replay) claimsOf(ctx context.Context, table string, open *openClaims, rows []int) (claims []ingest.Claim, err error) {
+	claims = make([]ingest.Claim, len(rows))
 	for i, row := range rows {
 		if claims[i], err = open.claim(row); err != nil {
 			return nil, err
 		}
 	}
+	return claims, r.guardClaims(ctx, table, open, rows, claims)
+}
+
+// send writes the rows of some claims to a table, and returns the outcome of each.
+func (r *Replay) send(ctx context.Context, table string, claims []ingest.Claim) (outcomes []ingest.ClaimOutcome, err error) {
 	outcomes, err = r.writer.Send(ctx, table, claims)
 	if errors.Is(err, ingest.ErrClaim) {
 		return nil, web.Errorf(http.StatusConflict, "claim_does_not_fit",
@@ -356,13 +382,15 @@ func (r *Replay) send(ctx context.Context, table string, open *openClaims, rows 
 }
 
 // mark marks claims as applied. A claim whose range was dropped loses its row.
-func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
+func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, claims []ingest.Claim, outcomes []ingest.ClaimOutcome) error {
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
 		switch {
 		case open.marked(row), isRejected(outcomes[i]):
 		case outcomes[i] == ingest.ClaimUnplaced:
 			open.appendMark(marks, row, r.Clocks.Timestamp().UnixMicro(), "its range is no longer kept: no row was written")
+		case claims[i].Replayed != nil && *claims[i].Replayed != 0: // by this time, later replays recognize the row
+			open.appendMark(marks, row, *claims[i].Replayed, "")
 		default:
 			open.appendMark(marks, row, r.Clocks.Timestamp().UnixMicro(), "")
 		}

@@ -1,0 +1,262 @@
+package definition
+
+// Where a connector starts in the topics that are new to it, and what it reads again there.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/internal/cluster/reread"
+	"nyala/ingest"
+	"nyala/internal/startoffsets"
+	"nyala/offsets"
+)
+
+// positionsShown bounds the positions in a warning.
+const positionsShown = 8
+
+// start is the check of one connector.
+type start struct {
+	*Server
+	view      *catalog.Snapshot // with the tables' next names
+	connector configs.Connector
+	before    configs.Connector // zero for a new one
+	reading   reread.Reading
+	hasRows   bool // the table exists
+
+	warnings   []string
+	rejections []configs.Rejection
+}
+
+// checkStarts checks each connector that is new or gets other topics. rebuilt names the table that the same
+// plan rebuilds, if any.
+func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot, rebuilt string,
+) (warnings []string, no []configs.Rejection) {
+	unreachable := map[string]error{} // by Kafka cluster, so that each delays the plan only once
+	for _, k := range next.Connectors {
+		c := &start{Server: s, view: view, connector: k}
+		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
+			c.before = current.Connectors[i]
+		}
+		moves := c.before.Name != "" && c.before.Kafka != k.Kafka // it then waits for a seek, which has the same check
+		if moves || sameTopics(c.before, k) {
+			continue
+		}
+		c.prepare(next, w, rebuilt)
+		if !c.hasNeighbours() && !c.hasOwnStart() {
+			continue
+		}
+
+		if unreachable[k.Kafka] == nil {
+			unreachable[k.Kafka] = c.check(ctx)
+		}
+		if err := unreachable[k.Kafka]; err != nil {
+			c.warnUnchecked(err)
+		}
+		warnings, no = append(warnings, c.warnings...), append(no, c.rejections...)
+	}
+	return warnings, no
+}
+
+// prepare sets what the definition says of the reading.
+func (c *start) prepare(next *configs.Config, w catalog.Wanted, rebuilt string) {
+	k, r := c.connector, &c.reading
+	r.Connector, r.From = k.Name, map[offsets.Source]int64{}
+	if i := slices.IndexFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }); i >= 0 {
+		r.Settings = w.Connectors[i].Settings
+	}
+
+	// Of two new connectors, only the second is compared with the first, so that only one is rejected.
+	precedes := true
+	for _, other := range next.Connectors {
+		precedes = precedes && other.Name != k.Name
+		if _, exists := c.view.Connector(other.Name); other.Table == k.Table && (precedes || exists) {
+			r.Defined = append(r.Defined, other)
+		}
+	}
+
+	i := slices.IndexFunc(w.Tables, func(t catalog.TableSpec) bool { return t.Name == k.Table })
+	if i < 0 {
+		return
+	}
+	r.Table, c.hasRows = c.view.Table(k.Table)
+	switch {
+	case !c.hasRows:
+		r.Table, r.Schema = &catalog.Table{TableSpec: w.Tables[i]}, w.Tables[i].Schema
+	case k.Table != rebuilt:
+		grown, _ := catalog.Grown(w.Tables[i], r.Table) // the plan is valid
+		r.Schema = cmp.Or(grown, r.Table.Newest())
+	}
+}
+
+// hasNeighbours reports whether the table has, or has had, another connector.
+func (c *start) hasNeighbours() bool {
+	name := c.connector.Name
+	known := slices.ContainsFunc(c.view.ConnectorsOf(c.connector.Table), func(o *catalog.Connector) bool { return o.Name != name })
+	defined := slices.ContainsFunc(c.reading.Defined, func(o configs.Connector) bool { return o.Name != name })
+	return c.reading.Table != nil && (known || defined)
+}
+
+// hasOwnStart reports whether the connector lists offsets, or has a group that another program may have used.
+func (c *start) hasOwnStart() bool {
+	return c.connector.StartFrom.At == configs.StartAtOffsets || !strings.HasPrefix(c.connector.ConsumerGroup, "nyala-")
+}
+
+func (c *start) warn(format string, args ...any) {
+	c.warnings = append(c.warnings, "connector "+c.connector.Name+" "+fmt.Sprintf(format, args...))
+}
+
+// check asks Kafka where the connector starts, and examines the records from there on. It fails if Kafka does
+// not respond.
+func (c *start) check(ctx context.Context) error {
+	logs, options, err := c.Rereads.Open(ctx, c.connector)
+	if err != nil {
+		return err
+	}
+	defer logs.Close()
+	c.reading.Logs, c.reading.Options = logs, options
+	if err := c.findOffsets(ctx); err != nil {
+		return err
+	}
+	c.checkListedOffsets()
+	if !c.hasNeighbours() {
+		return nil
+	}
+
+	// The tablets know the table by its current name.
+	if t, ok := c.System.Catalog.Snapshot().TableByID(c.reading.Table.ID); ok && c.hasRows && t.Name != options.Table {
+		current := c.connector
+		current.Table = t.Name
+		if c.reading.Options, err = c.OptionsOf(current); err != nil {
+			return err
+		}
+	}
+	c.report(c.Rereads.Check(ctx, c.view, c.reading))
+	return nil
+}
+
+// findOffsets sets Reading.From, and says if the commits of another program decide it.
+func (c *start) findOffsets(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reread.OpenTimeout)
+	defer cancel()
+
+	var committed []startoffsets.Position
+	for _, p := range c.reading.Logs.Partitions {
+		if ReadsTopic(c.before, p.Topic) {
+			continue
+		}
+		if checkpoint, begun := c.System.Catalog.Checkpoint(p.Source); begun { // it has read the topic before
+			c.reading.From[p.Source] = checkpoint
+			continue
+		}
+		next, byCommit, err := c.reading.Logs.FirstOffset(ctx, p)
+		if err != nil {
+			return err
+		}
+		c.reading.From[p.Source] = next
+		if byCommit {
+			committed = append(committed, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: next})
+		}
+	}
+
+	if len(committed) > 0 {
+		c.warn("starts at the offsets that another program has committed in group %s, and not at start_from: %s",
+			c.connector.ConsumerGroup, somePositions(committed))
+	}
+	return nil
+}
+
+// checkListedOffsets compares the offsets of start_from with the topics.
+func (c *start) checkListedOffsets() {
+	listed := startoffsets.Split(c.connector.StartFrom.Offsets)
+	if len(listed) == 0 {
+		return
+	}
+	var unlisted []startoffsets.Position
+	at := []string{"connectors", c.connector.Name, "start_from"}
+
+	for _, p := range c.reading.Logs.Partitions {
+		isThis := func(l startoffsets.Position) bool { return l.Topic == p.Topic && l.Partition == p.Source.Partition }
+		i := slices.IndexFunc(listed, isThis)
+		_, begun := c.System.Catalog.Checkpoint(p.Source)
+		switch {
+		case begun:
+		case i < 0 && !p.Empty():
+			unlisted = append(unlisted, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: p.First})
+		case i >= 0 && (listed[i].Offset < p.First || listed[i].Offset > p.Next):
+			c.rejections = append(c.rejections, reject(at, fmt.Sprintf("want an offset from %d to %d", p.First, p.Next),
+				"connector %s cannot start at %s, which is outside the log", c.connector.Name, listed[i]))
+		}
+		listed = slices.DeleteFunc(listed, isThis)
+	}
+
+	for _, l := range listed {
+		if slices.ContainsFunc(c.reading.Logs.Partitions, func(p ingest.Log) bool { return p.Topic == l.Topic }) {
+			c.rejections = append(c.rejections, reject(at, "correct its number",
+				"connector %s cannot start at %s: there is no such partition", c.connector.Name, l))
+		}
+	}
+	if len(unlisted) > 0 {
+		c.warn("reads the partitions that start_from does not list from their first records: %s", somePositions(unlisted))
+	}
+}
+
+// report turns the outcome of the shared check into rejections and warnings.
+func (c *start) report(found reread.Outcome) {
+	continues := ""
+	if len(found.Continue) > 0 {
+		continues = fmt.Sprintf(". To continue after the stored records, set start_from: [%s]", startoffsets.Join(found.Continue))
+	}
+	if no := found.Rejection; no != nil {
+		c.rejections = append(c.rejections, reject([]string{"connectors", c.connector.Name}, no.Remedy+continues, "%s", no.Reason))
+		return
+	}
+
+	if found.Unchecked != nil {
+		c.warnUnchecked(found.Unchecked)
+	}
+	if len(found.Earlier) == 0 || !c.hasRows {
+		return
+	}
+	c.warn("reads records again that table %s already has from connector %s%s", c.connector.Table, strings.Join(found.Earlier, " and "),
+		continues)
+	for _, name := range found.WithLetters {
+		c.warnings = append(c.warnings, fmt.Sprintf("connector %s has dead letters that only it can replay, so they stay missing "+
+			"unless connector %s reads their records again", name, c.connector.Name))
+	}
+	settings, _ := control.ParseSettings(c.reading.Settings) // this node has just written them
+	c.warnings = append(c.warnings, c.Rereads.Warnings(c.view, c.reading.Table, settings)...)
+}
+
+func (c *start) warnUnchecked(err error) {
+	if c.hasNeighbours() && c.hasRows {
+		c.warn("may read records again that table %s already has, which could not be checked: %v", c.connector.Table, err)
+		c.warnings = append(c.warnings, c.Rereads.UndoWarnings(c.view, c.reading.Table)...)
+	} else if c.hasOwnStart() && c.connector.StartFrom.At != configs.StartAtOffsets {
+		c.warn("starts at the offsets of group %s if another program has committed any, which could not be checked: %v",
+			c.connector.ConsumerGroup, err)
+	}
+}
+
+func somePositions(list []startoffsets.Position) string {
+	if len(list) <= positionsShown {
+		return startoffsets.Join(list)
+	}
+	return fmt.Sprintf("%s and %d more", startoffsets.Join(list[:positionsShown]), len(list)-positionsShown)
+}
+
+// appendNew appends the warnings that are not already the end of one.
+func appendNew(list, warnings []string) []string {
+	for _, warning := range warnings {
+		if !slices.ContainsFunc(list, func(has string) bool { return strings.HasSuffix(has, warning) }) {
+			list = append(list, warning)
+		}
+	}
+	return list
+}

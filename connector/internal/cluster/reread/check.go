@@ -1,0 +1,271 @@
+package reread
+
+// Finds the earlier reads of the records that a connector is about to read.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/position"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/read"
+	"nyala/connector/read/query"
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/internal/startoffsets"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+const (
+	checkTimeout = 10 * time.Second
+	// OpenTimeout bounds the first requests to a Kafka cluster, so that an unreachable one delays a plan only
+	// briefly.
+	OpenTimeout = 3 * time.Second
+	// mirrorPartitions is the number of a topic's partitions that are compared with another topic's.
+	mirrorPartitions = 2
+)
+
+// Checker checks the reads of one node's requests.
+type Checker struct {
+	Tablets
+	System    *system.Group
+	OptionsOf func(configs.Connector) (ingest.Options, error)
+	Rules     decode.Rules
+}
+
+// Reading is a connector that is about to start at new offsets.
+type Reading struct {
+	Connector string
+	Table     *catalog.Table
+	Settings  string         // as in catalog.SettingsVersion
+	Schema    *schema.Schema // the one that the settings are for; nil if the table is about to be rebuilt
+	Options   ingest.Options
+	Logs      *ingest.Logs
+	From      map[offsets.Source]int64 // the new offsets; other partitions are not checked
+	Defined   []configs.Connector      // the table's connectors that will be running
+}
+
+// Outcome is the result of a check.
+type Outcome struct {
+	// Earlier names the other connectors through which the table has some of the records.
+	Earlier []string
+	// Continue has the checkpoints that those connectors have in the same topics.
+	Continue []startoffsets.Position
+	// WithLetters names those that will not be running, and have dead letters that were not replayed.
+	WithLetters []string
+
+	Rejection *Rejection
+	Unchecked error // why the check is incomplete
+}
+
+// Rejection is why records must not be read again.
+type Rejection struct{ Code, Reason, Remedy string }
+
+// earlierRead is a range of a partition whose records the table got through a connector.
+type earlierRead struct {
+	ingest.Log
+	by      *catalog.Connector
+	topic   string // the name under which that connector read them
+	mirrors bool   // it read them from another topic
+}
+
+// Check examines a reading. Without an answer from Kafka or the tablets, it rejects nothing.
+func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) (out Outcome) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+
+	reads := c.readsOfSameTopics(view, r, &out)
+	copies, err := c.readsOfOriginals(ctx, view, r, &out)
+	if out.Rejection == nil && r.Schema != nil {
+		out.Rejection, out.Unchecked = c.findSecondKey(ctx, r, append(reads, copies...))
+	}
+	if err != nil {
+		out.Unchecked = err
+	}
+
+	for _, name := range slices.DeleteFunc(slices.Clone(out.Earlier), r.defines) {
+		letters, errLetters := c.count(ctx, schema.DeadLettersTable, name)
+		claims, errClaims := c.count(ctx, schema.ReplaysTable, name)
+		out.Unchecked = cmp.Or(out.Unchecked, errLetters, errClaims)
+		if letters > claims {
+			out.WithLetters = append(out.WithLetters, name)
+		}
+	}
+	return out
+}
+
+// count counts a connector's rows in a system table. A connector's name needs no escaping.
+func (c *Checker) count(ctx context.Context, table, connector string) (n int64, _ error) {
+	rows, err := c.Reader.Rows(ctx, table, query.Request{Count: true, Where: []string{"connector = '" + connector + "'"}})
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Stream.Close()
+	err = read.Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
+	return n, err
+}
+
+// readsOfSameTopics lists what the table's connectors have read above the new offsets.
+func (c *Checker) readsOfSameTopics(view *catalog.Snapshot, r Reading, out *Outcome) (list []earlierRead) {
+	for _, p := range r.Logs.Partitions {
+		from, starts := r.From[p.Source]
+		if !starts {
+			continue
+		}
+		furthest := int64(0)
+		for _, k := range view.ConnectorsOf(r.Table.Name) {
+			source := offsets.Source{Connector: k.Name, Topic: p.Source.Topic, Partition: p.Source.Partition}
+			checkpoint, _ := c.System.Catalog.Checkpoint(source)
+			read := earlierRead{Log: p, by: k, topic: p.Topic}
+			read.First, read.Next = max(from, p.First), min(max(checkpoint, view.Reached(source)), p.Next)
+			if read.First >= read.Next {
+				continue
+			}
+
+			if k.Name != r.Connector {
+				out.addEarlier(k.Name)
+				furthest = max(furthest, checkpoint)
+			}
+			// Two running connectors may take different rows from each record, such as a buyer's and a seller's.
+			if k.Name == r.Connector || !r.defines(k.Name) {
+				list = append(list, read)
+			}
+		}
+		if furthest > 0 {
+			out.Continue = append(out.Continue, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: furthest})
+		}
+	}
+	return list
+}
+
+func (r *Reading) defines(connector string) bool {
+	return slices.ContainsFunc(r.Defined, func(k configs.Connector) bool { return k.Name == connector })
+}
+
+func (o *Outcome) addEarlier(connector string) {
+	if !slices.Contains(o.Earlier, connector) {
+		o.Earlier = append(o.Earlier, connector)
+	}
+}
+
+// readsOfOriginals lists the partitions that mirror those of the table's other connectors. It rejects them if
+// the table has a sum or a key of offsets, because then even equal settings store a record twice.
+func (c *Checker) readsOfOriginals(ctx context.Context, view *catalog.Snapshot, r Reading, out *Outcome) (list []earlierRead, _ error) {
+	for _, other := range r.Defined {
+		if other.Table != r.Table.Name || other.Name == r.Connector || !c.hasNewPartition(r) {
+			continue
+		}
+		copies, err := c.copiesOf(ctx, r, other)
+		if err != nil {
+			return list, fmt.Errorf("the topics of connector %s: %w", other.Name, err)
+		}
+		if len(copies) == 0 {
+			continue
+		}
+
+		out.addEarlier(other.Name)
+		out.Rejection = c.mirrorRejection(r, copies[0], other.Name)
+		if out.Rejection != nil {
+			return nil, nil
+		}
+		if k, exists := view.Connector(other.Name); exists {
+			for _, read := range copies {
+				read.by = k
+				list = append(list, read)
+			}
+		}
+	}
+	return list, nil
+}
+
+// hasNewPartition reports whether a reading has a partition without a checkpoint.
+func (c *Checker) hasNewPartition(r Reading) bool {
+	return slices.ContainsFunc(r.Logs.Partitions, func(p ingest.Log) bool { return c.isNew(r, p) })
+}
+
+func (c *Checker) isNew(r Reading, p ingest.Log) bool {
+	_, starts := r.From[p.Source]
+	_, begun := c.System.Catalog.Checkpoint(p.Source)
+	return starts && !begun
+}
+
+// copiesOf compares the new partitions with those of another connector that have a similar topic and the same number.
+func (c *Checker) copiesOf(ctx context.Context, r Reading, other configs.Connector) (list []earlierRead, _ error) {
+	mayBeCopy := func(p ingest.Log) bool {
+		return other.TopicsRegex != "" || slices.ContainsFunc(other.Topics, func(t string) bool { return position.MayBeCopies(t, p.Topic) })
+	}
+	if !slices.ContainsFunc(r.Logs.Partitions, mayBeCopy) {
+		return nil, nil
+	}
+	theirs, _, err := c.Open(ctx, other)
+	if err != nil {
+		return nil, err
+	}
+	defer theirs.Close()
+
+	compared := map[[2]offsets.TopicID]int{}
+	for _, own := range r.Logs.Partitions {
+		for _, original := range theirs.Partitions {
+			pair := [2]offsets.TopicID{own.Source.Topic, original.Source.Topic}
+			corresponds := own.Source.Partition == original.Source.Partition && position.MayBeCopies(own.Topic, original.Topic)
+			if !corresponds || pair[0] == pair[1] || !c.isNew(r, own) || own.Empty() || compared[pair] >= mirrorPartitions {
+				continue
+			}
+			compared[pair]++
+
+			mirrors, err := r.Logs.Mirrors(ctx, own, theirs, original)
+			if err != nil {
+				return nil, err
+			}
+			if mirrors {
+				list = append(list, earlierRead{Log: own, topic: original.Topic, mirrors: true})
+			}
+		}
+	}
+	return list, nil
+}
+
+// Open lists the partitions of a connector, which need not exist yet. The caller must close the Logs.
+func (c *Checker) Open(ctx context.Context, k configs.Connector) (*ingest.Logs, ingest.Options, error) {
+	if known, ok := c.System.Catalog.Snapshot().Connector(k.Name); ok {
+		k.Table = known.Table // the same plan may rename it
+	}
+	o, err := c.OptionsOf(k)
+	if err != nil {
+		return nil, o, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, OpenTimeout)
+	defer cancel()
+	logs, err := ingest.OpenLogs(ctx, o)
+	return logs, o, err
+}
+
+func (c *Checker) mirrorRejection(r Reading, copied earlierRead, other string) *Rejection {
+	if r.Schema == nil {
+		return nil
+	}
+	no := &Rejection{
+		Reason: fmt.Sprintf("topic %s of connector %s has the same records as topic %s of connector %s", copied.Topic, r.Connector,
+			copied.topic, other),
+		Remedy: "leave out connector " + r.Connector + ", so that the table gets each record once",
+	}
+	version := c.settingsOf(r.Table, r.Settings, r.Schema).Each[0]
+	switch sum, use := r.Schema.SumColumn(), version.Settings.OffsetUse(r.Schema); {
+	case sum != nil:
+		no.Code = "may_count_twice"
+		no.Reason += fmt.Sprintf(", and column %s of table %s is a sum, which would count them twice", sum.Name, r.Table.Name)
+	case len(use.Key) > 0:
+		no.Code = secondKey
+		no.Reason += fmt.Sprintf(", and table %s has offsets in its primary key, so it would store them twice", r.Table.Name)
+	default:
+		return nil
+	}
+	return no
+}

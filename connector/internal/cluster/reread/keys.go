@@ -1,0 +1,181 @@
+package reread
+
+// Finds a record that has a row, and would get another one.
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// secondKey is the code of a Rejection.
+const secondKey = "second_key"
+
+// A check runs within a request, so it reads a few windows of records, spread over a few partitions.
+const (
+	sampleReads   = 16
+	sampleWindows = 4
+	windowRecords = 50
+)
+
+// findSecondKey rejects a reading if a sampled record would be stored beside the row that it has.
+func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierRead) (*Rejection, error) {
+	if !c.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
+		return nil, nil
+	}
+	reads = slices.DeleteFunc(reads, func(read earlierRead) bool { return len(c.earlierSettings(r, read)) == 0 })
+	for _, read := range reads[:min(len(reads), sampleReads)] {
+		records, err := sample(ctx, r.Logs, read.Log)
+		if err != nil {
+			return nil, err
+		}
+		now, err := c.decode(ctx, r, r.Settings, r.Schema, records, read.Topic)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, former := range c.earlierSettings(r, read) {
+			if no, err := c.compareKeys(ctx, r, read, former, records, now); no != nil || err != nil {
+				return no, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// earlierSettings lists the settings that may have given the records of an earlier read other keys.
+func (c *Checker) earlierSettings(r Reading, read earlierRead) []catalog.FormerSettings {
+	active := read.by.InForce()
+	now := catalog.Micros(c.System.Now().UnixMicro())
+	list := append(slices.Clone(read.by.Former), catalog.FormerSettings{Settings: active.Settings, Schema: active.Schema, Until: now})
+
+	// The key may have the topic's name, which a mirror changes.
+	return slices.DeleteFunc(list, func(f catalog.FormerSettings) bool { return f.Settings == r.Settings && !read.mirrors })
+}
+
+// sample reads windows of records from the start of a range to its end.
+func sample(ctx context.Context, logs *ingest.Logs, in ingest.Log) (list []ingest.DeadLetter, _ error) {
+	gap := max(0, in.Next-in.First-windowRecords) / (sampleWindows - 1)
+	window := in
+	for i := range int64(sampleWindows) {
+		window.First = max(window.First, in.First+i*gap)
+		records, err := logs.Records(ctx, window, windowRecords)
+		if err != nil || len(records) == 0 {
+			return list, err
+		}
+		list = append(list, records...)
+		window.Range = offsets.Range{First: records[len(records)-1].Offset + 1, Next: in.Next}
+	}
+	return list, nil
+}
+
+// decoded is what some settings make of the sampled records.
+type decoded struct {
+	claims  []ingest.Claim // of the records that write a row
+	records []int          // per claim: the position of its record
+}
+
+// decode converts records as if they came from a topic. Settings that no longer fit the table give no rows.
+func (c *Checker) decode(ctx context.Context, r Reading, settings string, s *schema.Schema, records []ingest.DeadLetter, topic string,
+) (out decoded, _ error) {
+	versions := c.settingsOf(r.Table, settings, s)
+	unfit := versions.Each[0].Unknown
+	if unfit == nil {
+		unfit = versions.Each[0].Settings.Check(s)
+	}
+	if unfit != nil {
+		return out, nil
+	}
+	judge := ingest.NewJudge(ingest.Options{Table: r.Options.Table, Kafka: r.Options.Kafka, Router: r.Options.Router,
+		SettingsVersions: func() (*ingest.SettingsVersions, error) { return versions, nil }})
+
+	for i, record := range records {
+		record.Topic = topic
+		v, err := judge.Row(ctx, &record)
+		if err != nil {
+			return out, err
+		}
+		if v.Row != nil && v.Op != batch.Delete {
+			out.claims = append(out.claims, ingest.Claim{Op: v.Op, Row: v.Row})
+			out.records = append(out.records, i)
+		}
+	}
+	return out, nil
+}
+
+// settingsOf converts the text of some settings.
+func (c *Checker) settingsOf(t *catalog.Table, settings string, s *schema.Schema) *ingest.SettingsVersions {
+	versions := control.SettingsVersions(&catalog.Connector{Versions: []catalog.SettingsVersion{{Settings: settings}}}, t, c.Rules)
+	versions.Each[0].Schema = s
+	return versions
+}
+
+// compareKeys looks for a record whose former key has a row that the new settings would not replace.
+func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, former catalog.FormerSettings, records []ingest.DeadLetter,
+	now decoded) (*Rejection, error) {
+	// A rebuild has replaced the schemas, and has written all rows again.
+	columns, until := r.Table.SchemaAt(max(former.Schema, r.Table.Rebuilt.Schema)), max(former.Until, r.Table.Rebuilt.At)
+	then, err := c.decode(ctx, r, former.Settings, columns, records, read.topic)
+	if err != nil || len(then.claims) == 0 || len(now.claims) == 0 {
+		return nil, err
+	}
+
+	router := &ingest.ClaimWriter{TableWriter: ingest.TableWriter{Router: r.Options.Router}}
+	stored, err := c.Find(ctx, router, r.Options.Table, then.claims)
+	if err != nil {
+		return nil, err
+	}
+	byTablet, err := router.KeysByTablet(ctx, r.Options.Table, now.claims)
+	if err != nil {
+		return nil, err
+	}
+	newKeys := map[int][][]byte{} // by record; a key without a range is missing, and equals no stored one
+	for _, keys := range byTablet {
+		for _, k := range keys {
+			newKeys[now.records[k.Claim]] = append(newKeys[now.records[k.Claim]], k.Key)
+		}
+	}
+
+	// A row that was written after the change belongs to another record, which has that key now.
+	slices.SortStableFunc(stored, func(a, b Stored) int { return a.Claim - b.Claim })
+	for _, k := range stored {
+		record := then.records[k.Claim]
+		hasRow := k.Op != batch.Delete && k.Written != 0 && catalog.Micros(k.Written) <= until
+		replacesIt := slices.ContainsFunc(newKeys[record], func(key []byte) bool { return bytes.Equal(key, k.Key) })
+		if claim := slices.Index(now.records, record); hasRow && !replacesIt && claim >= 0 {
+			return &Rejection{Code: secondKey,
+				Reason: fmt.Sprintf("connector %s would store records of table %s twice: offset %d of %s/%d has the row (%s), and now "+
+					"has the key (%s)", r.Connector, r.Table.Name, records[record].Offset, read.Topic, read.Source.Partition,
+					keyText(r.Schema, then.claims[k.Claim]), keyText(r.Schema, now.claims[claim])),
+				Remedy: "first remove the rows that have the former keys with nyala delete, or fill a new table from the topics"}, nil
+		}
+	}
+	return nil, nil
+}
+
+// keyText returns the primary key of a claim's first row, such as "id = 7".
+func keyText(s *schema.Schema, claim ingest.Claim) string {
+	p, err := batch.ParseWrite(slices.Clone(claim.Row)) // a copy is aligned
+	if err != nil {
+		return "unknown"
+	}
+	var text []byte
+	for _, position := range s.Key {
+		column := &s.Columns[position]
+		if values := p.Batch.Find(position, column.ID); values != nil {
+			if len(text) > 0 {
+				text = append(text, ", "...)
+			}
+			text = fmt.Appendf(text, "%s = %.80s", column.Name, column.AppendJSON(nil, values.Value(0)))
+		}
+	}
+	return string(text)
+}

@@ -1,0 +1,145 @@
+package reread_test
+
+import (
+	"strings"
+	"testing"
+
+	"nyala/connector/internal/remedytest"
+)
+
+// readings is like an inferred table: its key has a copy of a time. The producer counts seconds.
+const readings = `
+tables:
+  - name: events
+    columns: [{name: position, type: int64}, {name: created, type: timestamp, nullable: true}, {name: at, type: timestamp}]
+    primary_key: [at, position]
+connectors: [{name: app, edition: 2, topics: [app], table: events, add: {position: offset, at: time.created}}]
+`
+
+const (
+	inSeconds       = `{"created":946684000}`
+	inMillis, inOwn = "timestamp_unit: ms", "timestamp_unit: s"
+)
+
+var rightReadings = []string{"0|1999-12-31T23:46:40Z", "1|1999-12-31T23:46:40Z"}
+
+func (u user) rewind(flags ...string) []string {
+	u.nyala("connector", "pause", "app")
+	return append([]string{"connector", "seek", "app", "--to", "earliest", "--yes"}, flags...)
+}
+
+func TestSeekRejectsASecondKey(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		u.send(inSeconds, inSeconds)
+		u.apply(inMillis, inOwn)
+		u.apply("on_unknown_field: ignore", "on_unknown_field: dead_letter") // an unrelated change does not hide it
+		printed := u.rejected(u.rewind()...)
+		u.wantText(printed, `has the row (at = "1970-01-11T`, `now has the key (at = "1999-12-31T`)
+		u.wantText(u.nyala(u.rewind("--force", "--dry-run")...), "would store records of table events twice")
+
+		r := remedytest.Follow(u.Cluster, printed, "first remove the rows that have the former keys with nyala delete, or fill a new table")
+		r.Run("nyala delete", "events", "--where", "at < '1971-01-01'")
+		r.Nyala(u.rewind()...)
+		r.Nyala("connector", "resume", "app")
+		r.WantRows("events", "position,at", rightReadings...)
+
+		// The former settings are still known, but no row has their keys.
+		u.nyala(u.rewind()...)
+	})
+}
+
+// The rows of a second read have keys that the former settings gave to other records.
+func TestSeekAcceptsKeysThatWereWrittenAfterTheChange(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(`{"id":1,"other":2}`, `{"id":2,"other":1}`)
+		u.apply("fields: {}", "fields: {id: other}")
+		u.rejected(u.rewind()...)
+		u.nyala("delete", "events", "--where", "id > 0", "--yes")
+		u.nyala(u.rewind()...)
+		u.nyala("connector", "resume", "app")
+		u.AwaitRowCount("n1", "events", 2)
+		u.nyala(u.rewind()...)
+	})
+}
+
+// The new table is made as the manual says, so it has the consumer group of the old one.
+func TestNewTableGetsTheKeysOfACorrectedUnit(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		u.send(inSeconds, inSeconds)
+		u.AwaitThat("the group has a commit", func() bool {
+			commits, _ := u.KafkaAdmin().FetchOffsets(u.T.Context(), "nyala-app")
+			commit, _ := commits.Lookup("app", 0)
+			return commit.At == 2
+		})
+		r := remedytest.Follow(u.Cluster, u.apply(inMillis, inOwn), "to correct those keys, read the topics into a new table")
+		u.wantText(r.Text, "the unit of column at")
+		r.Nyala("apply", r.Edited("events", "corrected", "name: app", "name: corrected"))
+		r.WantRows("corrected", "position,at", rightReadings...)
+		u.wantText(remedytest.Try(u.Cluster, "status", "--json").String(), "another connector of this cluster")
+	})
+}
+
+func TestTimeZoneDoesNotChangeAKeyOfKafkasTimestamp(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		plan := u.apply(`time_zone: ""`, "time_zone: Europe/Berlin")
+		if strings.Contains(plan, "another primary key") {
+			u.T.Errorf("got %s", plan)
+		}
+	}, "time.created", "timestamp")
+}
+
+func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
+	t.Run("it warns", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"id":1,"state":"new"}`, `{"id":2,"state":"new"}`)
+			u.PostRows("", `{"id":1,"state":"corrected"}`)
+			u.nyala("delete", "events", "--where", "id = 2", "--yes")
+			plan := u.nyala("apply", u.edited("name: app", "name: renamed"), "--dry-run")
+			u.wantText(plan, "has had direct writes", "go back in time", "deleted rows can return")
+
+			r := remedytest.Follow(u.Cluster, plan, "To continue after the stored records, set start_from: [%s]")
+			r.Nyala("apply", r.Edited("name: app", "name: renamed", "start_from: earliest", r.Value(`(start_from: \[.*?\])`)))
+			u.send(`{"id":3,"state":"new"}`)
+			r.WantRows("events", "id,state", "1|corrected", "3|new")
+		})
+	})
+	t.Run("it rejects a second key", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			printed := u.rejected("apply", u.edited("name: app", "name: renamed", inMillis, inOwn), "--yes")
+			u.wantText(printed, "connector renamed would store records of table events twice")
+		})
+	})
+	t.Run("two running connectors may have other keys", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"id":1,"other":2,"state":"new"}`)
+			second := "connectors: [{name: other, edition: 2, topics: [app], table: events, fields: {id: other}}]"
+			plan := u.nyala("apply", "--add", u.file(second), "--yes")
+			u.wantText(plan, "reads records again that table events already has from connector app")
+			u.AwaitRowCount("n1", "events", 2)
+		})
+	})
+}
+
+func TestSeekWarnsOfExpiry(t *testing.T) {
+	const profiles = `
+tables:
+  - {name: events, columns: [{name: id, type: int64}, {name: seen, type: timestamp}], primary_key: [id], expire: {column: seen, after: 1d}}
+connectors: [{name: app, edition: 2, topics: [app], table: events, write: merge}]
+`
+	withUser(t, profiles, func(u user) {
+		u.send(`{"id":1,"seen":"2000-01-01T00:00:00Z"}`)
+		u.wantText(u.nyala(u.rewind("--dry-run")...), "can expire again between two old records")
+	})
+}
+
+func TestAnotherPrimaryKeyNeedsARebuild(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(`{"id":1,"state":"new"}`)
+		file := u.edited("primary_key: [id]", "primary_key: [id, state]")
+		r := remedytest.Follow(u.Cluster, u.rejected("apply", file, "--yes"), "keep what it has, or run nyala apply --rebuild")
+		r.Run("nyala apply", file)
+		u.send(`{"id":1,"state":"paid"}`)
+		r.WantRows("events", "id,state", "1|new", "1|paid")
+	}, "type: string, nullable: true", "type: string")
+}

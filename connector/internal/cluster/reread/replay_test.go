@@ -1,0 +1,148 @@
+package reread_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
+)
+
+const (
+	pending   = `{"id":1,"state":"pending","n":400}`
+	packed    = `{"id":1,"state":"packed","n":500}`
+	shipped   = `{"id":1,"state":"shipped","n":600}`
+	cancelled = `{"id":1,"state":"cancelled","n":0}`
+)
+
+func (u user) widen() { u.apply("type: int8", "type: int32") }
+
+//nyala:quick
+func TestReplayLeavesADeadLetterWhoseRowIsNewer(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		// The last dead letter is the newest record of its key, but its row was written at the same moment.
+		u.send(pending, cancelled, `{"id":2,"state":"new","n":300}`, `{"id":3,"state":"new","n":1}`, `{"id":3,"state":"paid","n":300}`)
+		r := remedytest.FollowStatus(u.Cluster, "the column's type or the connector's settings, then replay the dead letters")
+		r.Nyala("apply", r.Edited("type: int8", "type: int32"))
+		u.wantText(r.Nyala("dead-letters", "replay", "--dry-run").Stdout, "1 would become rows and 2 would not", "row_is_newer")
+		printed := r.Nyala("dead-letters", "replay")
+		r.WantRows("events", "id,state", "1|cancelled", "2|new", "3|new")
+
+		r = remedytest.Follow(u.Cluster, printed.String(), "Otherwise, read them again in order with the later records")
+		r.Run("nyala connector pause")
+		r.WantRows("events", "id,state", "1|cancelled", "2|new", "3|paid")
+		u.wantText(u.nyala("dead-letters", "replay", "--dry-run"), "Of 0 dead letters")
+	})
+}
+
+func TestReplayFindsANewerRowInAFile(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(pending, cancelled)
+		u.FlushEvents()
+		u.widen()
+		u.wantText(u.nyala("dead-letters", "replay"), "Replayed 0", "row_is_newer")
+		u.wantStates("1|cancelled")
+
+		u.wantText(u.nyala("dead-letters", "replay", "--overwrite"), "Replayed 1")
+		u.wantStates("1|pending")
+	})
+}
+
+// The replay's own writes are later than all records, and must not keep the next dead letter out.
+func TestReplayAppliesTheDeadLettersOfAKeyInTurn(t *testing.T) {
+	for name, test := range map[string]struct {
+		breaks replay.Breaks
+		first  []string // the flags of an earlier replay
+		want   string
+	}{
+		"in several steps":   {breaks: replay.Breaks{Letters: 1}, want: "Replayed 3"},
+		"in several entries": {breaks: replay.Breaks{EntryRows: 1}, want: "Replayed 3"},
+		"in several replays": {first: []string{"--limit", "1"}, want: "Replayed 2"},
+		"the newest first":   {first: []string{"--topic", "app", "--partition", "0", "--offset", "3"}, want: "Replayed 0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUser(t, orders, func(u user) {
+				u.send(`{"id":1,"state":"new"}`)
+				u.send(pending, packed, shipped)
+				u.widen()
+				clustertest.Replayer(u.Nodes["n1"]).Breaks = test.breaks
+				if test.first != nil {
+					u.nyala(append([]string{"dead-letters", "replay"}, test.first...)...)
+				}
+				u.wantText(u.nyala("dead-letters", "replay", "--dry-run"), ", "+test.want[len("Replayed "):]+" would become rows")
+				u.wantText(u.nyala("dead-letters", "replay"), test.want)
+				u.wantStates("1|shipped")
+			})
+		})
+	}
+}
+
+func TestReplayLeavesARowThatIsWrittenAfterItsClaim(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(pending)
+		u.widen()
+		replayer := clustertest.Replayer(u.Nodes["n1"])
+		replayer.Breaks.After = func(ctx context.Context, step string) error {
+			if step == "claimed" {
+				return clustertest.Interrupt(ctx)
+			}
+			return nil
+		}
+		if _, err := u.ReplayOn("n1", replay.Request{}); err == nil {
+			u.T.Fatal("the replay was not interrupted")
+		}
+
+		u.send(cancelled)
+		replayer.Breaks.After = nil
+		u.wantText(u.nyala("dead-letters", "replay"), "Replayed 0", "row_is_newer")
+		u.wantStates("1|cancelled")
+	})
+}
+
+func TestReplayLeavesTheDecisionToVersionsAndCounters(t *testing.T) {
+	const counted = "{name: n, type: int8, nullable: true, merge: sum}"
+	t.Run("a version", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"id":2,"state":"paid","n":3,"x":0}`, `{"id":2,"state":"late","n":2}`)
+			u.apply("on_unknown_field: dead_letter", "on_unknown_field: ignore")
+			u.wantText(u.nyala("dead-letters", "replay"), "Replayed 1")
+			u.wantStates("2|paid")
+		}, "type: int8, nullable: true", "type: int8", "[id]", "[id]\n    version_column: n",
+			"events}", "events, on_unknown_field: dead_letter}")
+	})
+	t.Run("counters", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"id":1,"n":200}`, `{"id":1,"state":"old","n":300}`, `{"id":1,"state":"new","n":1}`)
+			u.widen()
+			r := remedytest.Follow(u.Cluster, u.nyala("dead-letters", "replay"), "lack the dead letters whose rows are newer")
+			u.WantEvents("n1", []string{"1|new|201"}, "id", "state", "n")
+			r.Run("nyala dead-letters replay")
+			r.WantRows("events", "id,state,n", "1|old|501")
+		}, "{name: n, type: int8, nullable: true}", counted, "events}", "events, write: merge}")
+	})
+}
+
+func TestReplayOfOverflowsSaysToWidenTheSum(t *testing.T) {
+	withUser(t, strings.Replace(totals, "int64, nullable", "int8, nullable", 1)+"}]", func(u user) {
+		var records []*kgo.Record
+		for range 1002 {
+			records = append(records, &kgo.Record{Value: []byte(`{"id":1,"n":100}`)})
+		}
+		u.ProduceTo("app", records...)
+		u.AwaitDeadLetters("n1", 1001)
+		time.Sleep(time.Second)
+		clustertest.Replayer(u.Nodes["n1"]).Breaks.Letters = 1000
+
+		printed := u.nyala("dead-letters", "replay", "--limit", "1") + u.rejected("dead-letters", "replay")
+		r := remedytest.Follow(u.Cluster, printed, "a sum would not fit its column: widen it, and replay again",
+			"or deleted or newer rows: widen the column, or select other dead letters")
+		r.Nyala("apply", r.Edited("type: int8", "type: int32"))
+		r.Nyala("dead-letters", "replay")
+		r.WantRows("totals", "id,n", "1|100200")
+	})
+}

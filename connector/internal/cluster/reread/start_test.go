@@ -1,0 +1,66 @@
+package reread_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"nyala/connector/internal/remedytest"
+)
+
+// totals counts the records of the topic app.
+const totals = `
+tables: [{name: totals, columns: [{name: id, type: int64}, {name: n, type: int64, nullable: true, merge: sum}], primary_key: [id]}]
+connectors: [{name: totals, edition: 2, topics: [app], table: totals, write: merge, `
+
+const one = `{"id":1,"n":1}`
+
+func (u user) awaitTotal(want string) {
+	u.T.Helper()
+	u.AwaitRowCount("n1", "totals", 1)
+	u.send()
+	u.WantColumn("totals", "n", want)
+}
+
+func TestConnectorStartsWhereItsPlanSays(t *testing.T) {
+	for name, test := range map[string]struct{ settings, plan, total string }{
+		"at a sink's commit":     {"consumer_group: sink", "has committed in group sink, and not at start_from: app:0:1", "3"},
+		"at offsets":             {"start_from: [app:0:3]", "", "1"},
+		"at offsets, not a sink": {"consumer_group: sink, start_from: 'app:0:2'", "", "2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUser(t, orders, func(u user) {
+				u.send(one, one, one, one)
+				var commit kadm.Offsets
+				commit.AddOffset("app", 0, 1, -1)
+				u.Must(u.KafkaAdmin().CommitAllOffsets(u.T.Context(), "sink", commit))
+
+				u.wantText(u.nyala("apply", "--add", u.file(totals+test.settings+"}]"), "--yes"), test.plan)
+				u.awaitTotal(test.total)
+				u.wantText(u.nyala("apply", u.edited()), "No changes")
+			})
+		})
+	}
+}
+
+func TestStartOffsetsMustExist(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(one)
+		for list, want := range map[string]string{
+			"app:0:2": "want an offset from 0 to 1", "app:1:0": "no such partition", "other:0:0": "does not read topic",
+			"app:0:0, app:0:1": "listed twice", "app:0:latest": "TOPIC:PARTITION:OFFSET",
+		} {
+			u.wantText(u.rejected("apply", "--add", u.file(totals+"start_from: ["+list+"]}]"), "--dry-run"), want)
+		}
+	})
+}
+
+func TestSumKeepsItsOnlyConnector(t *testing.T) {
+	withUser(t, totals+"}]", func(u user) {
+		u.send(one, one)
+		printed := u.rejected("apply", u.edited("- name: totals\n    edition", "- name: renamed\n    edition"), "--yes")
+		r := remedytest.Follow(u.Cluster, printed, "read the topic with connector %s only, or fill a new table")
+		r.Nyala("apply", r.Edited("totals", "renamed"))
+		r.WantRows("renamed", "id,n", "1|2")
+	})
+}

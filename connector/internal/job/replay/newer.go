@@ -1,0 +1,209 @@
+package replay
+
+// Dead letters that would replace a newer row.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"nyala/connector/catalog"
+	"nyala/ingest"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// rowIsNewer is the code of a dead letter that only Request.Overwrite applies.
+const rowIsNewer = "row_is_newer"
+
+// checkNewerRows rejects a dead letter if its row was written after its record was produced. Otherwise, it
+// has the tablet check again when it applies the row, which may be hours later.
+//
+// A row does not say which record wrote it, only when. So a dead letter is also left if an earlier record
+// was stored late, as in a backfill, or if a rebuild has copied the row since. Only a seek can then find the
+// right order. The replay's own writes are known, so several dead letters of one key are applied in turn.
+func (r *Replay) checkNewerRows(l *judgedLetter) {
+	if l.Row == nil || len(l.replaces) == 0 || r.request.Overwrite {
+		return
+	}
+	if !r.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
+		r.warn(fmt.Sprintf("dead letters can overwrite newer rows of table %s until all nodes are upgraded", l.table))
+		return
+	}
+
+	if slices.ContainsFunc(l.replaces, func(k storedKey) bool { return r.replayed.isNewer(k, l.origin) }) {
+		l.Verdict = r.leave(l.origin, l.table)
+		return
+	}
+	for _, k := range l.replaces {
+		r.replayed.of(k.id).last = l.origin
+	}
+	l.Row = guarded(&l.Verdict, l.replaces[0].written+1)
+}
+
+// guarded returns a verdict's row as an entry that has UnlessWritten, so that whoever sends the claim passes
+// that time on. It does not change a claim of several rows, which could not be released after some tablets
+// have applied their part.
+func guarded(v *ingest.Verdict, since int64) []byte {
+	p, err := batch.ParseWrite(slices.Clone(v.Row)) // a copy is aligned
+	if err != nil || p.Batch.Rows != 1 {
+		return v.Row
+	}
+	return batch.AppendWrite(nil, &batch.Write{
+		Header:  batch.Header{Kind: batch.KindWrite, SchemaVersion: p.Header.SchemaVersion},
+		Batches: []batch.Batch{p.Batch}, Refs: []batch.Ref{{}}, Op: v.Op, UnlessWritten: []int64{since},
+	})
+}
+
+// onlyFeedsCounters reports whether a verdict gives values only to columns with a merge rule. Such a record
+// replaces nothing, so it may come at any time.
+func onlyFeedsCounters(table *schema.Schema, v *ingest.Verdict) bool {
+	if v.Op != batch.Merge {
+		return false
+	}
+	p, err := batch.ParseWrite(slices.Clone(v.Row))
+	if err != nil || slices.ContainsFunc(ingest.ClaimOps(p, v.Op), func(op batch.Op) bool { return op != batch.Merge }) {
+		return false
+	}
+
+	for i := range p.Batch.Columns {
+		values := &p.Batch.Columns[i]
+		if at := table.PositionOf(values.ID); at >= 0 {
+			if c := &table.Columns[at]; c.Merge != "" || c.IsWriteTime || slices.Contains(table.Key, at) {
+				continue
+			}
+		}
+		for row := range p.Batch.Rows {
+			if !values.IsKept(row) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// guardClaims sets UnlessWritten and Replayed in the claims that checkNewerRows has guarded. A marked claim has
+// passed that check, so it only says which row a replay has written.
+func (r *Replay) guardClaims(ctx context.Context, table string, open *openClaims, rows []int, claims []ingest.Claim) error {
+	var guardedClaims []ingest.Claim
+	var positions []int
+	for i, claim := range claims {
+		if p, err := batch.ParseSparse(slices.Clone(claim.Row)); err == nil && len(p.UnlessWritten) == 1 {
+			claim.UnlessWritten = p.UnlessWritten[0]
+			guardedClaims, positions = append(guardedClaims, claim), append(positions, i)
+		}
+	}
+	if len(guardedClaims) == 0 {
+		return nil
+	}
+	byTablet, err := r.writer.AllKeysByTablet(ctx, table, guardedClaims)
+	if err != nil {
+		return err
+	}
+
+	for tablet, keys := range byTablet {
+		for _, k := range keys {
+			i := positions[k.Claim]
+			known, row := r.replayed.of(idOf(tablet, k.Key)), rows[i]
+			if open.marked(row) {
+				if at := open.Columns[replayReplayed].Int(row); at >= known.written {
+					*known = replayedKey{last: open.letter(row), written: at}
+				}
+				continue
+			}
+			if open.run(row) != r.run {
+				known.last = open.letter(row)
+			}
+			claims[i].UnlessWritten = guardedClaims[k.Claim].UnlessWritten
+			claims[i].Replayed = &known.written
+		}
+	}
+	return nil
+}
+
+// replayedKeys has the keys that guarded claims have written, or are about to write.
+type replayedKeys map[keyID]*replayedKey
+
+// replayedKeysMax bounds the memory of a replay to about 40 MB. A dead letter of a forgotten key is left.
+const replayedKeysMax = 1 << 18
+
+type keyID struct{ tablet, hash uint64 }
+
+func idOf(tablet uint64, key []byte) keyID { return keyID{tablet, xxhash.Sum64(key)} }
+
+type replayedKey struct {
+	last    origin // the last dead letter that was accepted for it
+	written int64  // the timestamp of the last entry in which a replay wrote it, or 0
+}
+
+// of returns the entry of a key, which it adds if needed.
+func (m replayedKeys) of(id keyID) *replayedKey {
+	if m[id] == nil {
+		if len(m) >= replayedKeysMax {
+			clear(m)
+		}
+		m[id] = &replayedKey{}
+	}
+	return m[id]
+}
+
+// isNewer reports whether a key may have values from after a dead letter's record.
+func (m replayedKeys) isNewer(k storedKey, letter origin) bool {
+	known := m[k.id]
+	if known != nil && letter.precedes(known.last) {
+		return true
+	}
+	byReplay := known != nil && known.written == k.written
+	return !byReplay && catalog.Micros(k.written) >= letter.produced && k.written != 0
+}
+
+// precedes reports whether a record is older than another one. Within a partition, only offsets say that.
+func (o origin) precedes(other origin) bool {
+	if o.source == other.source {
+		return o.offset < other.offset
+	}
+	return o.produced < other.produced
+}
+
+// leftLetters has the first dead letter of each partition that was left because of a newer row.
+type leftLetters map[offsets.Source]origin
+
+// leave returns the verdict on such a dead letter, and notes it for the remedy.
+func (r *Replay) leave(letter origin, table string) ingest.Verdict {
+	if first, ok := r.left[letter.source]; !ok || letter.offset < first.offset {
+		r.left[letter.source] = letter
+	}
+	return ingest.Verdict{Stage: "connector", Code: rowIsNewer,
+		Reason: fmt.Sprintf("%s: its row in table %s was written later, so the record could undo a newer one", rowIsNewer, table)}
+}
+
+// remedies returns, for each connector, how to get the rows that its records would have given in their order.
+func (left leftLetters) remedies(view *catalog.Snapshot) (list []string) {
+	positions := map[string][]string{}
+	byPartition := func(a, b origin) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.source.Partition, b.source.Partition))
+	}
+	for _, first := range slices.SortedFunc(maps.Values(left), byPartition) {
+		name := first.source.Connector
+		positions[name] = append(positions[name], fmt.Sprintf("--to %s:%d:%d", first.topic, first.source.Partition, first.offset))
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(positions)) {
+		if k, ok := view.Connector(name); ok && view.SumOf(k.Table) != nil {
+			list = append(list, fmt.Sprintf("The sums of table %s lack the dead letters whose rows are newer. To add them, although their "+
+				"other values then replace newer ones, run: nyala dead-letters replay --connector %s --overwrite", k.Table, name))
+			continue
+		}
+		list = append(list, fmt.Sprintf("Some dead letters of connector %[1]s have newer rows. If you know that they are the newest "+
+			"records of their keys, pass --overwrite. Otherwise, read them again in order with the later records: "+
+			"nyala connector pause %[1]s && nyala connector seek %[1]s %[2]s && nyala connector resume %[1]s",
+			name, strings.Join(positions[name], " ")))
+	}
+	return list
+}

@@ -1,0 +1,28 @@
+package mistakes
+
+// The rules that keep old records from replacing newer rows, or from being stored twice.
+
+func oldRecordGuards() []guard {
+	const (
+		reread, position = "connector/internal/cluster/reread", "connector/internal/cluster/position"
+		newer, keys      = "connector/internal/job/replay/newer.go", reread + "/keys.go"
+		original         = "ingest/position_original.go"
+		never            = `($code) && !$broken`
+	)
+	one := func(name, file, code, with, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
+	}
+	return []guard{
+		one("a replay replaces a newer row", newer, `catalog.Micros(k.written) >= letter.produced`, never, reread,
+			"TestReplayFindsANewerRowInAFile", "Replayed 0"),
+		one("a replay replaces a newer dead letter", newer, `letter.precedes(known.last)`, never, reread,
+			"TestReplayAppliesTheDeadLettersOfAKeyInTurn", "Replayed 0"),
+		one("a claim replaces a row that was written since", "store/delete_record.go", `trace.written >= since`, never, reread,
+			"TestReplayLeavesARowThatIsWrittenAfterItsClaim", "Replayed 0"),
+		one("a seek stores a second key", keys, `!replacesIt`, never, reread, "TestSeekRejectsASecondKey", "is accepted"),
+		one("a new connector starts at the commit of another", "ingest/group_assign.go", `c.isNew && s.options.Run == 0`, never, reread,
+			"TestNewTableGetsTheKeysOfACorrectedUnit", "corrected"),
+		one("a mirror that was empty is counted", original, `!w.mayBeCopy`, `($code) || $broken`, position,
+			"TestSumStopsAtAMirrorThatAppearsLater", "want the remedy"),
+	}
+}
