@@ -66,7 +66,10 @@ type Outcome struct {
 }
 
 // Rejection is why records must not be read again.
-type Rejection struct{ Code, Reason, Remedy string }
+type Rejection struct {
+	Reason, Remedy string
+	CountsTwice    bool // a sum would count them twice; otherwise they would get a second key
+}
 
 // earlierRead is a range of a partition whose records the table got through a connector.
 type earlierRead struct {
@@ -259,10 +262,9 @@ func (c *Checker) mirrorRejection(r Reading, copied earlierRead, other string) *
 	version := c.settingsOf(r.Table, r.Settings, r.Schema).Each[0]
 	switch sum, use := r.Schema.SumColumn(), version.Settings.OffsetUse(r.Schema); {
 	case sum != nil:
-		no.Code = "may_count_twice"
+		no.CountsTwice = true
 		no.Reason += fmt.Sprintf(", and column %s of table %s is a sum, which would count them twice", sum.Name, r.Table.Name)
 	case len(use.Key) > 0:
-		no.Code = secondKey
 		no.Reason += fmt.Sprintf(", and table %s has offsets in its primary key, so it would store them twice", r.Table.Name)
 	default:
 		return nil

@@ -16,9 +16,6 @@ import (
 	"nyala/store/schema"
 )
 
-// secondKey is the code of a Rejection.
-const secondKey = "second_key"
-
 // A check runs within a request, so it reads a few windows of records, spread over a few partitions.
 const (
 	sampleReads   = 16
@@ -151,7 +148,7 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 		hasRow := k.Op != batch.Delete && k.Written != 0 && catalog.Micros(k.Written) <= until
 		replacesIt := slices.ContainsFunc(newKeys[record], func(key []byte) bool { return bytes.Equal(key, k.Key) })
 		if claim := slices.Index(now.records, record); hasRow && !replacesIt && claim >= 0 {
-			return &Rejection{Code: secondKey,
+			return &Rejection{
 				Reason: fmt.Sprintf("connector %s would store records of table %s twice: offset %d of %s/%d has the row (%s), and now "+
 					"has the key (%s)", r.Connector, r.Table.Name, records[record].Offset, read.Topic, read.Source.Partition,
 					keyText(r.Schema, then.claims[k.Claim]), keyText(r.Schema, now.claims[claim])),

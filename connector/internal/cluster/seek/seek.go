@@ -147,15 +147,20 @@ func (s *Server) checkReread(ctx context.Context, view *catalog.Snapshot, k *cat
 	if found.Unchecked != nil {
 		warnings = append(warnings, fmt.Sprintf("whether the seek stores a record twice could not be checked: %v", found.Unchecked))
 	}
-	switch {
-	case found.Rejection == nil:
-	case c.Force:
-		warnings = append(warnings, found.Rejection.Reason)
-	default:
-		return nil, web.Errorf(http.StatusBadRequest, found.Rejection.Code, "%s: %s. If that is intended, pass --force",
-			found.Rejection.Reason, found.Rejection.Remedy)
+	no := found.Rejection
+	if no == nil {
+		return warnings, nil
 	}
-	return warnings, nil
+
+	message := fmt.Sprintf("%s: %s. To seek anyway, pass --force", no.Reason, no.Remedy)
+	switch {
+	case c.Force:
+		return append(warnings, no.Reason), nil
+	case no.CountsTwice:
+		return nil, web.Errorf(http.StatusBadRequest, "may_count_twice", "%s", message)
+	default:
+		return nil, web.Errorf(http.StatusBadRequest, "second_key", "%s", message)
+	}
 }
 
 // awaitCut waits briefly until a paused connector has no pending version and, unless force is set,
