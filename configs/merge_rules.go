@@ -99,8 +99,9 @@ func (t *tableSettings) checkMergeRules() {
 		case slices.Contains(t.PrimaryKey, name):
 			t.Report(c.mergeAt, object, yamldoc.Problemf("a column of the primary key never changes").WithHint("remove merge"))
 		case t.VersionColumn != "":
-			t.Report(c.mergeAt, object, yamldoc.Problemf("%s combines all records, but version_column ignores the older ones", c.writtenMerge()).
-				WithHint("remove one of them, or use two tables"))
+			t.Report(c.mergeAt, object,
+				yamldoc.Problemf("%s combines all records, but version_column ignores the older ones", c.writtenMerge()).
+					WithHint("remove one of them, or use two tables"))
 		case c.By != "":
 			t.checkBy(c)
 		}
@@ -121,7 +122,7 @@ func (c *connectorSettings) checkMergeRules() {
 	}
 	for _, k := range columns {
 		if key, _ := c.filledBy(k.Name); k.Counts && key != "" && key != "fields" {
-			c.Report(c.Node(key).At, c.Object(key), yamldoc.Problemf("column %s has merge: count, which counts the values of a field", k.Name).
+			c.Report(c.Node(key).At, c.Object(key), yamldoc.Problemf("column %s has merge: count, which needs a field", k.Name).
 				WithHint("name that field in fields; to count all records, use merge: sum with the constant 1"))
 		}
 		if (k.Merge == schema.MergeMin || k.Merge == schema.MergeMax) && slices.Contains(c.HashColumns, k.Name) {

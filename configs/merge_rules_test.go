@@ -19,7 +19,10 @@ connectors: [{name: c, topics: [t], table: t, write: merge, constants: {events: 
 func TestErrorsOfMergeRulesSayWhatWorks(t *testing.T) {
 	checkVariants(t, withCounters, [][3]string{
 		{"", "", ""},
-		{"merge: sum", "merge: count", "sum, min, max"},
+		{"merge: sum", "merge: avg", "sum, count, min, max"},
+		{"merge: sum", "merge: count", "to count all records, use merge: sum"},
+		{"int64, default: 0, merge: sum", "float64, default: 0, merge: count", "a count cannot be of type float64"},
+		{"default: 0, merge: sum", "merge: count", "set default: 0"},
 		{"int64, default: 0", "float32, default: 0", "use an integer, a decimal or float64"},
 		{"default: 0", "default: 1", "set constants: {events: 1}"},
 		{"string, nullable: true", "string, default: a", "min cannot have a default"},

@@ -286,6 +286,10 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			}
 		}
 	}
+	if row := w.converter.row; row.MixedKey != "" {
+		w.counters.recentCounts.noteMixedKey(row.MixedKey)
+		row.MixedKey = ""
+	}
 	w.letters.reset()
 	w.advance(c, records)
 	c.release(true)

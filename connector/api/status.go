@@ -356,6 +356,8 @@ type Recent struct {
 	Refused  int64     `json:"refused"`
 	Refusals []Refusal `json:"refusals,omitempty"`
 	Expired  int64     `json:"expired,omitempty"` // merges whose time had expired when they were produced
+	// MixedKey is an integer key column that got texts with and without leading zeros.
+	MixedKey string `json:"mixed_key,omitempty"`
 }
 
 // Refusal counts the records that became dead letters for one reason, with an example.

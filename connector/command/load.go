@@ -243,7 +243,7 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes
 		if yes || l.Dry || !p.isInteractive() { // scripts keep working
 			return nil
 		}
-		return p.confirm(ctx, "Load it anyway?")
+		return p.confirm(ctx, "Continue?")
 	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
 	line.end()

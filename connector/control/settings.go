@@ -297,8 +297,8 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	return out, nil
 }
 
-// ParseSettings parses settings as the catalog stores them. They include the default bounds, which only
-// SettingsVersions removes for a table that does not have them.
+// ParseSettings parses settings as the catalog stores them. They include the default bounds, which the caller
+// must remove with ApplyingBounds if it converts records.
 func ParseSettings(text string) (ingest.Settings, error) {
 	return parseSettings(text, decode.NewestRules)
 }
@@ -314,7 +314,7 @@ func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rule
 		if err != nil {
 			err = fmt.Errorf("settings version %d is unknown here: %w", v.Version, err)
 		}
-		s.Bounds = applying(s.Bounds, t.HasDefaultBounds)
+		s.Bounds = ApplyingBounds(s.Bounds, t.HasDefaultBounds)
 		from := map[offsets.Source]int64{}
 		for _, p := range v.From {
 			from[offsets.Source{Connector: c.Name, Topic: p.Topic, Partition: p.Partition}] = p.Next

@@ -17,11 +17,11 @@ func TimeBounds(defined *configs.Table, t *catalog.Table) (list []ingest.ColumnB
 	}
 	past, future := defined.ExpiryBounds()
 	list = appendBounds(list, defined.Expire.Column, past, future, ingest.BoundsOfExpiry)
-	return append(list, applying(columnBounds(defined), t.HasDefaultBounds)...)
+	return append(list, ApplyingBounds(columnBounds(defined), t.HasDefaultBounds)...)
 }
 
 // columnBounds returns the bounds that the columns set, and their defaults. A definition does not say
-// whether its table has the defaults, so those must pass through applying.
+// whether its table has the defaults, so those must pass through ApplyingBounds.
 func columnBounds(t *configs.Table) (list []ingest.ColumnBounds) {
 	for _, c := range t.Columns {
 		list = appendBounds(list, c.Name, max(c.Past, 0), max(c.Future, 0), ingest.BoundsOfColumn)
@@ -38,7 +38,7 @@ func appendBounds(list []ingest.ColumnBounds, column string, past, future int64,
 	return append(list, ingest.ColumnBounds{Column: column, Past: past, Future: future, Of: of})
 }
 
-// applying removes the default bounds from a list, unless the table has them.
-func applying(list []ingest.ColumnBounds, hasDefaults bool) []ingest.ColumnBounds {
+// ApplyingBounds removes the default bounds from a list, unless the table has them.
+func ApplyingBounds(list []ingest.ColumnBounds, hasDefaults bool) []ingest.ColumnBounds {
 	return slices.DeleteFunc(list, func(b ingest.ColumnBounds) bool { return b.Of == ingest.BoundsByDefault && !hasDefaults })
 }

@@ -54,6 +54,11 @@ type Row struct {
 	// period. The caller resets it.
 	RoundedKey *schema.Column
 
+	// MixedKey is set to an integer key column whose texts have leading zeros and different widths. The
+	// caller resets it.
+	MixedKey  string
+	keyWidths []keyWidths // per column; may be nil
+
 	// These describe the current record. Decode sets them.
 	Columns []batch.ColumnBuilder // the table's columns, in schema order; nil between records
 	Above   int                   // rows before this one; a column with more rows is filled
@@ -112,6 +117,7 @@ func (row *Row) Init(o Options) error {
 		}
 	}
 	row.Options, row.plain = o, nil
+	row.keyWidths = newKeyWidths(&o)
 	row.nesting, row.derived = newNesting(row), newDerived(&o)
 	for _, c := range o.Schema.Columns {
 		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && !c.IsWriteTime)

@@ -74,6 +74,9 @@ func (row *Row) Text(column int, text []byte) Reason {
 		text = text[1:]
 	}
 	if isInteger(k.Type.Kind) {
+		if column < len(row.keyWidths) && row.keyWidths[column].isKey {
+			row.noteWidth(column, text)
+		}
 		if maybeThousands(text) {
 			return row.Refuse(BadType, k.Type.String()+" without a point: followed by three digits, it may be a thousands separator")
 		}

@@ -56,7 +56,8 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", c.Name)}
 		}
 		if slices.Contains(o.Counted, c.Name) {
-			return nil, &decode.SettingError{Setting: "where", Err: fmt.Errorf("column %s is a count: test its field, as in $.name", c.Name)}
+			return nil, &decode.SettingError{Setting: "where",
+				Err: fmt.Errorf("column %s is a count: test its field, as in $.name", c.Name)}
 		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 		if condition.TestsNull(id) && isRequired(c) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {

@@ -13,7 +13,7 @@ const visitsDefinition = `tables:
     columns:
       - {name: id, type: int64}
       - {name: hits, type: int64, default: 0, merge: sum}
-      - {name: first_seen, type: timestamp, nullable: true, merge: min}
+      - {name: first_seen, type: timestamp, nullable: true, merge: min, future: none} # the cluster's clock is in the year 2000
       - {name: sent, type: timestamp, nullable: true}
       - {name: put, type: timestamp, nullable: true}
       - {name: replayed, type: timestamp, nullable: true}

@@ -411,7 +411,7 @@ func (s *tracking) deletePlan(t *rapid.T) {
 		t.Skip("the table has not always had the column plan")
 	}
 	maps.DeleteFunc(s.rows, func(_ trackedKey, row leaves) bool { return row["plan"] == "free" })
-	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil && !s.hasWrongClock // it would erase those of the same keys
+	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil && !s.hasWrongClock // it would erase their dead letters
 	if byPath := len(s.steps)%2 == 0; purges && byPath {
 		where = s.nameOf("props") + "." + where
 	}

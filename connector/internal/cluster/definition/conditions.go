@@ -35,8 +35,8 @@ func checkConditions(current, next *configs.Config, w catalog.Wanted, view *cata
 			warnings = append(warnings, fmt.Sprintf("the condition of connector %s is doubtful: %s", k.Name, doubt))
 		}
 		if testsFields := tested != w.Tables[table].Schema; testsFields && !view.Supports(catalog.FeatureUnstoredFields) {
-			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a field without a column, "+
-				"which needs data format %d", k.Name, catalog.FeatureUnstoredFields.Format()))
+			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a field without a "+
+				"column, which needs data format %d", k.Name, catalog.FeatureUnstoredFields.Format()))
 		}
 		if isNew && condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
 			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a json value, "+

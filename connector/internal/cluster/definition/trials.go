@@ -66,6 +66,9 @@ func changedConnectors(current, next *Definition, rebuild *catalog.BeginRebuild,
 		} else if t, exists := renamed.Table(k.Table); exists && spec.Schema != nil {
 			candidate.Schema = t.Following(spec)
 		}
+		if t, exists := renamed.Table(k.Table); exists {
+			candidate.LacksDefaultBounds = !t.HasDefaultBounds
+		}
 		list = append(list, candidate)
 	}
 	for _, k := range next.Config.Creators {

@@ -29,6 +29,8 @@ type Candidate struct {
 	configs.Connector
 	Settings string         // as the catalog would store them
 	Schema   *schema.Schema // nil for a connector that creates its tables, whose topics are only looked up
+
+	LacksDefaultBounds bool // its table exists, and is older than those
 }
 
 // Run tries a connector. A failure is part of the result, because an outage must not block a change.
@@ -50,6 +52,7 @@ func (all Kafkas) tryTopics(ctx context.Context, k Candidate, t *tally) error {
 	if err != nil {
 		return err
 	}
+	settings.Bounds = control.ApplyingBounds(settings.Bounds, !k.LacksDefaultBounds)
 	sample := all.SamplerOf(k.Connector)
 	for _, topic := range topics[:min(len(topics), TopicsMax)] {
 		records, schemas, err := sample(ctx, topic)

@@ -50,7 +50,8 @@ func TestStatusNotesAHistoryThatExpiresWhileItIsProduced(t *testing.T) {
 		c.AwaitRead("n1", 0, 4)
 		c.WantColumn("events", "n", "2")
 
-		definition := strings.NewReplacer(counting("5s", "1m", "events", "again", "name: app", "name: again")...).Replace(sessionsDefinition)
+		edits := counting("5s", "1m", "events", "again", "name: app", "name: again")
+		definition := strings.NewReplacer(edits...).Replace(sessionsDefinition)
 		r.Nyala("apply", "--add", remedytest.File(t, "again.yaml", definition))
 		r.WantRows("again", "id,n", "1|4")
 		if got := remedytest.Nyala(c, "status").String(); strings.Contains(got, "rows of table again may") {

@@ -39,10 +39,11 @@ var effects = map[string]effect{
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
+	"counted":      onColumns,
 	"table_hashes": onColumns, // they follow from the hash_columns of the other connectors
 
 	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow, "expiry": onNoRow,
-	"nested": onNoRow, "other_rescues": onNoRow,
+	"bounds": onNoRow, "nested": onNoRow, "other_rescues": onNoRow,
 	"source": onNoRow, // its key; feed.parse compares the rest
 	"rules":  onNoRow, // an upgrade changes them, not a definition
 }
@@ -289,8 +290,10 @@ func namesOfLine(o *decode.Options) (names []string) {
 	if len(o.CSV.Names) > 0 || o.CSV.Header {
 		return o.CSV.Names
 	}
+	uncounted := *o
+	uncounted.Counted = nil // a counted column has its position too
 	for i := range o.Schema.Columns {
-		if name := strings.Join(o.Path(i), "."); name != "" && !slices.Contains(names, name) {
+		if name := strings.Join(uncounted.Path(i), "."); name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -299,7 +302,9 @@ func namesOfLine(o *decode.Options) (names []string) {
 
 // sourceText describes where a connector gets a column's values from. It may contain the secret.
 func sourceText(s *ingest.Settings, column int) string {
-	name, path := s.Schema.Columns[column].Name, s.Path(column)
+	uncounted := s.Options
+	uncounted.Counted = nil // a counted column has a field too
+	name, path := s.Schema.Columns[column].Name, uncounted.Path(column)
 	drops := slices.DeleteFunc(s.DroppedPaths(), func(drop []string) bool {
 		n := min(len(drop), len(path))
 		return n == 0 || !slices.EqualFunc(drop[:n], path[:n], strings.EqualFold)
@@ -308,7 +313,7 @@ func sourceText(s *ingest.Settings, column int) string {
 	if slices.Contains(s.Transforms.Hash, name) {
 		secret = string(s.Transforms.Secret)
 	}
-	return fmt.Sprintf("%q %q %q %q", path, s.Add[name], drops, secret)
+	return fmt.Sprintf("%q %q %q %q %t", path, s.Add[name], drops, secret, slices.Contains(s.Counted, name))
 }
 
 func defaultText(c *schema.Column) string {

@@ -167,7 +167,7 @@ func TestPlansWarnTheReadersOfATable(t *testing.T) {
 }
 
 func TestUnsetTimeDoesNotBecomeTheFirst(t *testing.T) {
-	const table = "columns: [{name: id, type: int64}, {name: started, type: timestamp, nullable: true, merge: min}, " +
+	const table = "columns: [{name: id, type: int64}, {name: started, type: timestamp, nullable: true, merge: min, future: none}, " +
 		"{name: page, type: string, nullable: true, merge: first, by: started}], primary_key: [id]"
 	withDefinition(t, 1, table, "write: merge", func(c *clustertest.Cluster, _ edited) {
 		c.Send(0, `{"id":1,"started":1795168800000,"page":"/"}`, `{"id":1,"started":0,"page":"/a"}`, `{"id":1,"page":"/b"}`,
@@ -183,8 +183,8 @@ func TestUnsetTimeDoesNotBecomeTheFirst(t *testing.T) {
 
 // The Go client sends each date as its midnight.
 func TestClientWritesADateIntoARoundedColumn(t *testing.T) {
-	const definition = "tables: [{name: events, columns: [{name: day, type: date, round: {every: 1d, time_zone: America/New_York}}], " +
-		"primary_key: [day]}]"
+	const definition = "tables: [{name: events, columns: [{name: day, type: date, round: {every: 1d, time_zone: America/New_York}, " +
+		"future: none}], primary_key: [day]}]"
 	clustertest.OnOneNode(t, definition, func(t *testing.T, c clustertest.OneNode) {
 		c.PostRows("schema="+c.SchemaTag("n1", "events"), `{"day":"2026-11-20T00:00:00Z"}`, "status 200")
 		c.PostRows("", `{"day":"2026-12-24T00:00:00Z"}`, "status 200")
