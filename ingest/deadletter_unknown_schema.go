@@ -27,7 +27,7 @@ const UnknownSchemaPrefix = string(decode.UnknownSchema) + ":"
 
 // inRun returns the rejection as a run stores it after a seek. The outcome is final only within a run.
 func (r *rejection) inRun(run uint32) *rejection {
-	if r.code != string(decode.UnknownSchema) {
+	if r.code != string(decode.UnknownSchema) && r.code != Overflow {
 		return r
 	}
 	named := *r

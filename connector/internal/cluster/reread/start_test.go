@@ -1,10 +1,12 @@
 package reread_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"nyala/connector/api"
 	"nyala/connector/internal/remedytest"
 )
 
@@ -62,5 +64,24 @@ func TestSumKeepsItsOnlyConnector(t *testing.T) {
 		r := remedytest.Follow(u.Cluster, printed, "read the topic with connector %s only, or fill a new table")
 		r.Nyala("apply", r.Edited("totals", "renamed"))
 		r.WantRows("renamed", "id,n", "1|2")
+	})
+}
+
+// A dead letter must say in which run its record overflowed, or verify adds that record to the total.
+func TestOverflowAfterASeekIsVerified(t *testing.T) {
+	withUser(t, strings.Replace(totals, "int64, nullable", "int8, nullable", 1)+"}]", func(u user) {
+		u.send(one)
+		u.nyala("connector", "pause", "totals")
+		u.send(one)
+		u.nyala("connector", "seek", "totals", "--to", "latest", "--yes")
+		u.nyala("connector", "resume", "totals")
+		u.send(`{"id":1,"n":127}`, one)
+		u.awaitTotal("2")
+
+		v, err := u.Verify("n1", "totals")
+		u.Must(err)
+		if v.Result.Kinds[api.OtherTotal] != 0 {
+			u.T.Errorf("got %v", v.List())
+		}
 	})
 }
