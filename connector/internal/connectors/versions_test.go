@@ -210,7 +210,7 @@ func TestMergeThroughAFlushAndAReplay(t *testing.T) {
 		c.Send(1, `{"id":1,"v":1}`, `{"id":2,"text":null}`, `{"id":4}`)
 		c.AwaitDecided("n1", 7)
 		ignoreUnknownFields(c)
-		if r, err := c.ReplayOn("n1", replay.Request{}); err != nil || r.Replayed != 1 {
+		if r, err := c.ReplayOn("n1", replay.Request{Overwrite: true}); err != nil || r.Replayed != 1 { // its row is as recent
 			t.Fatalf("replay: %+v, %v", r, err)
 		}
 		c.WantEvents("n1", []string{"1|1|a", "2|2|NULL", "3|3|c", "4|7|NULL"}, "id", "v", "text")

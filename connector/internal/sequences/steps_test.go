@@ -159,7 +159,10 @@ func (c *cluster) delete(where string, purge bool) {
 	c.call(http.MethodPost, "tables/"+c.want.table+"/delete", jsonOf(api.DeleteRequest{Where: []string{where}, Purge: purge}), nil)
 }
 
-func (c *cluster) replay() { c.call(http.MethodPost, "dead-letters/replay?connector=app", "", nil) }
+// replay applies each dead letter that fits, as the model does. TestRepairs has the replays that leave some.
+func (c *cluster) replay() {
+	c.call(http.MethodPost, "dead-letters/replay?connector=app&overwrite=true", "", nil)
+}
 
 func (c *cluster) backUp() { c.call(http.MethodPost, "backups?to="+clustertest.Vault, "", nil) }
 

@@ -97,6 +97,9 @@ func (s *simulation) replayAll() {
 	s.note("n1 replays dead letters")
 	s.await(time.Now().Add(endLimit), func() error {
 		last, err := s.ReplayOn("n1", replay.Request{})
+		if err == nil && len(last.Remedies) > 0 { // increments whose records also have other values
+			last, err = s.ReplayOn("n1", replay.Request{Overwrite: true})
+		}
 		if err != nil {
 			return err
 		}
