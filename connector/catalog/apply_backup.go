@@ -75,13 +75,15 @@ func (k *SavedConnector) Mark(i int) offsets.Mark {
 // and the earlier ones of its run are forgotten.
 func (k *SavedConnector) ReplaceSecrets(replace func(secret string) string) {
 	in := func(settings string) string {
-		for _, at := range slices.Backward(secretSetting.FindAllStringSubmatchIndex(settings, -1)) {
-			secret, _ := base64.StdEncoding.DecodeString(settings[at[3]:at[1]]) // encoding/json wrote it
+		isKnown := true
+		settings = replaceSecrets(settings, func(encoded string) string {
+			secret, _ := base64.StdEncoding.DecodeString(encoded) // encoding/json wrote it
 			next := replace(string(secret))
-			if next == "" {
-				return ""
-			}
-			settings = settings[:at[3]] + base64.StdEncoding.EncodeToString([]byte(next)) + settings[at[1]:]
+			isKnown = isKnown && next != ""
+			return base64.StdEncoding.EncodeToString([]byte(next))
+		})
+		if !isKnown {
+			return ""
 		}
 		return settings
 	}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"math"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -80,7 +79,7 @@ func DumpCommand(data []byte, w io.Writer) error {
 	case BeginRebuild:
 		p.revision(c.Revision)
 	default:
-		p.line("  %s", withoutSecrets(string(data[commandHeader:])))
+		p.line("  %s", commandWithoutSecrets(string(data[commandHeader:])))
 	}
 	return p.flush()
 }
@@ -300,12 +299,4 @@ func (p *printer) checkpoints(c *offsets.Checkpoints) {
 	for s := range c.All() {
 		p.mark(s, c.Mark(s))
 	}
-}
-
-// secretSetting matches a base64 secret, even in settings that are embedded in a JSON string.
-var secretSetting = regexp.MustCompile(`(hash_secret\\?":\\?")[A-Za-z0-9+/=]*`)
-
-// withoutSecrets replaces each secret in a connector's settings, or in a command, with ***.
-func withoutSecrets(settings string) string {
-	return secretSetting.ReplaceAllString(settings, "${1}***")
 }
