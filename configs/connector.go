@@ -5,6 +5,7 @@ package configs
 import (
 	"fmt"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 
@@ -137,13 +138,23 @@ func (c *connectorSettings) readTopics() {
 // WholePattern anchors a pattern so that it matches only complete names. A topics_regex matches
 // anywhere in a name, unlike the topics.regex of Kafka Connect.
 func WholePattern(pattern string) string {
-	if strings.HasPrefix(pattern, "^") && strings.HasSuffix(pattern, "$") && !strings.Contains(pattern, "|") {
-		return pattern
-	}
-	if strings.HasPrefix(pattern, "^(") && strings.HasSuffix(pattern, ")$") {
+	parsed, err := syntax.Parse(pattern, syntax.Perl)
+	if err == nil && isAnchored(parsed, syntax.OpBeginText) && isAnchored(parsed, syntax.OpEndText) {
 		return pattern
 	}
 	return "^(" + strings.TrimSuffix(strings.TrimPrefix(pattern, "^"), "$") + ")$"
+}
+
+// isAnchored reports whether every match of a pattern has an anchor, which is syntax.OpBeginText or syntax.OpEndText.
+func isAnchored(re *syntax.Regexp, anchor syntax.Op) bool {
+	has := func(part *syntax.Regexp) bool { return isAnchored(part, anchor) }
+	switch re.Op {
+	case syntax.OpConcat, syntax.OpCapture:
+		return slices.ContainsFunc(re.Sub, has)
+	case syntax.OpAlternate:
+		return !slices.ContainsFunc(re.Sub, func(part *syntax.Regexp) bool { return !has(part) })
+	}
+	return re.Op == anchor
 }
 
 func parsePattern(v yamldoc.Value) (string, error) {

@@ -130,13 +130,15 @@ func TestDoubts(t *testing.T) {
 			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, warnings)
 		}
 	}
-	for _, whole := range []string{"^app-.*$", "^(a|b)$"} {
+	for _, whole := range []string{"^app-.*$", "^(a|b)$", `^((primary|standby)\.)?orders$`, "^a$|^b$"} {
 		if got := WholePattern(whole); got != whole {
 			t.Errorf("%s: got %s, want it unchanged", whole, got)
 		}
 	}
-	if got := WholePattern("^a|b$"); got != "^(a|b)$" {
-		t.Errorf("got %s", got)
+	for partial, want := range map[string]string{"^a|b$": "^(a|b)$", "^(a)|(b)$": "^((a)|(b))$"} {
+		if got := WholePattern(partial); got != want {
+			t.Errorf("%s: got %s, want %s", partial, got, want)
+		}
 	}
 }
 
@@ -161,5 +163,20 @@ func TestDataFolder(t *testing.T) {
 	}
 	if got, err := (ClusterNode{Data: "~/nyala"}).DataFolder(env); err != nil || got != "~/nyala" {
 		t.Errorf("got %q and %v, want the directory that is there", got, err)
+	}
+}
+
+func TestVersionsThatAreNotInCommitOrderGetAWarning(t *testing.T) {
+	head, _, _ := strings.Cut(savedFile, "tables:")
+	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
+	for path, want := range map[string]int{"source.ts_ms": 1, "source.pos": 1, "source.lsn": 0} {
+		file := head + "tables: [{name: t, columns: [{name: id, type: int64}, {name: v, type: int64}], " +
+			"primary_key: [id], version_column: v}]\n" +
+			"connectors: [{name: c, edition: 2, table: t, topics: [t], format: debezium-json, fields: {v: " + path + "}}]\n"
+		var warnings []Fault
+		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) })); faults != nil ||
+			len(warnings) != want {
+			t.Errorf("%s: got errors %v and warnings %v, want %d warnings", path, faults, warnings, want)
+		}
 	}
 }
