@@ -4,6 +4,7 @@ package broker
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"net"
 	"strconv"
@@ -48,7 +49,8 @@ func Start(o Options) (*Broker, error) {
 		opts = append(opts, kfake.Ports(o.Ports...))
 	}
 	if o.Folder != "" {
-		opts = append(opts, kfake.DataDir(o.Folder), kfake.SyncWrites())
+		// Nyala tells clusters apart by their ids. A folder keeps the id with which it was first used.
+		opts = append(opts, kfake.DataDir(o.Folder), kfake.SyncWrites(), kfake.ClusterID(rand.Text()))
 	}
 	if o.Listen != nil {
 		opts = append(opts, kfake.ListenFn(o.Listen))
