@@ -134,6 +134,7 @@ test("the disk forecast follows the trend", () => {
 test("a problem has a title, and a screen with its details", () => {
   assert.deepEqual(split("node n1: the disk is full: free up space"), { text: "Node n1: the disk is full", detail: "free up space" });
   assert.deepEqual(split("node n2 is down: x: y"), { text: "Node n2 is down", detail: "x: y" });
+  assert.deepEqual(split("1 of 2.5 was rejected. To see them: nyala x"), { text: "1 of 2.5 was rejected", detail: "To see them: nyala x" });
   assert.deepEqual(subject({ cause: "no_quorum", text: "the cluster has no quorum" }), ["Nodes", "nodes"]);
   assert.deepEqual(subject({ cause: "topic", subject: { kind: "connector", name: "app" } }), ["Connector", "connectors", "app"]);
 });

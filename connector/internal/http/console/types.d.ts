@@ -144,6 +144,10 @@ interface Column {
   type: string;
   nullable: boolean;
   merge?: string;
+  by?: string;
+  round?: string;
+  from?: string;
+  set?: string;
   fields?: Column[];
 }
 

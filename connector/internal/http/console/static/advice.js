@@ -4,10 +4,11 @@ import { capital, count, duration, plural, rate } from "./format.js";
 
 /**
  * Splits a problem's text after its first statement, which may follow a subject: "node n1: the disk is full: free up space".
+ * A statement also ends with its sentence.
  * @param {string} reason
  */
 export function split(reason) {
-  const [, text = reason, detail = ""] = /^((?:\w+ [^\s:]+: ){0,2}.*?)(?:: (.*))?$/s.exec(reason) ?? [];
+  const [, text = reason, detail = ""] = /^((?:\w+ [^\s:]+: ){0,2}.*?)(?:[:.] (.*))?$/s.exec(reason) ?? [];
   return { text: capital(text), detail };
 }
 

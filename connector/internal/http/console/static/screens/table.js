@@ -201,12 +201,18 @@ function withFields(columns, prefix = "") {
   });
 }
 
+/** @param {Column} k */
+function typeWithRules(k) {
+  const rules = Object.entries({ merge: k.merge, by: k.by, round: k.round, from: k.from, set: k.set }).filter(([, value]) => value);
+  return [k.type, ...rules.map((rule) => rule.join(" "))].join(", ");
+}
+
 /** @param {TableDetail} d */
 function definition(d) {
   const key = d.schema.primary_key;
   const columns = withFields(d.schema.columns).map((k) => [
     k.name,
-    h("code", null, k.merge ? `${k.type}, merge ${k.merge}` : k.type),
+    h("code", null, typeWithRules(k)),
     key.includes(k.name) ? badge("plain", "Key") : k.nullable && soft("nullable"),
   ]);
   const hashes = [d, ...(d.more_hashes ?? [])]
