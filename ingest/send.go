@@ -342,14 +342,15 @@ func (q *tabletQueue) restartOwners(pieces []piece, only *owner, why string) boo
 	return found
 }
 
-// triesQuiet is the number of failed attempts at which an entry is first logged. A leader change
-// costs a few attempts.
-const triesQuiet = 4
+// quietFor is how long an entry may fail before that is logged. The election of a new tablet's leader takes a few
+// seconds on a busy machine. The time between further lines doubles.
+const quietFor = 10 * time.Second
 
 // write sends an entry until there is a response. It fails with ErrTabletGone, or if the sender is
 // closed or the write is cancelled.
 func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err error) {
 	tries, ctx := 0, q.sender.ctx
+	began, logAfter := time.Now(), quietFor
 	if pieces[len(pieces)-1].ticks {
 		ctx = wait.WithDelay(ctx)
 	}
@@ -364,7 +365,8 @@ func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err er
 		var err error
 		answer, err = q.sender.options.Write(ctx, q.tablet, entry)
 		q.freeSlot()
-		if err != nil && q.sender.ctx.Err() == nil && tries >= triesQuiet && tries&(tries-1) == 0 {
+		if err != nil && q.sender.ctx.Err() == nil && time.Since(began) >= logAfter {
+			logAfter = 2 * time.Since(began)
 			q.sender.options.Logger.Warn("entry not applied yet", "tablet", q.tablet, "tries", tries, "error", err)
 		}
 		return err
