@@ -27,14 +27,15 @@ var letterStates = []string{letterNew, letterReplaying, letterReplayed, letterDr
 // letterStream is a merge join of nyala.dead_letters and nyala.replays, which are sorted by the
 // same key. It returns the columns in letterRecord and stateColumns.
 type letterStream struct {
-	letters *query.Cursor
-	claims  *query.Cursor
-	closers []io.Closer
-	ended   bool // claims is exhausted
-	state   string
-	limit   int64 // rows left
-	columns []schema.Column
-	rows    *batch.Builder
+	conditions []string
+	letters    *query.Cursor
+	claims     *query.Cursor
+	closers    []io.Closer
+	ended      bool // claims is exhausted
+	state      string
+	limit      int64 // rows left
+	columns    []schema.Column
+	rows       *batch.Builder
 }
 
 // stateColumns are the columns that a letterStream adds to those of nyala.dead_letters.
@@ -46,9 +47,9 @@ var stateColumns = []schema.Column{
 const letterRows = 256 // rows per batch
 
 // openLetters reads at most limit dead letters in the given state. An empty state matches all
-// states, and a limit of 0 means no limit.
-func openLetters(ctx context.Context, client *api.Client, state string, limit int64) (*letterStream, int64, error) {
-	s := &letterStream{state: state, limit: limit}
+// states, and a limit of 0 means no limit. The conditions are on columns of the key, which a claim has too.
+func openLetters(ctx context.Context, client *api.Client, state string, limit int64, conditions ...string) (*letterStream, int64, error) {
+	s := &letterStream{state: state, limit: limit, conditions: conditions}
 	table, letters, err := s.open(ctx, client, schema.DeadLettersTable, append(letterRecord[:len(letterRecord):len(letterRecord)],
 		"topic_id"))
 	if err != nil {
@@ -71,7 +72,7 @@ func (s *letterStream) open(ctx context.Context, client *api.Client, name string
 	if err != nil {
 		return nil, nil, err
 	}
-	in, err := table.read(ctx, query.Request{Columns: columns, Order: query.OrderKey})
+	in, err := table.read(ctx, query.Request{Columns: columns, Where: s.conditions, Order: query.OrderKey})
 	if err == nil {
 		s.closers = append(s.closers, in)
 	}

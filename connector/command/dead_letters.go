@@ -18,6 +18,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // letterRecord lists the columns of nyala.dead_letters in the order in which they are printed.
@@ -37,7 +38,7 @@ const (
 
 func (p *program) deadLettersCommand() *cobra.Command {
 	o := scanOptions{Request: query.Request{Order: query.OrderKey}}
-	var state string
+	var state, connector string
 	list := &cobra.Command{
 		Use:   "list",
 		Short: "List the records that could not be stored as rows, with the reasons",
@@ -55,6 +56,7 @@ To filter by other conditions, use nyala scan nyala.dead_letters.`,
 	t := p.target(list)
 	list.Flags().Int64Var(&o.Limit, "limit", 100, "print at most this many `rows`; 0 means all")
 	list.Flags().StringVar(&state, "state", "", "list only dead letters in this `state`: "+strings.Join(letterStates, ", "))
+	list.Flags().StringVar(&connector, "connector", "", "list only dead letters from this `connector`")
 	list.Flags().StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	list.RunE = func(c *cobra.Command, _ []string) error {
 		if state != "" && !slices.Contains(letterStates, state) {
@@ -65,6 +67,9 @@ To filter by other conditions, use nyala scan nyala.dead_letters.`,
 		}
 		if o.format == formatParquet && isTerminal(p.stdout) {
 			return usageError("--format parquet prints binary data: redirect it to a file")
+		}
+		if c.Flags().Changed("connector") {
+			o.Where = []string{"connector = " + where.Quote(connector)}
 		}
 		return p.listLetters(c.Context(), t, state, o)
 	}
@@ -83,7 +88,7 @@ func (p *program) listLetters(ctx context.Context, t *target, state string, o sc
 	if o.format == "table" {
 		limit = tableLimit(l.limit) + 1 // the extra row shows whether there are more
 	}
-	in, at, err := openLetters(ctx, client, state, limit)
+	in, at, err := openLetters(ctx, client, state, limit, o.Where...)
 	if err != nil {
 		return err
 	}

@@ -193,6 +193,8 @@ func deletionSummary(d api.Deletion, purge bool) string {
 
 const textMatchesMax = 20
 
+const lettersShownMax = 10
+
 func deletionText(d api.Deletion, purge bool) string {
 	text := deletionSummary(d, purge) + "\n"
 	list := func(title string, items ...string) {
@@ -201,7 +203,11 @@ func deletionText(d api.Deletion, purge bool) string {
 		}
 	}
 	var letters []string
-	for _, l := range d.Letters {
+	shown := d.Letters
+	if d.Table == schema.DeadLettersTable { // the user has selected them, whereas a purge has found them
+		shown = shown[:min(len(shown), lettersShownMax)]
+	}
+	for _, l := range shown {
 		letters = append(letters, fmt.Sprintf("%s:%d:%d of connector %s, by %s", l.Topic, l.Partition, l.Offset, l.Connector,
 			cmp.Or(l.By, "condition")))
 	}

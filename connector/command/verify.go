@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/read"
 )
 
 // verifyOptions are the flags of `nyala verify`.
@@ -162,6 +163,16 @@ func (v verified) ifRebuilt(text string) string {
 	return ""
 }
 
+// replayedRecords returns the number of records that were reread as dead letters, and have been replayed.
+func (v verified) replayedRecords() (n int64) {
+	for _, s := range v.Sources {
+		if strings.HasPrefix(s.Connector, read.ReplayPrefix) {
+			n += s.Records
+		}
+	}
+	return min(n, v.Outcomes.DeadLetters) // Kafka may have deleted some of them
+}
+
 func (p *program) printVerified(v verified) error {
 	out := p.stdout
 	fmt.Fprintf(out, "%s of cluster %s as of %s: %s\n", v.Table, v.Cluster, instant(v.Timestamp), v.words()+v.windowWords()+v.lagWords())
@@ -170,11 +181,19 @@ func (p *program) printVerified(v verified) error {
 	if v.Seconds > 0 {
 		rate = fmt.Sprintf(", %s a second", count(int64(float64(v.Records)/v.Seconds)))
 	}
-	fmt.Fprintf(out, "  records  %s, reread in %s%s\n", count(v.Records), took, rate)
-	if sum := outcomeSum(v.Outcomes); sum != "" {
+
+	// The result counts a replayed record twice: as a dead letter, and by what has become of its row.
+	outcomes, replayed, letters := v.Outcomes, v.replayedRecords(), plural(v.DeadLetters, "dead letter")
+	outcomes.DeadLetters -= replayed
+	if replayed > 0 {
+		letters += fmt.Sprintf(" (%s replayed)", count(replayed))
+	}
+	fmt.Fprintf(out, "  records  %s, reread in %s%s\n", count(v.Records-replayed), took, rate)
+	if sum := outcomeSum(outcomes); sum != "" {
 		fmt.Fprintf(out, "           = %s\n", sum)
 	}
-	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(v.DeadLetters, "dead letter"))
+	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), letters)
+
 	window := cmp.Or(v.Window, &api.VerifiedWindow{})
 	if v.Window != nil {
 		fmt.Fprintln(out, "  older rows were not checked, unless a record of the window has their key")
