@@ -39,6 +39,7 @@ type converter struct {
 
 	truncations Truncations
 	source      *sourceCheck
+	deletes     *repeatedDeletes // nil: no delete is skipped
 
 	batches bool       // a record has any number of rows
 	cells   bool       // it is a batch of one cell
@@ -117,7 +118,8 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
 		truncations: o.Truncations, batches: o.Rows != "", source: source,
-		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s), writeBounds: writeBounds, deleteBounds: deleteBounds,
+		deletes: newRepeatedDeletes(&options, s),
+		cells:   recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s), writeBounds: writeBounds, deleteBounds: deleteBounds,
 	}, nil
 }
 
@@ -152,6 +154,10 @@ func (d *converter) convertRecord(r *kgo.Record, rows *batch.Builder) (batch.Op,
 	op, err := d.decode(r, rows)
 	if err == nil && op == batch.Truncate {
 		return 0, d.truncationOutcome()
+	}
+	if err == nil && op == batch.Delete && d.deletes != nil && d.deletes.repeats(r, rows) {
+		rows.Truncate(rows.Rows() - 1)
+		return 0, &noRow
 	}
 	if err == nil && large && rows.Bytes()-before > recordBytesMax {
 		size = rows.Bytes() - before

@@ -231,4 +231,7 @@ const (
 	// ColumnBounds rejects a time that is beyond the past or future of its column, such as a version in
 	// the year 2106.
 	ColumnBounds Rule = 7
+	// SkipRepeatedDeletes skips a tombstone that directly follows Debezium's delete event, in a table with a
+	// version column. For example, it no longer removes a row that is newer than that event.
+	SkipRepeatedDeletes Rule = 7
 )
