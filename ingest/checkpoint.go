@@ -84,6 +84,9 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 		}
 	}
 	if len(raised) > 0 {
+		if s.options.Checkpointing != nil {
+			s.options.Checkpointing(ctx, s.connector)
+		}
 		s.options.reached(CheckpointRaising)
 		err := s.options.raise(ctx, raised)
 		s.connector.attempted(WorkCheckpoint, "", err)

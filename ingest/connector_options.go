@@ -137,6 +137,9 @@ type Options struct {
 	Sender           *Sender
 	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
 	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
+	// Checkpointing, unless it is nil, is called before checkpoints are raised. It can save what the connector has
+	// counted, because the records below them are not read again.
+	Checkpointing func(context.Context, *Connector)
 	// ChangeTable requests the schema that a record needs under a settings version. It returns nil
 	// once a later version is in effect, regardless of who requested it. It is required only with
 	// Settings.Evolve.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/decode"
 	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -35,6 +36,7 @@ type worker struct {
 	reserves      int64        // the expansion that the next chunk reserves memory for
 	lingered      bool         // the pieces of the last chunk were allowed to linger
 	partitioning  partitioning
+	rescued       []decode.Rescued // from the current chunk; countChunk resets it
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown    offsetSet
 	rewound    offsetSet // dead letters of earlier runs; nil: not read yet
@@ -259,7 +261,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.finalizeExpansion(c)
 	c.packs = w.layout.Packs
 	c.sealFor(w.layout)
-	w.counters.emptyColumns.count(c.schema, &c.view)
+	w.countChunk(c)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
 	if w.converter.outgrew(bytes) {
@@ -322,7 +324,7 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failed failure, waits *r
 			c.addOp(op)
 		}
 		if len(w.converter.rescued) > 0 {
-			w.counters.rescued.add(w.converter.rescued)
+			w.rescued = sumRescued(w.rescued, w.converter.rescued)
 		}
 	case why == &truncation:
 		waits = w.truncate(c, r)

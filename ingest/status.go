@@ -119,8 +119,7 @@ type Letter struct{ Stage, Reason string }
 type counters struct {
 	records, bytes, rows, seen, lostOffsets, late, skipped, rowless, restarts atomic.Int64
 	recentCounts                                                              recentCounts
-	rescued                                                                   rescuedCounts
-	emptyColumns                                                              emptyColumns
+	tally                                                                     tally
 	mu                                                                        struct {
 		sync.Mutex
 		letters map[Letter]int64
@@ -153,8 +152,9 @@ func (c *Connector) Status() ConnectorStatus {
 	st := ConnectorStatus{
 		Name: c.options.Name, Group: c.options.Group, Table: c.options.Table, Kafka: c.options.Kafka.Name,
 		State: Running, Counters: c.counters.snapshot(), Survey: *c.survey.Load(),
-		Recent: c.counters.recentCounts.snapshot(), Filled: c.counters.emptyColumns.snapshot(), Rescued: c.counters.rescued.snapshot(),
+		Recent: c.counters.recentCounts.snapshot(),
 	}
+	st.Filled, st.Rescued = c.counters.tally.snapshot()
 	c.mu.Lock()
 	s := c.mu.session
 	paused, started, closed, failure := c.mu.paused, c.mu.started, c.mu.closed, cmp.Or(c.mu.excluded, c.mu.failure)
@@ -312,32 +312,4 @@ func (o *owner) throttledLocked(now time.Time) codes.Reason {
 type Rescued struct {
 	decode.Rescued
 	Last time.Time // when the last of them was read
-}
-
-// rescuedCounts has one entry for each column and reason that occurred, sorted by them.
-type rescuedCounts struct {
-	mu   sync.Mutex
-	list []Rescued
-}
-
-func (c *rescuedCounts) add(values []decode.Rescued) {
-	now := time.Now()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, v := range values {
-		i, found := slices.BinarySearchFunc(c.list, v, func(a Rescued, b decode.Rescued) int {
-			return cmp.Or(cmp.Compare(a.Column, b.Column), cmp.Compare(a.Reason, b.Reason))
-		})
-		if !found {
-			c.list = slices.Insert(c.list, i, Rescued{})
-		}
-		v.Values += c.list[i].Values
-		c.list[i] = Rescued{v, now}
-	}
-}
-
-func (c *rescuedCounts) snapshot() []Rescued {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Clone(c.list)
 }

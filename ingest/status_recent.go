@@ -108,6 +108,36 @@ func (r *recentCounts) snapshot() (out Recent) {
 	return out
 }
 
+// HasRecentRejections reports whether Recent has any.
+func (c *Connector) HasRecentRejections() bool { return c.counters.recentCounts.snapshot().Refused > 0 }
+
+// ForgetRejections removes the oldest rejections from Recent, because their dead letters have been replayed or
+// deleted. It keeps as many as are awaiting that, and those that are newer than the counters.
+func (c *Connector) ForgetRejections(then Counters, awaiting int64) {
+	for why, n := range c.counters.snapshot().DeadLetters {
+		awaiting += n - then.DeadLetters[why]
+	}
+	c.counters.recentCounts.keepNewest(awaiting)
+}
+
+func (r *recentCounts) keepNewest(rejections int64) {
+	now := time.Now().Unix() / 60
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for minute := now; minute > now-recentSlots; minute-- {
+		if r.slots[minute%recentSlots].minute != minute {
+			continue
+		}
+		rejected := r.slots[minute%recentSlots].rejected
+		for k, f := range rejected {
+			f.Records = min(f.Records, rejections)
+			rejections -= f.Records
+			rejected[k] = f
+		}
+		maps.DeleteFunc(rejected, func(_ Letter, f Refusal) bool { return f.Records == 0 })
+	}
+}
+
 // ForgetExamples replaces the messages of recent rejections, which may quote a value, by their codes.
 func (c *Connector) ForgetExamples() {
 	r := &c.counters.recentCounts

@@ -2,16 +2,12 @@ package ingest
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // A missing topic is reported, alone or among others, and is read once it exists.
@@ -145,44 +141,4 @@ func TestRecentRecords(t *testing.T) {
 			t.Errorf("after %s: got %+v", RecentSpan, got)
 		}
 	})
-}
-
-func TestColumnsThatAreNeverFilled(t *testing.T) {
-	s := eventTable()
-	s.Columns = append(s.Columns, schema.Column{Name: "x", Type: schema.Type{Kind: schema.String}, Nullable: true})
-	var f emptyColumns
-	see := func(s *schema.Schema, text, x bool) {
-		b := batch.NewBuilder(s.Columns, 2)
-		for range 2 {
-			for i := range b.Columns {
-				switch name := s.Columns[i].Name; {
-				case name == "text" && text, name == "x" && x:
-					b.Columns[i].AppendBytes([]byte("v"))
-				case name == "text" || name == "x":
-					b.Columns[i].AppendNull()
-				default:
-					b.Columns[i].AppendInt(1)
-				}
-			}
-		}
-		view := b.View()
-		f.count(s, &view)
-	}
-	want := func(rows int64, names ...string) {
-		t.Helper()
-		if got := f.snapshot(); got.Rows != rows || strings.Join(got.Empty, " ") != strings.Join(names, " ") {
-			t.Errorf("got %+v, want %d rows and %v", got, rows, names)
-		}
-	}
-	want(0)
-	see(s, false, false)
-	want(2, "text", "x")
-	see(s, true, false)
-	see(s, false, false)
-	want(6, "x")
-	next := *s
-	next.Version++
-	see(&next, false, true)
-	see(s, false, false) // decided under the previous schema
-	want(2, "text")
 }

@@ -189,6 +189,9 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 			m.deletions.set(row, ts)
 			x.ignore(p, i)
 			r.Outdated++
+			if !alive && op != batch.Delete && p.Header.Semantics >= batch.FourthSemantics && versions.isFirst(i) {
+				r.Restarted++
+			}
 			continue
 		}
 		if partial != nil {

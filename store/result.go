@@ -43,6 +43,9 @@ type Result struct {
 	// merges: the memory of their completed rows, in bytes.
 	Next     int64
 	Outdated uint32 // rows ignored because their keys have higher versions
+	// Restarted counts those of them whose key has no row, and whose version is an integer's first one. It needs
+	// batch.FourthSemantics.
+	Restarted uint32
 	// Ignored has a bit for each offset of an entry of puts, set if its row changed nothing. It is
 	// empty if none is set.
 	Ignored string
@@ -51,11 +54,15 @@ type Result struct {
 
 const resultBytes = 41
 
-// hasReport is a flag in the byte of the outcome. It needs data format 8.
-const hasReport = 0x80
+// The flags in the byte of the outcome.
+const (
+	hasReport    = 0x80 // needs data format 8
+	hasRestarted = 0x40 // needs data format 10
+	resultFlags  = hasReport | hasRestarted
+)
 
 // Append appends r's encoding: 1 outcome, 8 index, 8 timestamp, 4 rows, 4 dropped, 4 segment, 8
-// next, 4 outdated, with hasReport 4 length and Report, and Ignored.
+// next, 4 outdated, with hasRestarted 4 restarted, with hasReport 4 length and Report, and Ignored.
 func (r Result) Append(b []byte) []byte {
 	first := len(b)
 	b = append(b, byte(r.Outcome))
@@ -66,6 +73,10 @@ func (r Result) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, r.Segment)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.Next))
 	b = binary.LittleEndian.AppendUint32(b, r.Outdated)
+	if r.Restarted > 0 {
+		b[first] |= hasRestarted
+		b = binary.LittleEndian.AppendUint32(b, r.Restarted)
+	}
 	if r.Report != "" {
 		b[first] |= hasReport
 		b = append(binary.LittleEndian.AppendUint32(b, uint32(len(r.Report))), r.Report...)
@@ -75,13 +86,19 @@ func (r Result) Append(b []byte) []byte {
 
 // ParseResult decodes the output of Append.
 func ParseResult(b []byte) (Result, error) {
-	if len(b) < resultBytes || b[0]&^hasReport < byte(Applied) || b[0]&^hasReport > byte(Closed) {
+	if len(b) < resultBytes || b[0]&^resultFlags < byte(Applied) || b[0]&^resultFlags > byte(Closed) {
 		return Result{}, fmt.Errorf("store: result of %d bytes, want at least %d", len(b), resultBytes)
 	}
 	r := &reader{b: b[1:]}
-	out := Result{Outcome: Outcome(b[0] &^ hasReport), Index: r.u64(), Timestamp: int64(r.u64())}
+	out := Result{Outcome: Outcome(b[0] &^ resultFlags), Index: r.u64(), Timestamp: int64(r.u64())}
 	out.Rows, out.Dropped, out.Segment = r.u32(), r.u32(), r.u32()
 	out.Next, out.Outdated = int64(r.u64()), r.u32()
+	if b[0]&hasRestarted != 0 {
+		out.Restarted = r.u32()
+		if r.err != nil || out.Restarted == 0 {
+			return Result{}, fmt.Errorf("store: result of %d bytes lacks its count of restarted versions", len(b))
+		}
+	}
 	if b[0]&hasReport != 0 {
 		out.Report = string(r.bytes())
 		if r.err != nil || out.Report == "" {

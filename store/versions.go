@@ -121,6 +121,11 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 	return true
 }
 
+// isFirst reports whether row i of the entry has a version with which a source begins to count for a new row.
+func (v *versionCheck) isFirst(i int) bool {
+	return v.column.Type.Kind != schema.Timestamp && (v.given[i] == batch.VersionOf(0) || v.given[i] == batch.VersionOf(1))
+}
+
 // fillMarkers writes the versions that deletes have taken from their keys into the entry's batch, from
 // which the markers are flushed. It returns the memory that this takes.
 func (v *versionCheck) fillMarkers(b *batch.Batch, s *schema.Schema) int64 {

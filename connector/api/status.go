@@ -249,7 +249,7 @@ type Connector struct {
 	LagUnknown bool        `json:"lag_unknown,omitempty"`      // the lag is not known yet; both numbers are lower bounds, and never 0
 	Late       int64       `json:"late_records,omitempty"`     // skipped as older than retention, since the reading nodes started
 	Rowless    int64       `json:"rowless_elements,omitempty"` // enclosing elements of batches that had no rows, since then
-	Rescued    []Rescued   `json:"rescued,omitempty"`          // since the reading nodes started
+	Rescued    []Rescued   `json:"rescued,omitempty"`          // since then, and those that are still stored
 	Partitions []Partition `json:"partitions,omitempty"`
 	// Problems has its first problem of each code, even if the cluster's list has it only as an effect.
 	Problems []Problem `json:"problems,omitempty"`
@@ -262,10 +262,11 @@ type Rescued struct {
 	Values int64  `json:"values"`
 	Remedy string `json:"remedy"`           // the change that would make them fit
 	Recent bool   `json:"recent,omitempty"` // some were read in the last five minutes
+	Stored bool   `json:"stored,omitempty"` // the table still has some
 }
 
 // IsWarning reports whether the status has a warning for the values. Queries see a null in their column.
-func (r Rescued) IsWarning() bool { return r.Recent && r.Column != "" }
+func (r Rescued) IsWarning() bool { return (r.Recent || r.Stored) && r.Column != "" }
 
 // String describes the values and their remedy.
 func (r Rescued) String() string {

@@ -306,6 +306,9 @@ func (c *change) install(r *Restore) *Snapshot {
 		if t.IsSystem() {
 			continue
 		}
+		if !c.view().Supports(FeatureSymptoms) {
+			t.Symptoms = Symptoms{}
+		}
 		t.Created, t.Forgotten, t.Rebuilt.Origin, t.FormerName, t.ExpiryPass = c.now, 0, 0, "", ExpiryPass{}
 		t.Successor = s.Supports(featureSuccessors)
 		s.Tables = put(s.Tables, &t, tableID)

@@ -151,6 +151,9 @@ const (
 	KindNoteFailure
 )
 
+// KindNoteSymptoms is the kind of FeatureSymptoms.
+const KindNoteSymptoms Kind = 224
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -253,6 +256,7 @@ var kinds = map[Kind]struct {
 	KindDisputeCold:       {"dispute_cold", parseJSON[DisputeCold]},
 	KindNoteCold:          {"note_cold", parseJSON[NoteCold]},
 	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
+	KindNoteSymptoms:      {"note_symptoms", parseJSON[NoteSymptoms]},
 	KindNoteDelivery:      {"note_delivery", parseJSON[NoteDelivery]},
 	KindNoteFailure:       {"note_failure", parseJSON[NoteFailure]},
 }

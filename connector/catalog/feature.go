@@ -208,6 +208,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureCombinedDeletes: 9,
 	FeatureColdRanges:      9,
 
+	FeatureSymptoms:        10,
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,

@@ -175,6 +175,8 @@ type Table struct {
 	SleepLedger *SleepLedger `json:"early,omitempty"`
 	// ColdDirectory is set while the table may have objects in cold storage (cold.go).
 	ColdDirectory ColdDirectory `json:"coldDirectory,omitzero"`
+	// Symptoms is written by NoteSymptoms, from format 10 on.
+	Symptoms Symptoms `json:"symptoms,omitzero"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }

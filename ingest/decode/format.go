@@ -80,6 +80,8 @@ type Row struct {
 	rounded, roundedLater []int     // the columns with round, which Decode or else RoundTested rounds
 	firstTimes            []int     // from firstTimesOf
 
+	absences Absences // complete counts them, and the caller resets them
+
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
 	nesting *nesting
 	written [64]byte // buffer for the text of a typed value
@@ -118,6 +120,7 @@ func (row *Row) Init(o Options) error {
 	}
 	row.Options, row.plain = o, nil
 	row.keyWidths = newKeyWidths(&o)
+	row.absences = Absences{absent: make([]int, len(o.Schema.Columns))}
 	row.nesting, row.derived = newNesting(row), newDerived(&o)
 	for _, c := range o.Schema.Columns {
 		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && !c.IsWriteTime)
@@ -297,6 +300,8 @@ func (row *Row) ValueBy(f Format, text []byte) Reason {
 func (row *Row) complete(r *Record, deletion bool) Reason {
 	if deletion {
 		row.dropBlankVersion()
+	} else {
+		row.absences.rows++
 	}
 	for i := range row.added {
 		if reason := row.add(&row.added[i], r); reason != "" {
@@ -331,9 +336,11 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 			k.AppendInt(0)
 		case row.Options.Op == batch.Merge && row.keepsAbsent(i):
 			row.Keep(i)
+			row.absences.absent[i]++
 		case c.Default != nil && !(c.Nullable && slices.Contains(row.nulls, i)):
 			k.AppendValue(*c.Default)
 			row.Expanded += len(c.Default.Bytes) + 8
+			row.absences.absent[i]++
 		case c.IsVersion && !row.Options.Unread[i]:
 			return row.noVersion(i)
 		case c.Nullable:

@@ -25,6 +25,7 @@ type filter struct {
 	required  []int          // those that cannot be null, but are tested for it; only the probe accepts null in them
 	deletes   bool           // a row that does not match becomes a delete
 	probe     decode.Format  // reads these columns and, for a delete, the primary key and the version
+	mistyped  int64          // rows that may have failed only for the type of a JSON value; TakeMistyped resets it
 }
 
 func newFilter(text string, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (*filter, error) {
@@ -117,6 +118,15 @@ func (b *blind) Value([]byte) (batch.Op, decode.Reason) { return b.Options.Op, "
 func (b *blind) Key([]byte) decode.Reason               { return decode.BadKey }
 func (b *blind) Describe([]byte, int) string            { return "" }
 
+// TakeMistyped returns how many rows since its last call did not match the condition, and had a JSON value that it
+// could not compare with its constant.
+func (d *Decoder) TakeMistyped() (rows int64) {
+	if d.filter != nil {
+		rows, d.filter.mistyped = d.filter.mistyped, 0
+	}
+	return rows
+}
+
 // apply evaluates the condition on the last row. On error the row is removed.
 func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, shared *common) (_ batch.Op, err error) {
 	if op == batch.Delete && !f.byKey {
@@ -146,8 +156,12 @@ func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, share
 			return 0, err
 		}
 	}
-	if f.condition.Fits(f.table, f.values) {
+	fits, mistyped := f.condition.FitsOrMistyped(f.table, f.values)
+	if fits {
 		return op, nil
+	}
+	if mistyped {
+		f.mistyped++
 	}
 	lacksKey := slices.ContainsFunc(f.table.Key, func(column int) bool { return f.values[column].Null })
 	if !f.deletes || lacksKey { // no row has a null key

@@ -37,6 +37,15 @@ type jsonTest struct {
 	quoted   bool             // a pattern matches a string with its quotes and escapes
 }
 
+// lacksTypeOf reports whether the test has constants, but none that can stand for the type of a value.
+func (j *jsonTest) lacksTypeOf(stored schema.Value) bool {
+	if stored.Null || len(j.readings) == 0 {
+		return false
+	}
+	kind := jsonpath.KindOf(stored.Bytes)
+	return kind != jsonpath.Null && !slices.ContainsFunc(j.readings, func(r jsonpath.Value) bool { return r.Kind == kind })
+}
+
 // testsJSON reports whether the column's values are compared by their own types.
 func (t *test) testsJSON() bool { return t.column.Type.Kind == schema.JSON && t.semantics == TypedJSON }
 

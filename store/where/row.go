@@ -27,20 +27,38 @@ func (c *Condition) TestsNull(id schema.ColumnID) bool { return slices.Contains(
 
 // Fits reports whether one row matches, as a Filter does for a batch. row is in schema order, and
 // only the columns in Columns are read.
-func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
+func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool { return c.fits(s, row, nil) }
+
+// FitsOrMistyped is Fits, and also reports whether a test has failed that compares a JSON value with constants of
+// other types only, such as "120" with 100.
+func (c *Condition) FitsOrMistyped(s *schema.Schema, row []schema.Value) (fits, mistyped bool) {
+	fits = c.fits(s, row, &mistyped)
+	return fits, mistyped
+}
+
+func (c *Condition) fits(s *schema.Schema, row []schema.Value, mistyped *bool) bool {
 	switch c.kind {
 	case allOf:
-		return !slices.ContainsFunc(c.parts, func(p *Condition) bool { return !p.Fits(s, row) })
+		return !slices.ContainsFunc(c.parts, func(p *Condition) bool { return !p.fits(s, row, mistyped) })
 	case anyOf:
-		return slices.ContainsFunc(c.parts, func(p *Condition) bool { return p.Fits(s, row) })
+		return slices.ContainsFunc(c.parts, func(p *Condition) bool { return p.fits(s, row, mistyped) })
 	case except:
 		return !c.parts[0].Fits(s, row)
 	}
+	holds := func(t schema.Type, v schema.Value) bool {
+		if c.holds(t, v) {
+			return true
+		}
+		if mistyped != nil && c.json != nil && c.json.lacksTypeOf(v) {
+			*mistyped = true
+		}
+		return false
+	}
 	column := s.PositionOf(c.test.Column)
 	if c.path != nil {
-		return c.path.satisfies(row[column], c.holds)
+		return c.path.satisfies(row[column], holds)
 	}
-	return c.holds(s.Columns[column].Type, row[column])
+	return holds(s.Columns[column].Type, row[column])
 }
 
 // holds evaluates a single test on a value.

@@ -83,6 +83,7 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 	o.Lookout, o.Reaches = s.groupWatcher(c.Kafka), s.Raft.Connected
 	o.Positions = position.Record{System: s.System, Reader: s.Reader, Connector: c.Name, Incarnation: incarnation,
 		KafkaName: c.Kafka, KafkaOf: s.kafkaOf}
+	o.Checkpointing = func(ctx context.Context, k *ingest.Connector) { s.Checkpointing(ctx, c.Name, k) }
 	o.BrokerFailed = s.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, s.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation

@@ -67,6 +67,9 @@ type Options struct {
 type Set struct {
 	*feature.Host
 	Options
+	// Checkpointing is ingest.Options.Checkpointing. Package symptoms sets it before any connector runs.
+	Checkpointing func(ctx context.Context, name string, k *ingest.Connector)
+
 	sender        *ingest.Sender
 	groupWatchers sync.Map              // of *ingest.Lookout, by the name of its Kafka cluster
 	isolated      atomic.Pointer[error] // why no connector may run; set and reset by Isolate

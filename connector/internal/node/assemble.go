@@ -156,7 +156,7 @@ func (n *Node) assembleStatus(peaks *history.Peaks) *history.Recorder {
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.Space, Clocks: n.Clocks, Reader: n.Reader, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.Failures, Guard: n.Guard, Features: n.Cluster.Features,
-		Jobs: n.Runner.Report, Links: n.Links, CutOffFrom: n.contact.cutOffFrom, Misread: &n.Metrics.Misread,
+		Jobs: n.Runner.Report, Links: n.Links, CutOffFrom: n.contact.cutOffFrom,
 	})
 	return history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: peaks, View: n.Catalog.Snapshot,

@@ -20,6 +20,7 @@ import (
 	"nyala/connector/internal/job/rebuild"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/job/restore"
+	"nyala/connector/internal/job/symptoms"
 	"nyala/connector/internal/job/unfinished"
 	"nyala/connector/internal/job/verification"
 	"nyala/connector/live"
@@ -54,6 +55,7 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 		erase.New(h, exports, replayer, tabletWork, coldRanges, caches),
 		create.New(h, n.Connectors),
 		gaps.New(h),
+		symptoms.New(h, n.Connectors, replayer),
 		unfinished.New(h),
 		verification.New(h, n.Connectors, engines, verifyDir),
 		recovery.New(h),

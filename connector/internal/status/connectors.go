@@ -119,9 +119,7 @@ func (s *Builder) mergeConnectors() {
 				m.add(node, local)
 			}
 		}
-		m.filled.Empty = slices.DeleteFunc(m.filled.Empty, func(column string) bool {
-			return column == c.Rescue || slices.ContainsFunc(m.Rescued, func(r api.Rescued) bool { return r.Column == column })
-		})
+		s.addSymptoms(&m, &c)
 		m.addUnread(s.checkpointed(c.Name))
 		s.mergePause(&m)
 		m.sum()
@@ -160,7 +158,7 @@ func (s *Builder) reportConnector(m *mergedConnector, pattern string) {
 	if m.recent.Refused > 0 && !m.rejectsMany() {
 		findings = append(findings, m.rejectedFinding(api.SeverityOK))
 	}
-	findings = append(findings, m.stallFindings(false)...)
+	findings = slices.Concat(findings, m.stallFindings(false), m.symptoms)
 	for _, f := range findings {
 		f.Of, f.Kafka = OfConnector(m.Name), m.Kafka
 		s.Report(f)
@@ -197,7 +195,11 @@ type mergedConnector struct {
 	count  int     // the partitions that Kafka has listed
 	least  float64 // lower bound of the lag in seconds while no partition is known
 	recent api.Recent
-	filled api.Filled
+
+	// addSymptoms sets these.
+	filled       api.Filled
+	symptoms     []Finding
+	oftenRescued []string // the columns whose rescued values are among the symptoms
 
 	letterReader  string // the connector that writes its dead letters to the same table, or ""
 	rejectsSource bool   // a change of the source table turns its events into dead letters
@@ -240,15 +242,6 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 			m.recent.Refusals[i].Records += r.Records
 		}
 	}
-	if f.Filled.Rows == 0 {
-		return
-	}
-	if m.filled.Rows == 0 {
-		m.filled.Empty = slices.Clone(f.Filled.Empty)
-	} else {
-		m.filled.Empty = slices.DeleteFunc(m.filled.Empty, func(c string) bool { return !slices.Contains(f.Filled.Empty, c) })
-	}
-	m.filled.Rows += f.Filled.Rows
 }
 
 // addUnread adds the partitions that no node reads. The nodes' surveys find some. Checkpoints

@@ -63,7 +63,6 @@ type LocalOptions struct {
 	Faults     *control.Faults
 	Failures   *Failures
 	Outdated   *Outdated
-	Misread    *MisreadTimes
 	Guard      *access.Guard
 }
 
@@ -217,7 +216,6 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	out.Notes = append(out.Notes, n.droppedLinesNotes()...)
-	out.Notes = append(out.Notes, n.Misread.notes(n.catalog.Snapshot())...)
 	n.reportDirectory(&out)
 	n.Guard.Report(&out)
 	n.Features.report(&out)

@@ -5,6 +5,7 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"nyala/configs"
@@ -103,6 +104,7 @@ func (s *Builder) merge() {
 	s.noteSplitRows()
 	s.noteUnreadTables()
 	s.reportSources()
+	s.reportSymptoms()
 	s.noteUnreplicated()
 	s.noteDefinition()
 }
@@ -217,6 +219,10 @@ func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api
 		s.Report(Finding{Cause: Cause{CauseReplicas, fmt.Sprint(because)}, Text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
 			Of: OfTablet(out.ID), Remedy: remedy, Because: because})
 	}
+	if len(out.Replicas) == 1 && out.Replicas[0].State == api.ReplicaDamaged {
+		remedy = "a file of its only replica is damaged, so only a backup can help: " +
+			"run nyala table drop " + table.Name + ", and then nyala restore"
+	}
 	if healthy < table.Replicas {
 		s.UnderReplicated++
 		report(fmt.Sprintf("has %d of %d replicas", healthy, table.Replicas), remedy)
@@ -266,6 +272,10 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead, OldestDead: int64(t.Asleep.OldestDead)}
 		case !runs:
 			have = api.Replica{Node: r.Node, State: api.ReplicaMissing, Reason: "not open yet"}
+		}
+		if have.State == api.ReplicaDamaged && len(t.Replicas) == 1 { // the reason starts with a repair that cannot succeed
+			_, damage, _ := strings.Cut(have.Reason, ": ") //nyala:allow prose it rewords the text
+			have.Reason = "no other replica can repair it: " + damage
 		}
 		if have.Leader {
 			out.Leader = r.Node

@@ -154,19 +154,6 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 	}
 }
 
-func TestColumnsWithoutValuesInTheStatus(t *testing.T) {
-	feed := func(rows int64, empty ...string) api.NodeConnector {
-		return api.NodeConnector{State: api.ConnectorRunning, Filled: api.Filled{Rows: rows, Empty: empty}}
-	}
-	oneLine(t, merged(feed(600, "url", "value"), feed(0), feed(500, "url")).hints(),
-		"column url of events had no value in any of the last 1100 records", "`fields`")
-	for _, m := range []*mergedConnector{merged(feed(900, "url")), merged(feed(9000, "url"), feed(9000, "value"))} {
-		if h := m.hints(); len(h) != 0 {
-			t.Errorf("got %q", h)
-		}
-	}
-}
-
 // Nodes query Kafka at different times, and a partition moves in between. The node that reads it
 // takes precedence.
 func TestUnreadPartitionsInTheStatus(t *testing.T) {

@@ -29,7 +29,7 @@ type Metrics struct {
 	Duplicates  prometheus.Counter
 	Scanned     prometheus.Counter
 	Outdated    Outdated
-	Misread     MisreadTimes
+	Writes      Writes
 	freshness   *prometheus.HistogramVec
 	fsync       prometheus.Histogram
 	compaction  prometheus.Histogram

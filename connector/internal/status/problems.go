@@ -47,6 +47,10 @@ const (
 	CauseTimelessRows = "rows_without_time"
 	CauseExpiredInput = "expired_records"
 	CauseMixedKeys    = "mixed_keys"
+	CauseIgnored      = "ignored_records"
+	CauseRescued      = "rescued_values"
+	CauseWrongTimes   = "wrong_times"
+	CauseUnfilled     = "unfilled_column"
 	CauseScrub        = "scrub"
 	CauseCold         = "cold_storage"
 	CauseOther        = "other"
@@ -63,6 +67,8 @@ var runbooks = map[string]string{
 	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-at-a-bad-record",
 	CauseClock: "docs/operate/runbooks.md#a-wrong-clock", CauseRetention: "docs/operate/troubleshooting.md#overdue-retention",
 	CauseExpiry:       "docs/operate/expiry.md#when-expiry-is-overdue",
+	CauseIgnored:      "docs/operate/troubleshooting.md#records-that-change-nothing",
+	CauseRescued:      "docs/ingest/bad-records.md#move-rescued-values-into-columns",
 	CauseScrub:        OverdueRunbook,
 	CauseHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
 	CauseTimelessRows: "docs/operate/expiry.md#rows-without-a-time",

@@ -13,6 +13,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/ingest"
 	"nyala/internal/codes"
 	"nyala/internal/kafkaname"
@@ -22,9 +23,8 @@ import (
 // to do.
 
 const (
-	rejectedShare = 20    // one record in this many may be rejected without making the cluster unhealthy
-	filledRows    = 1_000 // after this many rows, a column without any value gets a note
-	namedMost     = 8     // partitions or columns named in one message
+	rejectedShare = 20 // one record in this many may be rejected without making the cluster unhealthy
+	namedMost     = 8  // partitions or columns named in one message
 )
 
 // unresponsive is the subject of the cause that Kafka does not respond.
@@ -179,8 +179,9 @@ func (m *mergedConnector) unreadFindings(because []Cause) (list []Finding) {
 
 // hints returns notes that do not affect the connector's health.
 func (m *mergedConnector) hints() (list []string) {
-	list, _ = DescribeRescued(m.Rescued)
-	if f := &m.filled; f.Rows >= filledRows && len(f.Empty) > 0 {
+	isReported := func(r api.Rescued) bool { return slices.Contains(m.oftenRescued, r.Column) }
+	list, _ = DescribeRescued(slices.DeleteFunc(slices.Clone(m.Rescued), isReported))
+	if f := &m.filled; f.Rows >= catalog.EmptyRowsNoted && len(f.Empty) > 0 {
 		noun, path := "column ", "its path"
 		if len(f.Empty) > 1 {
 			noun, path = "columns ", "their paths"

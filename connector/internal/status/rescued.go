@@ -9,7 +9,7 @@ import (
 	"nyala/connector/api"
 )
 
-// DescribeRescued returns one line for each column with rescued values: a warning if some are recent, and
+// DescribeRescued returns one line for each column with rescued values: a warning if some are recent or still stored, and
 // a remark otherwise.
 //
 // A column's values can be rescued for several reasons, whose remedies name different types. A column has
@@ -45,6 +45,7 @@ func combineRescued(reasons []api.Rescued) api.Rescued {
 	sum := main
 	var others []string
 	for _, r := range reasons {
+		sum.Stored = sum.Stored || r.Stored
 		if r.Reason != main.Reason {
 			sum.Values += r.Values
 			others = append(others, r.Reason)

@@ -83,7 +83,7 @@ func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 func (r *Router) layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layout {
 	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true, Omits: view.Supports(catalog.FeatureOmittedColumns)}
 	if !t.IsSystem() {
-		l.Inspect = func(rows *batch.Batch) { r.Metrics.Misread.Inspect(t.ID, rows) }
+		l.Inspect = func(rows *batch.Batch) { r.Metrics.Writes.Inspect(t, rows, r.Clocks.Now(), r.Definition.Now().Config) }
 	}
 	for _, p := range t.Partitions {
 		span := ingest.RangeTablets{Low: p.Low, High: p.High}
@@ -142,6 +142,10 @@ func (r *Router) EnsureRange(ctx context.Context, table string, value int64) err
 // WriteRows proposes an entry for ingest, and parses the result. It wakes a sleeping tablet; ingest
 // resends the entry until it is accepted.
 func (r *Router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+	return r.writeRows(ctx, tablet, entry, false)
+}
+
+func (r *Router) writeRows(ctx context.Context, tablet uint64, entry []byte, fromKafka bool) (ingest.Answer, error) {
 	if err := r.Awaken(ctx, tablet); err != nil {
 		return ingest.Answer{}, err
 	}
@@ -166,6 +170,9 @@ func (r *Router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (in
 		r.Metrics.Duplicates.Add(float64(result.Dropped))
 		if result.Outdated > 0 {
 			r.Metrics.Outdated.Add(r.Catalog.Snapshot(), catalog.TabletID(tablet), int64(result.Outdated))
+		}
+		if fromKafka { // the sender of a direct write learns what was ignored
+			r.Metrics.Writes.Applied(r.Catalog.Snapshot(), catalog.TabletID(tablet), result)
 		}
 	case store.Hole:
 		a.Position = result.Next
@@ -206,7 +213,7 @@ func (s *sameTables) Layout(table string) (*ingest.Layout, error) {
 
 // WriteRowsTracked is WriteRows for the sender, which retries indefinitely.
 func (r *Router) WriteRowsTracked(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	answer, err := r.WriteRows(ctx, tablet, entry)
+	answer, err := r.writeRows(ctx, tablet, entry, true)
 	failure := err
 	if errors.Is(err, ingest.ErrTabletGone) {
 		failure = nil

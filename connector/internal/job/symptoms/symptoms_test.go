@@ -1,0 +1,214 @@
+package symptoms_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
+)
+
+// definition has a table events with some columns after its id, and with more keys of the table and of its connector.
+func definition(columns, table, connector string) string {
+	return fmt.Sprintf(`tables: [{name: events, columns: [{name: id, type: int64}, %s], primary_key: [id], hash: {buckets: 1}%s}]
+connectors: [{name: app, edition: 2, topics: [app], table: events%s}]
+`, columns, table, connector)
+}
+
+// each formats a text with each number below n.
+func each(n int, format string) (texts []string) {
+	for i := range n {
+		texts = append(texts, fmt.Sprintf(format, i))
+	}
+	return texts
+}
+
+func hasNote(c clustertest.OneNode, words string) bool {
+	s := c.Nodes["n1"].Cluster.Status(c.T.Context())
+	return strings.Contains(fmt.Sprint(s.Reasons, s.Warnings), words)
+}
+
+// wantLasting checks that a note outlives a restart, and a time without input.
+func wantLasting(c clustertest.OneNode, healthy bool, words string) {
+	c.T.Helper()
+	c.AwaitStatusText(healthy, words)
+	c.Stop("n1")
+	c.Start("n1")
+	time.Sleep(6 * time.Minute)
+	c.AwaitStatusText(healthy, words)
+}
+
+func wantEnded(c clustertest.OneNode, words string) {
+	c.T.Helper()
+	began := time.Now()
+	c.AwaitThat("the note ends that has "+words, func() bool { return !hasNote(c, words) })
+	if took := time.Since(began); took > 90*time.Second {
+		c.T.Errorf("the note with %q has outlived its cause by %s", words, took)
+	}
+}
+
+func readAgain(r *remedytest.Remedy) {
+	r.Nyala("connector", "pause", "app")
+	r.Run("nyala connector seek", "app", "--to", "earliest")
+	r.Nyala("connector", "resume", "app")
+}
+
+var versioned = definition("{name: lsn, type: int64}", ", version_column: lsn", ", write: changes")
+
+//nyala:quick
+func TestNoteOnIgnoredRecordsEndsOnlyWhenRecordsAreApplied(t *testing.T) {
+	clustertest.OnOneNode(t, versioned, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, append(each(100, `{"id":%d,"lsn":900}`), each(15, `{"id":%d,"lsn":800}`)...)...)
+		c.AwaitDecided("n1", 115)
+		time.Sleep(2 * time.Second)
+		if hasNote(c, "ignored") {
+			t.Error("got a note for a few late records")
+		}
+
+		c.Send(0, each(100, `{"id":%d,"lsn":7}`)...)
+		wantLasting(c, true, "100 of the last 100 rows from Kafka were ignored")
+		c.Send(0, each(100, `{"id":%d,"lsn":901}`)...)
+		wantEnded(c, "ignored")
+	})
+}
+
+func TestRemedyForVersionsThatStartAgain(t *testing.T) {
+	clustertest.OnOneNode(t, versioned, func(t *testing.T, c clustertest.OneNode) {
+		c.ProduceTo("app", &kgo.Record{Value: []byte(`{"id":99,"lsn":5}`)}, &kgo.Record{Key: []byte("99")},
+			&kgo.Record{Value: []byte(`{"id":99,"lsn":1}`)})
+		wantLasting(c, true, "1 record of a deleted key was ignored, because its lsn had started again")
+		c.Send(0, append(each(20, `{"id":%d,"lsn":900}`), each(20, `{"id":%d,"lsn":7}`)...)...)
+
+		r := remedytest.FollowStatus(c.Cluster, "remove version_column from the table with nyala apply --rebuild, and read the topic again",
+			"the version restarts after a delete", "If the source's versions have started again instead")
+		r.Run("nyala apply", r.Edited("    version_column: lsn\n", ""))
+		readAgain(r)
+		r.WantRows("events", "id,lsn", append(each(20, "%d|7"), "99|1")...)
+		wantEnded(c, "ignored")
+	})
+}
+
+func TestRemedyForAFilterThatMeetsAnotherType(t *testing.T) {
+	filtered := definition("{name: props, type: json}", "", `, where: "props.amount > 100"`)
+	clustertest.OnOneNode(t, filtered, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, append(each(20, `{"id":1%02d,"props":{"amount":5}}`), each(20, `{"id":2%02d,"props":{}}`)...)...)
+		c.Send(0, each(20, `{"id":%d,"props":{"amount":"120"}}`)...)
+		wantLasting(c, true, "its `where` has skipped 20 of the last 20 records that might match")
+
+		r := remedytest.FollowStatus(c.Cluster, "add a column of the right type for that field, and test the column instead")
+		r.Nyala("apply", r.Edited("props.amount > 100", "amount > 100",
+			"    primary_key:", "      - {name: amount, type: int64, nullable: true, from: props.amount}\n    primary_key:"))
+		readAgain(r)
+		r.WantRows("events", "id,amount", each(20, "%d|120")...)
+		wantEnded(c, "skipped")
+	})
+}
+
+var rescuing = definition("{name: power, type: int64, nullable: true}, {name: rest, type: json, nullable: true}", "", ", rescue: rest")
+
+func TestMostValuesRescuedIsUnhealthyUntilTheyAreMoved(t *testing.T) {
+	clustertest.OnOneNode(t, rescuing, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, append(each(20, `{"id":%d,"power":0.5}`), each(100, `{"id":1%02d}`)...)...)
+		wantLasting(c, false, "20 of the last 20 values did not fit column power")
+
+		r := remedytest.FollowStatus(c.Cluster, "change its type to %s with nyala apply --rebuild")
+		r.Run("nyala apply", r.Edited("power, type: int64", "power, type: "+r.Value(`type to (\w+)`)))
+		r.WantRows("events", "id,power", append(each(20, "%d|0.5"), each(100, "1%02d|NULL")...)...)
+		wantEnded(c, "power")
+		c.AwaitHealthy("n1")
+	})
+}
+
+func TestNoteOnRescuedValuesLastsWhileOneIsStored(t *testing.T) {
+	clustertest.OnOneNode(t, rescuing, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, `{"id":1,"power":0.5}`, `{"id":2,"power":1,"other":1}`)
+		wantLasting(c, true, "rescued values that do not fit column power: 1")
+		c.Send(0, `{"id":1,"power":1}`)
+		wantEnded(c, "power")
+	})
+}
+
+func TestNoteOnMisreadTimesLastsWhileOneIsStored(t *testing.T) {
+	clustertest.OnOneNode(t, definition("{name: sent, type: timestamp}", "", ""), func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, `{"id":1,"sent":1795000001}`, `{"id":2,"sent":"1970-01-21T18:20:07Z"}`)
+		wantLasting(c, true, "column sent of events has received times in early 1970")
+
+		r := remedytest.FollowStatus(c.Cluster, "or set timestamp_unit or the column's unit in fields",
+			"write the rows again whose time is before 1970-03-01")
+		r.Nyala("apply", r.Edited("timestamp_unit: ms", "timestamp_unit: s"))
+		c.Send(0, `{"id":1,"sent":1795000001}`)
+		r.WantRows("events", "id,sent", "1|2026-11-18T11:06:41Z", "2|1970-01-21T18:20:07Z")
+		wantEnded(c, "1970")
+	})
+}
+
+func TestRemedyForMisreadTimesInAKey(t *testing.T) {
+	keyed := strings.Replace(definition("{name: sent, type: timestamp}", "", ""), "[id]", "[id, sent]", 1)
+	clustertest.OnOneNode(t, keyed, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, `{"id":1,"sent":1795000001}`)
+		r := remedytest.FollowStatus(c.Cluster, "read the topic into a new table, because the primary key has a time")
+		corrected := strings.NewReplacer("events", "corrected", "name: app", "name: again, timestamp_unit: s").Replace(keyed)
+		r.Nyala("apply", "--add", remedytest.File(t, "corrected.yaml", corrected))
+		r.WantRows("corrected", "id,sent", "1|2026-11-18T11:06:41Z")
+	})
+}
+
+func TestNoteOnEmptyColumnsCountsAbsentFields(t *testing.T) {
+	const columns = "{name: revenue, type: int64, default: 0, merge: sum}, {name: errors, type: int64, default: 0, merge: sum}, " +
+		"{name: page, type: string, nullable: true}"
+	misspelt := definition(columns, "", ", write: merge, fields: {revenue: amout, page: ulr}")
+	clustertest.OnOneNode(t, misspelt, func(t *testing.T, c clustertest.OneNode) {
+		records := each(1000, `{"id":%d,"amount":5,"errors":0,"url":"/"}`)
+		c.Send(0, records[1:]...)
+		c.AwaitDecided("n1", 999)
+		if hasNote(c, "no value") {
+			t.Error("got a note after 999 records")
+		}
+		c.Send(0, records[0])
+		wantLasting(c, true, "columns revenue, page of events had no value in any of the last 1000 records")
+		c.Send(0, `{"id":1,"ulr":"/"}`)
+		c.AwaitStatusText(true, "column revenue of events had no value")
+		c.Apply(clustertest.Adding(strings.Replace(misspelt, "amout", "amount", 1)))
+		wantEnded(c, "no value")
+	})
+}
+
+func TestRemedyForAnUnfilledColumn(t *testing.T) {
+	const props = "{name: props, type: json}"
+	clustertest.OnOneNode(t, definition(props, "", ""), func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, `{"id":1,"props":{"plan":"pro"}}`, `{"id":2,"props":{}}`)
+		c.AwaitDecided("n1", 2)
+		c.Apply(clustertest.Adding(definition(props+", {name: plan, type: string, nullable: true, from: props.plan}, "+
+			"{name: team, type: string, nullable: true, from: props.team}", "", "")))
+		wantLasting(c, true, "column plan of events is null in the rows that are older than the column")
+		if hasNote(c, "team") {
+			t.Error("got a note for a column whose property no row has")
+		}
+
+		r := remedytest.FollowStatus(c.Cluster, "fill it with nyala apply --rebuild")
+		r.Run("nyala apply", r.Edited())
+		r.WantRows("events", "id,plan", "1|pro", "2|NULL")
+		wantEnded(c, "plan")
+	})
+}
+
+func TestRejectionsEndWhenTheirDeadLettersAreHandled(t *testing.T) {
+	narrow := definition("{name: n, type: int8}", "", "")
+	clustertest.OnOneNode(t, narrow, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, slices.Concat(each(40, `{"id":%d,"n":300}`), each(4, `{"id":%d,"n":"x"}`))...)
+		c.AwaitDeadLetters("n1", 44)
+		time.Sleep(30 * time.Second)
+		c.AwaitStatusText(false, "44 of 44 records")
+
+		c.Apply(clustertest.Adding(strings.Replace(narrow, "int8", "int32", 1)))
+		remedytest.Try(c.Cluster, "dead-letters", "replay", "--connector", "app", "--yes")
+		c.AwaitStatusText(false, ": 4 of 44 records")
+		remedytest.Nyala(c.Cluster, "dead-letters", "delete", "--connector", "app")
+		wantEnded(c, "rejected")
+	})
+}
