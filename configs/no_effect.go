@@ -38,6 +38,7 @@ func (r *reader) reportIneffective(known tables, connectors []*connectorSettings
 	for _, name := range known.names {
 		found = append(found, known.byName[name].ineffectiveSettings()...)
 		found = append(found, known.byName[name].ineffectiveSource(connectors)...)
+		found = append(found, known.byName[name].ineffectiveVersion(connectors)...)
 	}
 	strict := false
 	ofTables := map[*section][][]ineffectiveSetting{} // one element of connectors may expand to several
@@ -80,6 +81,29 @@ func (t *tableSettings) ineffectiveSettings() (list []ineffectiveSetting) {
 		list = append(list, s.ineffective("late", "no range is dropped without retain", "set retain, or remove it"))
 	}
 	return list
+}
+
+// ineffectiveVersion reports a version that no record is compared with, because each has a key of its own. It is
+// only a warning, because releases accepted it in every edition, and direct writes still compare it.
+func (t *tableSettings) ineffectiveVersion(all []*connectorSettings) []ineffectiveSetting {
+	offset := ""
+	for _, c := range all {
+		if c.table != t {
+			continue
+		}
+		i := slices.IndexFunc(t.PrimaryKey, func(column string) bool { return c.adds(column, AddOffset) })
+		if i < 0 {
+			return nil
+		}
+		offset = t.PrimaryKey[i]
+	}
+	if t.VersionColumn == "" || offset == "" {
+		return nil
+	}
+	s := t.ineffective("version_column", "the primary key has the offset in "+offset+", so no record replaces another",
+		"remove it, or choose a primary key that the records of one row share, as nyala config infer --key does")
+	s.harmless = true
+	return []ineffectiveSetting{s}
 }
 
 func (c *connectorSettings) ineffectiveSettings() []ineffectiveSetting {

@@ -10,7 +10,7 @@ const ineffectiveFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, 
 kafka: {brokers: [localhost:9092], schema_registry: {url: http://localhost:8081}}
 tables:
 - {name: a, columns: [{name: id, type: int64}, {name: card, type: string, nullable: true}], primary_key: [id]}
-- {name: b, columns: [{name: id, type: int64}, {name: at, type: timestamp}], primary_key: [id, at], %s}
+- {name: b, columns: [{name: id, type: int64}, {name: at, type: timestamp}, {name: v, type: int64}], primary_key: [id, at], %s}
 connectors:
 - {name: c, topics: [a, b], %s}
 `
@@ -26,6 +26,8 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 	}{
 		{"history: 59s", "table: a", "history: has no effect", false},
 		{"history: 1m", "table: a", "", false},
+		{"version_column: v", "table: b, add: {id: offset}", "version_column: has no effect", true},
+		{"version_column: v", "table: b", "", false},
 		{"range: {column: id, every: 10, ahead: 5}", "table: a", "ahead: has no effect", false},
 		{"range: {column: id, every: 10, ahead: 2}", "table: a", "", false},
 		{"range: {column: at, every: 1d, late: dead_letter}", "table: a", "late: has no effect", false},

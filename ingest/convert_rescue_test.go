@@ -81,7 +81,7 @@ func TestRescueOfText(t *testing.T) {
 		{"", `{"id":1,"age":"a`, `!bad_syntax`},
 		{"strict", `{"id":1,"age":"a"}`, `id=1 x={"age":"a"}`},
 		{"strict", `{"id":1,"n":2}`, `!unknown_field`},
-		{"evolve", `{"id":1,"n":2}`, `needs id:int64 age:int32 at:timestamp code:int64 mail:string x:json n:int64`},
+		{"evolve", `{"id":1,"n":2}`, `needs id:int64 age:int32 at:timestamp code:int64 mail:string x:json n:float64`},
 		{"evolve", `{"id":1,"age":3000000000}`, `needs id:int64 age:int64 at:timestamp code:int64 mail:string x:json`},
 		{"evolve", `{"id":1,"":2,"age":0.5}`, `id=1 x={"":2,"age":0.5}`},
 		{"where=age", `{"id":1,"age":"a"}`, `!bad_type column age`},

@@ -23,7 +23,7 @@ import (
 
 type inferOptions struct {
 	topic, pattern, config, kafka, registry string
-	brokers                                 []string
+	brokers, key                            []string
 	complete                                bool
 }
 
@@ -47,10 +47,14 @@ sections for it. A comment explains each guess, and warnings go to stderr. Needs
 and changes nothing in Kafka. If source tables share a topic, as with Maxwell and Canal, it prints a
 table and a connector for each.
 
+Unless the topic is compacted or has change events, each record becomes a row. If records replace
+each other, pass --key with the columns that identify a row.
+
 With --topics-regex, it prints a table for each matching topic, and one connector for those that
 agree in their settings. Each topic that is left out is named on stderr.`,
 		Example: `  nyala config infer --topic shop.orders --brokers kafka:9092 --schema-registry http://registry:8081
   nyala config infer --topic shop.orders --config cluster.yaml
+  nyala config infer --topic shop.orders --config cluster.yaml --key order_id
   nyala config infer --topic shop.orders --config cluster.yaml --kafka west
   nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml
   nyala config infer --topics-regex '^pg\.public\.' --config cluster.yaml | nyala apply - --add --yes`,
@@ -63,6 +67,7 @@ agree in their settings. Each topic that is left out is named on stderr.`,
 	c.Flags().StringVar(&o.kafka, "kafka", "", "`name` of the cluster in the file's kafka_clusters; by default its kafka section")
 	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
 	c.Flags().StringVar(&o.registry, "schema-registry", "", "`URL` of the schema registry, used with --brokers")
+	c.Flags().StringSliceVar(&o.key, "key", nil, "keep one row for each value of these `columns`, separated by commas")
 	c.Flags().BoolVar(&o.complete, "whole", false, "print a complete configuration file for one node; needs --brokers")
 	return c
 }
@@ -73,6 +78,9 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 		return usageError("the topic is missing: pass --topic TOPIC or --topics-regex RE")
 	} else if o.topic != "" && o.pattern != "" {
 		return usageError("got both --topic and --topics-regex, want one of them")
+	}
+	if o.key != nil && o.pattern != "" {
+		return usageError("--key is for one topic: pass --topic instead of --topics-regex")
 	}
 	if o.complete && len(o.brokers) == 0 {
 		return usageError("--whole needs --brokers HOST:PORT; with --config, omit it and append the output to that file")
@@ -97,6 +105,9 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 	if err != nil {
 		return "", usageError("--topics-regex: %w", err)
 	}
+	if o.key != nil && len(o.key) == 0 {
+		return "", usageError("--key is empty, want the names of columns")
+	}
 	config, err := p.kafkaSection(o)
 	if err != nil {
 		return "", err
@@ -112,7 +123,7 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 		err = ingest.EachSample(ctx, kafka, []string{o.topic}, infer.Records, func(_ int, s *ingest.Sample) (err error) {
 			unsearched, err := infer.FindSources(ctx, kafka, s)
 			if err == nil {
-				text, warnings, err = infer.Propose(ctx, s, kafka.Registry)
+				text, warnings, err = infer.ProposeWithKey(ctx, s, kafka.Registry, o.key)
 				warnings = append(warnings, unsearched...)
 			}
 			return err
@@ -120,6 +131,9 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 	}
 	for _, w := range warnings {
 		fmt.Fprintln(p.stderr, "warning: "+w)
+	}
+	if errors.Is(err, infer.ErrKey) {
+		return "", usageError("--key: %w", err)
 	}
 	return text, err
 }

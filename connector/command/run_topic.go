@@ -45,12 +45,13 @@ type topicOptions struct {
 	port   int
 }
 
-var topicFlags = []string{"brokers", "topic", "schema-registry", "data", "port"}
+var topicFlags = []string{"brokers", "topic", "key", "schema-registry", "data", "port"}
 
 func (o *topicOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
 	f.StringSliceVar(&o.topics, "topic", nil, "with --brokers: `name` of the topic to read")
+	f.StringSliceVar(&o.key, "key", nil, "with --brokers: keep one row for each value of these `columns`, separated by commas")
 	f.StringVar(&o.registry, "schema-registry", "", "with --brokers: `URL` of the schema registry, for Avro, Protobuf or JSON Schema")
 	f.StringVar(&o.data, "data", defaultData, "with --brokers: `directory` for the rows and the saved configuration")
 	f.IntVar(&o.port, "port", 0, "with --brokers: HTTP `port` on 127.0.0.1 (default: 7481, or the next free one)")
@@ -249,7 +250,24 @@ func (o topicOptions) checkAgainst(saved *configs.Config, path string) error {
 	if o.topic != "" && !slices.Contains(topics, o.topic) {
 		return differs("--topic", o.topic, strings.Join(slices.Compact(topics), ", "))
 	}
+	if len(o.key) > 0 && len(saved.Connectors) > 0 {
+		k := saved.Connectors[0]
+		if has := saved.TableOf(k).PrimaryKey; !slices.Equal(columnsOf(k, o.key), has) {
+			return differs("--key", strings.Join(o.key, ","), "the primary key "+strings.Join(has, ","))
+		}
+	}
 	return nil
+}
+
+// columnsOf replaces the paths of a connector's fields with the names of their columns.
+func columnsOf(k configs.Connector, names []string) []string {
+	names = slices.Clone(names)
+	for _, f := range k.Fields {
+		if i := slices.Index(names, f.Path); i >= 0 {
+			names[i] = f.Column
+		}
+	}
+	return names
 }
 
 func registryURL(k *configs.Kafka) string {

@@ -30,6 +30,8 @@ type column struct {
 	add  string
 	unit configs.TimestampUnit // for a numeric timestamp
 	why  string
+
+	isMeasurement bool // it is a float64, although its values are whole numbers
 }
 
 // draft is a table and its connector. Each field whose name ends in Why is printed as a comment.

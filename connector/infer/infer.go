@@ -25,13 +25,20 @@ type inference struct {
 	given    *configs.Connector // that the table must fit; nil if the connector is inferred too
 	plain    *ingest.Trial      // the rows if all records are kept; set by guessKey
 	target   Target
+	key      []string      // the names of the primary key's columns; nil if it is inferred
 	events   []changeEvent // by record; set by changeStream
 }
 
 // Propose returns the tables and connectors sections for a topic, and what the user should know
 // even without reading them. schemas may be nil.
 func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (sections string, warnings []string, err error) {
-	drafts, warnings, err := (&inference{Sample: s, registry: schemas}).drafts(ctx)
+	return ProposeWithKey(ctx, s, schemas, nil)
+}
+
+// ProposeWithKey is Propose for a table with one row for each value of some columns, unless key is empty.
+func ProposeWithKey(ctx context.Context, s *ingest.Sample, schemas *registry.Client, key []string) (sections string, warnings []string,
+	err error) {
+	drafts, warnings, err := (&inference{Sample: s, registry: schemas, key: key}).drafts(ctx)
 	if err != nil {
 		return "", nil, fmt.Errorf("infer: topic %s: %w", s.Topic, err)
 	}
@@ -50,6 +57,9 @@ func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (
 }
 
 func (in *inference) draft(ctx context.Context) (*draft, error) {
+	if len(in.key) > 0 && (in.hbaseDraft() != nil || in.changeStream() != nil) {
+		return nil, errOwnKey
+	}
 	if d := in.hbaseDraft(); d != nil {
 		return d, in.finish(ctx, d)
 	}

@@ -90,7 +90,7 @@ func TestTypesFromValues(t *testing.T) {
 		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64",
 		`"on", type: date`,
 		"local, type: string", "time_zone", "x, type: string", "tags, type: json", `Field "never"`, "createdAt: {path: createdAt, unit: s}",
-		"event_time: time.createdAt", "range: {column: event_time, every: 30d, past: 3650d, future: 365d}", "All 2 records differ in id",
+		"event_time: time.createdAt", "range: {column: event_time, every: 30d, past: 3650d, future: 365d}", "infer again with --key id",
 		"primary_key: [event_time, kafka_partition, kafka_offset]", "rescue: rescued", "{name: rescued, type: json, nullable: true}")
 	wantWords(t, sampleOf("a,b", "c,d"), nil, "accepts 2 of", "format: raw", "value, type: string")
 	wantWords(t, sampleOf("\xff\x01"), nil, "accepts 1 of", "value, type: binary")
@@ -116,20 +116,20 @@ func TestFormsThatTheDecoderAccepts(t *testing.T) {
 			wantWords(t, sampleOf(`{"v":`+value+`}`), nil, "{name: v, type: "+printedType(want)+",", "!warning")
 		}
 	}
-	wantWords(t, sampleOf(`{"took":{"seconds":5},"rgb":[1,2,3]}`), nil, "took_seconds, type: int64", "!type: date")
+	wantWords(t, sampleOf(`{"took":{"seconds":5},"rgb":[1,2,3]}`), nil, "took_seconds, type: float64", "!type: date")
 	wantWords(t, sampleOf(`{"timeUnixNano":"1790000001000000000"}`), nil, "type: timestamp, nullable", "unit: ns")
 }
 
 func TestEachFieldIsJudgedAlone(t *testing.T) {
 	wantWords(t, sampleOf(`{"n":1,"cpu":{"idle":99.5,"iowait":0,"core_id":1,"count":2,"cycles":12345678901}}`), nil,
-		"cpu_iowait, type: int64", `"n", type: int64`, "core_id, type: int64", "count, type: int64", "cycles, type: int64")
+		"cpu_iowait, type: float64", `"n", type: float64`, "core_id, type: int64", "count, type: int64", "cycles, type: float64")
 }
 
 //nyala:slow
 func TestWideRecordsNeedFewTrials(t *testing.T) {
 	allocations := func(groups int) float64 {
 		s := wideSample(3, groups)
-		return testing.AllocsPerRun(1, func() { wantWords(t, s, nil, "group_a_part_a_bytes, type: int64") })
+		return testing.AllocsPerRun(1, func() { wantWords(t, s, nil, "group_a_part_a_bytes, type: float64") })
 	}
 	if narrow, wide := allocations(2), allocations(8); wide > 5*narrow {
 		t.Errorf("got %.0f allocations for 40 values, and %.0f for 160", narrow, wide)

@@ -23,6 +23,9 @@ import (
 )
 
 func (in *inference) guessKey(ctx context.Context, d *draft) error {
+	if len(in.key) > 0 {
+		return in.useGivenKey(ctx, d)
+	}
 	keys := keysOf(in.Records)
 	keyShape, err := in.keyShape(ctx, d, keys)
 	if err != nil {
@@ -187,28 +190,22 @@ func (in *inference) keepAll(d *draft, keys []decode.Record) {
 	in.guessRanges(d, in.plain)
 	d.changes = false
 	d.keyWhy = "Partition and offset make each record a row, because the topic shows no key by which records replace each other."
-	for _, c := range d.columns {
-		if !decode.NamesID(c.Name) || !c.Type.Keyable() {
-			continue
-		}
-		values := map[string]bool{}
-		for _, v := range c.from.values {
-			values[string(v)] = true
-		}
-		if len(values) == in.plain.Rows.Rows && len(values) > 1 {
-			d.keyWhy += fmt.Sprintf("\nAll %d records differ in %s.\n", len(values), c.Name) +
-				"To keep one row per value, use that as the primary key and the hash, make it not nullable, and remove the range."
-			break
-		}
+	if len(keys) > 0 {
+		d.columns = append(d.columns, d.rawKey(keys))
 	}
-	if len(keys) == 0 {
+	if in.hasTombstones() {
+		d.warnf("the topic has tombstones but is not compacted, so each record is a row, and each tombstone a dead letter: "+
+			"if records replace each other, infer again with --key %s", recordKeyColumn)
 		return
 	}
-	key := d.rawKey(keys)
-	d.columns = append(d.columns, key)
-	if slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }) {
-		d.warnings = append(d.warnings, "the topic has tombstones but is not compacted, so each record is a row, and each tombstone "+
-			"a dead letter: if records replace each other, make "+key.Name+" the primary key and set write: changes")
+
+	// A topic of updates repeats its ids, so an id need not be unique in the sample.
+	for _, c := range d.columns {
+		inEveryRow := c.from != nil && len(c.from.values) >= in.plain.Rows.Rows
+		if inEveryRow && decode.NamesID(c.Name) && c.Type.Keyable() && in.given == nil {
+			d.keyWhy += fmt.Sprintf("\nTo keep only the last record of each %s, infer again with --key %[1]s", c.Name)
+			return
+		}
 	}
 }
 
@@ -217,12 +214,15 @@ var versionName = regexp.MustCompile(`(?i)^_*((row_?)?version|revision|lsn|seq(u
 // guessVersion suggests a column that every row of the sample has. It stays a comment: the sample
 // cannot show that a version never starts over, and writes would then be ignored.
 func (in *inference) guessVersion(d *draft) {
+	if slices.ContainsFunc(d.key, func(c *column) bool { return c.add == string(configs.AddOffset) }) {
+		return // no two records have the same key, so no version would be compared
+	}
 	for i, c := range d.columns {
 		if d.history || !versionName.MatchString(c.Name) || !isInteger(c.Type.Kind) && c.Type.Kind != schema.Timestamp {
 			continue
 		}
 		if (d.events || in.plain.Rows.Columns[i].Nulls == 0) && !slices.Contains(d.key, c) { // a delete has only its key
-			d.versionWhy = "If records replace each other, this keeps an older one from replacing a newer one:\n" +
+			d.versionWhy = "To keep an older record from replacing a newer one, remove the # of the next line:\n" +
 				"version_column: " + configs.Written(c.Name)
 			return
 		}

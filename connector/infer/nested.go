@@ -148,7 +148,7 @@ func (d *draft) typeOf(f *field, depth int) schema.Column {
 			return schema.ListOf(element)
 		}
 	case f.open().isMap():
-		all := &field{}
+		all := &field{name: f.name}
 		for _, entry := range f.fields {
 			all.values = append(all.values, entry.values...)
 		}

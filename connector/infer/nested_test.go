@@ -22,7 +22,7 @@ func TestNestedObjectsBecomeColumns(t *testing.T) {
 	wantWords(t, sampleOf(`{"context":{"geo":{"country":"NO"},"ts":1790000001},"scores":{"u1234":1},"mixed":{"a":1},"empty":{}}`,
 		`{"context":{"geo":null,"a.b":1.5},"mixed":[],"context_ts":true}`), nil, "accepts 2 of",
 		"context_geo_country, type: string", "context_geo_country: context.geo.country", "context_ts: {path: context.ts, unit: s}",
-		"context_a_b, type: float64", `scores, type: "map<string,int64>"`, "mixed, type: json", "empty, type: json")
+		"context_a_b, type: float64", `scores, type: "map<string,float64>"`, "mixed, type: json", "empty, type: json")
 	const proto = `syntax = "proto3"; message V { In in = 1; map<string, int32> tags = 2; } message In { uint64 hash = 1; In next = 2; }`
 	wantWords(t, sampleOf(firstID+"\x00\x12\x03\x0a\x01a"), registryWith(t, decode.Protobuf, proto), "accepts 1 of",
 		`in_hash, type: "decimal(20,0)"`, "in_next, type: json", `tags, type: "map<string,int32>"`)
@@ -38,7 +38,7 @@ func TestNestedTypesFromValues(t *testing.T) {
 		`[1,"a"]`:                    "list<json>",
 		`[{},{}]`:                    "list<json>",
 		`[]`:                         "json",
-		`{"u1234":[1],"u1235":null}`: "map<string,list<int64>>",
+		`{"u1234":[1],"u1235":null}`: "map<string,list<float64>>",
 		`{"$os":"Linux","$n":1}`:     "json",
 		`[[[[[[[[[["a"]]]]]]]]]]`:    "list<list<list<list<list<list<list<list<json>>>>>>>>",
 	} {
@@ -46,7 +46,7 @@ func TestNestedTypesFromValues(t *testing.T) {
 	}
 	wantWords(t, sampleOf(`{"id":1,"v":[{"x":1,"X":"a","null":true,"at":1790000001,"in":{"a.b":[1]}},{"x":"1","never":null}]}`), nil,
 		"{name: x, type: json}", "{name: X_2, type: string, from: X}", `{name: null_2, type: bool, from: "null"}`, "{name: at, type: int64}",
-		"{name: in, type: struct, fields: [", "{name: a_b, type: list<int64>, from: a.b}]}]}\n", "!never", "!warning")
+		"{name: in, type: struct, fields: [", "{name: a_b, type: list<float64>, from: a.b}]}]}\n", "!never", "!warning")
 }
 
 func TestNestedTypesFromSchemas(t *testing.T) {

@@ -49,7 +49,7 @@ func (in *inference) targets() (list []Target) {
 func (in *inference) drafts(ctx context.Context) (drafts []*draft, warnings []string, err error) {
 	targets := in.targets()
 	for _, target := range targets {
-		one := &inference{Sample: in.Sample, registry: in.registry, target: target, events: in.events}
+		one := &inference{Sample: in.Sample, registry: in.registry, target: target, events: in.events, key: in.key}
 		var d *draft
 		if slices.ContainsFunc(drafts, func(o *draft) bool { return strings.EqualFold(o.name, target.Name) }) {
 			err = fmt.Errorf("the name %s is taken", target.Name)

@@ -45,7 +45,7 @@ func TestDelimitedText(t *testing.T) {
 	for _, separator := range []string{",", ";", "|", "\t"} {
 		line := func(values ...string) string { return strings.Join(values, separator) }
 		wantWords(t, sampleOf(line("1", "Ann Lee", "", "007", "2.5", "2026-09-21T14:13:20Z"), line("2", "Bo", "", "8", "", "")+"\r\n"), nil,
-			"accepts 2 of", "format: csv", "column_1, type: int64", "column_2, type: string", "column_3, type: string",
+			"accepts 2 of", "format: csv", "column_1, type: float64", "column_2, type: string", "column_3, type: string",
 			"column_4, type: string", "column_5, type: float64", "column_6, type: timestamp", "rescue:", "!warning")
 	}
 	wantWords(t, sampleOf("\"a\tb\t5\" disk", "c\t\"\td"), nil, "accepts 2 of", "quotes: false")

@@ -29,8 +29,9 @@ func (in *inference) setTyping(d *draft, envelope *decode.ChangeEnvelope) {
 		d.typing = o.Typing()
 		return
 	}
+	o.Rescue = "rescued" // finish adds the column
 	d.typing = o.Typing()
-	d.typing.Rescues, d.typing.LocalTimes, d.localTimes = true, d.typing.Relational, d.typing.Relational
+	d.typing.LocalTimes, d.localTimes = d.typing.Relational, d.typing.Relational
 	if envelope == nil { // without schemas, Debezium's times are numbers too
 		d.typing.Units = []decode.Unit{decode.Seconds, decode.Milliseconds, decode.Microseconds, decode.Nanoseconds}
 	}
@@ -68,7 +69,10 @@ func (d *draft) guess(c *column, name string) {
 	if !binds || choice.Type.Kind == schema.Timestamp {
 		c.Type = choice.Type
 	}
+	c.isMeasurement = !binds && !d.events && typing.Measured(f.name, c.Type, f.values) != c.Type
 	switch {
+	case c.isMeasurement:
+		c.Type, c.why = schema.Type{Kind: schema.Float64}, "whole numbers so far; use int64 if it never has a fraction"
 	case choice.NumericTime:
 		c.unit = unitNames[choice.Unit]
 		c.why = fmt.Sprintf("named like a time, and all its values are in this century as %s since 1970", c.unit)

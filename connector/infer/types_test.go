@@ -2,6 +2,7 @@ package infer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"nyala/ingest"
@@ -44,7 +45,7 @@ func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
 		types            map[string]string
 	}{
 		{"add: {p: partition, o: offset}", `{"price":0.5%s}`, map[string]string{
-			`5`: "int64", `12.50`: "float64", `true`: "bool", `"01234"`: "string", `9007199254740993`: "int64",
+			`5`: "float64", `12.50`: "float64", `true`: "bool", `"01234"`: "string", `9007199254740993`: "int64",
 			`18446744073709551615`: "decimal(20,0)", `123456789012.345678`: "decimal(38,9)", `1790000000000`: "timestamp",
 			`"2026-01-02T03:04:05Z"`: "timestamp", `"2026-01-02 03:04:05"`: "string", `"2026-01-02"`: "date", uuid: "uuid",
 		}},
@@ -85,4 +86,20 @@ func TestNoGuessTruncatesNanosecondsSilently(t *testing.T) {
 			t.Errorf("%s: evolve adds %s, want %s", value, got, want)
 		}
 	}
+}
+
+func TestWholeNumbersMayBeMeasurements(t *testing.T) {
+	for field, want := range map[string]string{
+		`"power":0`: "float64", `"load1":-3`: "float64", `"response_time":12`: "float64", `"discount":0`: "float64",
+		`"user_id":0`: "int64", `"deviceId":0`: "int64", `"retry_count":0`: "int64", `"version":1`: "int64", `"seen":1790000001`: "int64",
+		`"trace":1234567890123456`: "int64",
+	} {
+		record := `{"a":"b",` + field + "}"
+		wantWords(t, sampleOf(record), nil, strings.Split(field, `"`)[1]+", type: "+want)
+		if got := evolvedType(t, `{"a":"b"}`, record); got != want {
+			t.Errorf("%s: evolve adds %s, want %s", field, got, want)
+		}
+	}
+	wantWords(t, sampleOf(`{"phases":[0,0],"user_ids":[1]}`), nil, "phases, type: list<float64>", "user_ids, type: list<int64>")
+	wantTable(t, sampleOf(`{"power":0}`), nil, "add: {p: partition, o: offset}", "power, type: int64") // a float would round without rescue
 }

@@ -150,7 +150,7 @@ func (n *nesting) add(p *cellPlan, name string, value []byte) {
 	if !n.options.Evolve {
 		return
 	}
-	f := n.options.NewField("", value)
+	f := n.options.newField("", name, value)
 	f.Name = name
 	if !f.Type.Valid() || !n.wants(growthKey{p.ID, name}) {
 		return

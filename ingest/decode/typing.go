@@ -24,6 +24,8 @@ type Typing struct {
 	Relational bool
 	// Rescues means that a later value that does not fit is rescued, so a guess needs less evidence.
 	Rescues bool
+	// Measures means that nothing but the values says whether a whole number is an integer. See Measured.
+	Measures bool
 }
 
 // Choice is a type for some values.
@@ -40,8 +42,15 @@ func (o *Options) Typing() Typing {
 	t := Typing{LocalTimes: o.TimeZone != "", Relational: o.Envelope != nil && !o.hasDocuments(), Rescues: o.Rescue != ""}
 	if o.Envelope == nil && !recordformat.Of(o.Format).Debezium { // in a change stream, integers stay integers
 		t.Units = []Unit{o.TimestampUnit}
+		t.Measures = (t.Rescues || o.partOfRescued) && o.isSchemaless() && rule.Applies(rule.WholeMeasurements, o.Rules)
 	}
 	return t
+}
+
+// isSchemaless reports whether neither a schema nor a source table has types for the fields.
+func (o *Options) isSchemaless() bool {
+	f := recordformat.Of(o.Format)
+	return (f.PlainJSON() || f.Delimited) && !f.JSONSchemas && o.Source.IsZero()
 }
 
 func (o *Options) hasDocuments() bool { return o.Envelope != nil && o.Envelope.Like == "mongodb" }
@@ -53,7 +62,10 @@ func (o *Options) GuessesTypes() bool {
 }
 
 // NewField returns the unnamed field that schema evolution adds for a JSON value. name is as in Choose.
-func (o *Options) NewField(name string, v []byte) Field {
+func (o *Options) NewField(name string, v []byte) Field { return o.newField(name, name, v) }
+
+// newField is NewField with the field's own name, which it also has inside a nested column.
+func (o *Options) newField(name, own string, v []byte) Field {
 	f := FieldFor("", v, o.EmptyAsNull)
 	namesItsType := o.hasDocuments() && rule.Applies(rule.ExtendedJSONTypes, o.Rules) && f.Type.Kind == schema.JSON
 	if !o.GuessesTypes() && !namesItsType {
@@ -66,6 +78,7 @@ func (o *Options) NewField(name string, v []byte) Field {
 		if c.Truncates { // nobody would see a warning
 			f.Type = typing.chooseOther(values)
 		}
+		f.Type = typing.Measured(own, f.Type, values)
 	}
 	return f
 }
