@@ -3,6 +3,7 @@ package connectors_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
@@ -42,6 +43,7 @@ func TestTimeInSecondsIsReportedForEachWayIn(t *testing.T) {
 	clustertest.OnOneNode(t, visitsDefinition, func(t *testing.T, c clustertest.OneNode) {
 		wantNotes := func(columns ...string) {
 			t.Helper()
+			time.Sleep(2 * time.Second) // a node reports to the catalog each second
 			status := c.Nodes["n1"].Cluster.Status(t.Context())
 			notes := strings.Join(status.Warnings, "\n")
 			for _, column := range columns {
