@@ -126,14 +126,14 @@ $code`}}},
 		}
 		$code`}}},
 	{"a replay marks claims before their rows are sent", []edit{{"connector/internal/job/replay/replay.go",
-		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
-			if err := r.mark(ctx, open, rows, slices.Repeat([]ingest.ClaimOutcome{ingest.ClaimSent}, len(rows))); err != nil {
+		`outcomes, err := r.send(ctx, table, claims)`, `if $broken {
+			if err := r.mark(ctx, open, rows, claims, slices.Repeat([]ingest.ClaimOutcome{ingest.ClaimSent}, len(rows))); err != nil {
 				return err
 			}
 		}
 		$code`}}},
 	{"the claims of an interrupted replay are never finished", []edit{{"connector/internal/job/replay/replay.go",
-		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
+		`claims, err := r.claimsOf(ctx, table, open, rows)`, `if $broken {
 			rows = slices.DeleteFunc(rows, func(row int) bool { return open.run(row) != r.run })
 		}
 		$code`}}},

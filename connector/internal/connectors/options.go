@@ -97,19 +97,6 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 	return o, nil
 }
 
-// kafkaOf implements position.Record.KafkaOf.
-func (s *Set) kafkaOf(connector, topic string) *ingest.Kafka {
-	for _, k := range s.Definition.Connectors() {
-		if k.Name != connector || !definition.ReadsTopic(k, topic) {
-			continue
-		}
-		if kafka, err := s.Kafka(k.Kafka); err == nil {
-			return &kafka
-		}
-	}
-	return nil
-}
-
 // OptionsInRun implements verify.Server.InRun.
 func (s *Set) OptionsInRun(o ingest.Options, view *catalog.Snapshot, run catalog.EndedRun) ingest.Options {
 	o.Run, o.UnknownSchemas = run.Run, deadLetterTable{s.Reader}.unknownSchemas(run.Run)
@@ -195,4 +182,17 @@ func (s *Set) unread(c configs.Connector) func(topic string) string {
 		}
 		return why(topic)
 	}
+}
+
+// kafkaOf implements position.Record.KafkaOf.
+func (s *Set) kafkaOf(connector, topic string) *ingest.Kafka {
+	for _, k := range s.Definition.Connectors() {
+		if k.Name != connector || !definition.ReadsTopic(k, topic) {
+			continue
+		}
+		if kafka, err := s.Kafka(k.Kafka); err == nil {
+			return &kafka
+		}
+	}
+	return nil
 }
