@@ -29,10 +29,12 @@ import (
 	"nyala/store/vfs"
 )
 
+// memoryMost is a variable only so that a test can reach the limit.
+var memoryMost int64 = 64 << 20
+
 const (
 	memoryShare = 16 // a verification may use a sixteenth of the memory for rows
 	memoryLeast = 8 << 20
-	memoryMost  = 64 << 20
 
 	listed     = 20   // differences that are looked up and listed, unless limit= is set
 	listedMost = 1000 // each of them is looked up in Kafka

@@ -136,7 +136,7 @@ func messagesOf(f sourceFile, set *token.FileSet) (messages []message, problems 
 			return true // a part of the last message
 		}
 		isHelp, namedRemedy := roleOf(append(slices.Clip(parents), n))
-		if isHelp {
+		if isHelp || strings.HasSuffix(text, "?") { // a question asks for a confirmation
 			return true
 		}
 		m := message{set.Position(n.Pos()), text, advisesOnRows.MatchString(text) || (namedRemedy && mentionsRows.MatchString(text))}
@@ -230,19 +230,8 @@ func TestEachRemedyIsFollowedByATest(t *testing.T) {
 	for _, problem := range problems {
 		t.Error(problem)
 	}
-
-	// The list has the remedies that are older than this test. It may only shrink.
-	const list = "test/repo/testdata/untested_remedies.txt"
-	known := strings.FieldsFunc(readFile(t, list), func(r rune) bool { return r == '\n' })
 	for _, m := range untested {
-		if i := slices.Index(known, fmt.Sprintf("%s %q", m.at.Filename, m.text)); i >= 0 {
-			known = slices.Delete(known, i, i+1)
-			continue
-		}
 		t.Errorf("%s: no test follows the remedy %q: see \"Remedies\" in docs/internals/testing.md", m.at, m.text)
-	}
-	for _, line := range known {
-		t.Errorf("%s: remove the line %s", list, line)
 	}
 }
 

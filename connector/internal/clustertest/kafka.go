@@ -26,6 +26,14 @@ func (c *Cluster) Produce(from, to int) {
 	c.ProduceValues(values...)
 }
 
+// EventRows returns the rows of Produce(from, to), as id|text.
+func EventRows(from, to int) (rows []string) {
+	for i := from; i < to; i++ {
+		rows = append(rows, fmt.Sprintf("%d|event %[1]d", i))
+	}
+	return rows
+}
+
 // ProduceValues produces values to the partitions of topic app in turn.
 func (c *Cluster) ProduceValues(values ...string) {
 	c.T.Helper()

@@ -5,9 +5,6 @@ package clustertest
 import (
 	"fmt"
 	"net/http"
-	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
 	"nyala/connector/api"
@@ -61,27 +58,4 @@ func (c *Cluster) ResumeTo(next int64) {
 	c.T.Helper()
 	c.SetDesired(catalog.Running)
 	c.AwaitRead("n1", 0, next)
-}
-
-var printedFlag = regexp.MustCompile(`--to ([^ ]+)|--force`)
-
-// AdvisedSeek converts the last seek command for a connector in a text to a request.
-func AdvisedSeek(connector, text string) (req api.SeekRequest, found bool) {
-	i := strings.LastIndex(text, "nyala connector seek "+connector+" ")
-	if i < 0 {
-		return req, false
-	}
-	for _, flag := range printedFlag.FindAllStringSubmatch(text[i:], -1) {
-		parts := strings.Split(flag[1], ":")
-		switch {
-		case flag[1] == "":
-			req.Force = true
-		case len(parts) == 3:
-			partition, _ := strconv.Atoi(parts[1])
-			req.Partitions = append(req.Partitions, api.SeekTarget{Topic: parts[0], Partition: int32(partition), To: parts[2]})
-		default:
-			req.To = flag[1]
-		}
-	}
-	return req, true
 }

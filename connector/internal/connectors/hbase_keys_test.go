@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 func newClusterWithKeys(t *testing.T, definition string) *hbaseCluster {
@@ -55,5 +56,15 @@ func TestStatusShowsAKeyThatSplitsRows(t *testing.T) {
 		"format: hbase", "format: hbase, add: {at: timestamp}")
 	clustertest.OnOneNode(t, splitting.Replace(clustertest.HBaseDefinition), func(t *testing.T, c clustertest.OneNode) {
 		c.WantWarning("n1", "key column at differs between cells")
+
+		key := clustertest.PhoenixKey("ann", time.Now())
+		for _, one := range []cell{putCell(key, "a:x", 1), putCell(key, "a:y", 2), deleteCell(key, "a:x", 3)} {
+			time.Sleep(time.Second)
+			c.Send(0, one.String())
+		}
+		r := remedytest.FollowStatus(c.Cluster, "read the topic into a new table with hbase.row_key")
+		r.Add(strings.NewReplacer("events", "fresh", "name: app", "name: fresh").
+			Replace(clustertest.WithPhoenixKeys(clustertest.HBaseDefinition)))
+		r.WantRows("fresh", "id,x,y", "ann|NULL|a:y2")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -159,11 +160,36 @@ func TestRebuildKeepsCellsAndTheirVersions(t *testing.T) {
 		table := c.EditedTable("events", "direct")
 		c.Apply(clustertest.Adding(table))
 		c.AwaitRevision(2)
-		for _, edit := range [][2]string{{"a:x", "a:other"}, {"version, type: int64", "version, type: timestamp"}} {
+		var err error
+		for _, edit := range [][2]string{{"version, type: int64", "version, type: timestamp"}, {"a:x", "a:other"}} {
 			request := clustertest.Adding(strings.Replace(table, edit[0], edit[1], 1))
 			request.Rebuild = true
-			c.WantRejection(request, "would no longer match the stored cell versions")
+			_, err = c.Submit("n1", request)
+			clustertest.WantRemote(t, err, api.DefinitionRejected, "would no longer match the stored cell versions")
 		}
+
+		r := remedytest.Follow(c.Cluster, fmt.Sprint(err), "keep the cells, the version column and its type, or fill a new table")
+		c.send(putCell("r1", "a:x", 1), putCell("r1", "a:other", 2))
+		r.Add(strings.NewReplacer("events", "fresh", "name: app", "name: fresh", "a:x", "a:other").Replace(clustertest.HBaseDefinition))
+		r.WantRows("fresh", "id,x", "r1|a:other2")
+	})
+}
+
+func TestCellGetsAnotherTypeAsThePlanSays(t *testing.T) {
+	withHBase(t, func(t *testing.T, c *hbaseCluster) {
+		c.send(putCell("r1", "a:x", 5), putCell("r1", "a:y", 6))
+		c.send(putCell("r2", "a:x", 1), deleteCell("r2", "a:x", 2), putCell("r2", "b:", 3))
+		_, err := c.Submit("n1", c.Rebuilding("{name: x, type: string", "{name: x, type: int32"))
+		r := remedytest.Follow(c.Cluster, fmt.Sprint(err), "drop the column, add one with the same cell, and seek back")
+
+		// The four bytes of the text a:x5 are also a number.
+		r.Add(strings.NewReplacer(`      - {name: x, type: string, nullable: true, cell: "a:x"}`+"\n", "",
+			"    primary_key", `      - {name: w, type: int32, nullable: true, cell: "a:x"}`+"\n    dropped_columns: [x]\n    primary_key").
+			Replace(clustertest.HBaseDefinition))
+		r.Nyala("connector", "pause", "app")
+		r.Nyala("connector", "seek", "app", "--to", "earliest")
+		r.Run("nyala connector resume")
+		r.WantRows("events", "id,w,y", fmt.Sprint("r1|", 0x613a7835, "|a:y6"), "r2|NULL|NULL")
 	})
 }
 

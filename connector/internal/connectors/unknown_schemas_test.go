@@ -12,6 +12,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/tools/fakeregistry"
 )
 
@@ -78,5 +79,30 @@ func TestAvroCluster(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		registry.Add(7, clustertest.AvroOld)
 		c.WantExact("n1", "events", 930)
+	})
+}
+
+func TestDeadLettersAreReplayedBeforeTheirRegistryChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.NewReplacer("format: json", "format: avro", "kafka:\n",
+			"kafka_clusters: {away: {brokers: ['127.0.0.1:9092'], schema_registry: {url: 'http://127.0.0.1:8082'}}}\n"+
+				"kafka:\n  schema_registry: {url: 'http://127.0.0.1:8081'}\n").Replace(clustertest.Config)
+		c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		l, err := c.KafkaNetwork.Listen("tcp", "127.0.0.1:8081")
+		c.Must(err)
+		registry := fakeregistry.Serve(l)
+		defer registry.Close()
+		c.StartAll()
+		defer c.StopAll()
+		c.ProduceAvro(0, 2, 2)
+		c.AwaitDeadLetters("n1", 2)
+		registry.Add(2, clustertest.AvroNew)
+
+		move := []string{"apply", remedytest.Edited(c, "table: events", "table: events\n    kafka: away")}
+		r := remedytest.Follow(c, remedytest.Nyala(c, append(move, "--dry-run")...).String(),
+			"unless both have the same ids, replay them first")
+		r.Nyala("dead-letters", "replay")
+		r.Nyala(move...)
+		r.WantRows("events", "id,text", "0|new", "1|new")
 	})
 }

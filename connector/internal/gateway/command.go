@@ -29,6 +29,7 @@ func classify(s dialect.Statement) (isQuery bool, _ error) {
 	switch {
 	case slices.Contains(writeKeywords, keyword):
 		return false, sqlstate.Errorf(sqlstate.ReadOnlyTransaction,
+			//nyala:noremedy it lists the ways to write, and no row is wrong or missing
 			"cannot execute %s, because the gateway is read-only: write through Kafka, a client or nyala load", strings.ToUpper(keyword))
 	case slices.Contains(unsupportedKeywords, keyword):
 		return false, sqlstate.Errorf(sqlstate.FeatureNotSupported, "%s is not supported: the gateway runs only queries",

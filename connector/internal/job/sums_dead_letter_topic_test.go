@@ -29,7 +29,13 @@ func TestSumRejectsANewReaderOfDeadLetters(t *testing.T) {
 		} {
 			c.WantRejection(c.edited(edits...), countsTwice+": connector again writes the dead letters of connector app")
 		}
-		c.change("connectors:", other, appWithTopic, appWithTopic+", {name: via, topics: [dead], table: other}")
+		r := remedytest.Follow(c.Cluster, c.printedFor(appWithTopic, appWithTopic+readerOfTopic), "use nyala dead-letters replay instead")
+		c.Must(c.Broker.CreateTopic("dead", 1, nil))
+		c.ingest(addHundredLater)
+		c.change("connectors:", other, appWithTopic, "dead_letter_topic: dead}, {name: via, topics: [dead], table: other}")
+		r.Run("nyala dead-letters replay")
+		r.WantRows("events", "id,n", "1|103")
+		r.WantRows("other", "id", "1")
 	})
 }
 
@@ -55,7 +61,6 @@ func TestReplayRejectsDeadLettersThatAConnectorReads(t *testing.T) {
 			rows, _ := c.Table("n1", "events", "n")
 			return fmt.Sprint(rows) == "[103]"
 		})
-		c.WantWarning("n1", "so replay only those that it rejects too")
 		lenient := "dead_letter_topic: dead}"
 		wantRejected := func() {
 			for _, dry := range []bool{true, false} {
@@ -70,14 +75,27 @@ func TestReplayRejectsDeadLettersThatAConnectorReads(t *testing.T) {
 		wantRejected()
 		c.Apply(c.edited(appWithTopic+readerOfTopic, lenient))
 		wantRejected()
-		printed := remedytest.Try(c.Cluster, "status").String() + remedytest.Nyala(c.Cluster, "dead-letters", "replay").String()
-		wantPlanWarning(c, c.edited(appWithTopic+readerOfTopic, strictApp).Text, "delete those dead letters")
+		printed := remedytest.Nyala(c.Cluster, "dead-letters", "replay").String()
+		printed += c.printedFor(appWithTopic+readerOfTopic, "on_unknown_field: ignore}")
 
 		r := remedytest.Follow(c.Cluster, printed, "replay only that connector's dead letters, and delete these",
-			"so replay only those that it rejects too")
+			"a replay will no longer know that: delete those dead letters")
 		r.Nyala("dead-letters", "replay", "--connector", r.Value(`because connector (\w+)`))
 		r.Nyala("dead-letters", "delete", "--connector", "app")
+		r.Nyala("dead-letters", "replay")
 		r.WantRows("events", "n", "103")
+	}, strictApp, appWithTopic+readerOfTopic)
+}
+
+func TestDeadLettersOfTheReaderAreReplayed(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.Must(c.Broker.CreateTopic("dead", 1, nil))
+		c.ingest(addHundredLater, `{"key":1,"n":10}`)
+		c.AwaitDeadLetters("n1", 3)
+		r := remedytest.FollowStatus(c.Cluster, "so replay only those that it rejects too")
+		c.change("topics: [dead]", "topics: [dead], fields: {id: key}")
+		r.Nyala("dead-letters", "replay", "--connector", r.Value(`Connector (\w+) reads`))
+		r.WantRows("events", "id,n", "1|113")
 	}, strictApp, appWithTopic+readerOfTopic)
 }
 

@@ -2,16 +2,23 @@ package job_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	replays "nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/schema"
+	"nyala/tools/fakeregistry"
 )
 
 // withFragileSums runs a test on a cluster in which only the table depends on any two nodes.
@@ -92,7 +99,32 @@ func TestSumsAreNotRewoundBelowRebuild(t *testing.T) {
 		})
 		c.wantTotal(5)
 		c.wantText(report.Losses, "may stay too low")
+		c.wantInNewTable(remedytest.Follow(c.Cluster, fmt.Sprint(report.Losses), "for exact totals, restore a backup, or read"), 5)
 	})
+}
+
+func TestRowsThatARecoveredCopyLacksComeFromTheOldTable(t *testing.T) {
+	withSumsOn(t, 5, 5, func(c *sums) {
+		c.AwaitHealthy("n1")
+		c.PostUntilAnswered("n1", "op=upsert", `[{"id":1,"n":7},{"id":2,"n":20}]`)
+		_, release := c.HoldRebuild("rebuild.write", func(catalog.Pass) bool { return true }, func() {
+			_, err := c.beginRebuild("n, type: int64", "n, type: int32")
+			c.Must(err)
+		})
+		view := c.Nodes["n1"].Catalog.Snapshot()
+		hidden, _ := view.TableByID(view.Rebuild.New)
+		time.AfterFunc(8*time.Second, release)
+		report := c.recoverFromStale(hidden.Name, func() {
+			c.AwaitRebuild(c.via)
+			c.ingest(addOne)
+		})
+
+		// Row 1 has been written since, and must not get its old value back.
+		r := remedytest.Follow(c.Cluster, strings.Join(report.Losses, "\n"), "and add the missing ones with nyala load --op insert")
+		old := r.Nyala("scan", strings.Replace(r.Value(`the table (\w+)`), "REVISION", "2", 1), "--format", "csv")
+		r.Run("nyala load", "events", remedytest.File(c.T, "old.csv", old.Stdout))
+		r.WantRows("events", "id,n", "1|1", "2|20")
+	}, "[id]", "[id]\n    replicas: 3", sumRule, "")
 }
 
 func TestSumsAreNotRewoundBelowSeek(t *testing.T) {
@@ -159,5 +191,39 @@ func TestOverflowStaysADeadLetterAfterRecovery(t *testing.T) {
 		c.wantTotal(4)
 		c.replay()
 		c.wantTotal(104)
+	})
+}
+
+// The record is read again under its old settings, which cannot get a column any more.
+func TestRecordThatNeedsAColumnAfterARecoveryIsReplayed(t *testing.T) {
+	const config = "cluster:\n  name: test\n  replicas: %d\n  nodes:\n%s\n" +
+		"kafka: {brokers: [%s], schema_registry: {url: 'http://127.0.0.1:8081'}}\n"
+	const definition = "tables: [{name: events, columns: [{name: id, type: int64}, {name: tenant, type: int32}], primary_key: [id], " +
+		"replicas: 5, hash: {buckets: 1}}]\nconnectors: [{name: app, topics: [app], table: events, format: avro, on_unknown_field: evolve}]"
+	synctest.Test(t, func(t *testing.T) {
+		c := &sums{text: definition, via: "n1"}
+		c.Cluster = clustertest.NewOf(t, 5, 3, 1, config+definition, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		l, err := c.KafkaNetwork.Listen("tcp", "127.0.0.1:8081")
+		c.Must(err)
+		registry := fakeregistry.Serve(l)
+		defer registry.Close()
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+
+		c.recoverFromStale(schema.DeadLettersTable, func() {
+			c.ProduceAvro(0, 1, 2)
+			c.sent++
+			c.ingest()
+			remedytest.Nyala(c.Cluster, "apply", c.file("evolve", "evolve, write: insert"))
+			c.ingest(addOne)
+			registry.Add(2, clustertest.AvroNew)
+		})
+		c.AwaitDeadLetters(c.via, 3)
+		reasons, err := c.Table(c.via, schema.DeadLettersTable, "reason")
+		c.Must(err)
+		r := remedytest.Follow(c.Cluster, reasons[0], "needs columns that its settings version does not have: replay it")
+		r.Nyala("dead-letters", "replay", "--topic", "app", "--partition", "0", "--offset", "0")
+		r.WantRows("events", "id,text", "0|new")
 	})
 }

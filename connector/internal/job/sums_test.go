@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	replays "nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/connector/load"
 	"nyala/ingest"
 	"nyala/offsets"
@@ -116,10 +118,28 @@ func (c *sums) wantText(got any, text string) {
 	}
 }
 
-func (c *sums) wantNoSeek(req api.SeekRequest, text string) {
+// wantNoSeek expects a seek to be rejected, and returns why.
+func (c *sums) wantNoSeek(req api.SeekRequest, text string) string {
 	c.T.Helper()
 	_, err := c.TrySeek(req)
 	clustertest.WantRemote(c.T, err, "may_count_twice", text)
+	return fmt.Sprint(err)
+}
+
+// printedFor returns what nyala apply prints for the definition with edits.
+func (c *sums) printedFor(edits ...string) string {
+	return remedytest.Try(c.Cluster, "apply", "--yes", c.file(edits...)).String()
+}
+
+func (c *sums) file(edits ...string) string {
+	return remedytest.File(c.T, "sums.yaml", c.edited(edits...).Text)
+}
+
+// wantInNewTable reads the topic into the table fresh, and compares its total.
+func (c *sums) wantInNewTable(r *remedytest.Remedy, total int) {
+	c.T.Helper()
+	r.Add(strings.NewReplacer("events", "fresh", "name: app", "name: fresh").Replace(c.text))
+	r.WantRows("fresh", "id,n", fmt.Sprint("1|", total))
 }
 
 func (c *sums) replay() api.Replay {
@@ -167,10 +187,12 @@ func TestSumsRejectSeekBack(t *testing.T) {
 
 		c.produce(addOne, addOne)
 		c.Seek(api.SeekRequest{To: api.SeekLatest})
-		c.wantNoSeek(clustertest.ToOffset(0, 2), remedy)
-		c.Seek(clustertest.ToOffset(0, 4)) // undoes half of the skip
-		c.ResumeTo(5)
-		c.wantTotal(4)
+		r := remedytest.Follow(c.Cluster, c.wantNoSeek(clustertest.ToOffset(0, 2), remedy), "Seek to %s or later, or with --force")
+		r.Nyala("connector", "seek", "app", "--to", r.Value(`Seek to (\S+)`))
+		c.Seek(clustertest.ToOffset(0, 4)) // half of the skip stays
+		r.Run("nyala connector resume")
+		r.WantRows("events", "id,n", "1|4")
+		c.wantInNewTable(r, 5)
 	})
 }
 
@@ -262,13 +284,17 @@ func TestSumsWaitForPositionInRecreatedTopic(t *testing.T) {
 				c.Start("n1")
 			}
 			c.AwaitStatusText(false, "may be a copy")
-			c.SetDesired(catalog.Paused)
-			to := clustertest.ToOffset(0, 3)
-			c.wantNoSeek(to, "--force")
-			to.Force = true
-			c.Seek(to)
-			c.ResumeTo(4)
-			c.wantTotal(4)
+			var r *remedytest.Remedy
+			if stopped {
+				r = remedytest.FollowStatus(c.Cluster, "Pause connector %s, and run nyala connector seek with --force")
+			} else {
+				r = remedytest.FollowStatus(c.Cluster, "if it is a copy, or with --force to the first records that the table has not")
+			}
+			r.Nyala("connector", "pause", "app")
+			c.wantNoSeek(clustertest.ToOffset(0, 3), "--force")
+			r.Run("nyala connector seek", "app", "--to", "app:0:3", "--force")
+			r.Run("nyala connector resume")
+			r.WantRows("events", "id,n", "1|4")
 		})
 	}
 }
@@ -394,7 +420,77 @@ func TestSumsResumeLoadAfterOverflow(t *testing.T) {
 		c.wantText(c.load("merge", false, many), "line 1501: column n")
 		c.Must(c.load("merge", false, many))
 		c.wantTotal(33)
+
+		r := remedytest.Follow(c.Cluster, fmt.Sprint(c.load("merge", false, "id,n\n1,1\n1,100\n")),
+			"so widen the column, and load them from another file")
+		r.Apply("type: int8", "type: int64")
+		r.Nyala("load", "events", "--op", "merge", remedytest.File(t, "rest.csv", "id,n\n1,100\n"))
+		r.WantRows("events", "id,n", "1|134")
 	}, "n, type: int64", "n, type: int8")
+}
+
+func TestOverflowIsReplayedAfterAFailedRelease(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(`{"id":1,"n":125}`)
+
+		// The last entry of a replay releases the dead letter, which still overflows.
+		var entries, failing atomic.Int64
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.After = func(_ context.Context, step string) error {
+			if step == "entry" && entries.Add(1) == failing.Load() {
+				return errors.New("the answer is lost")
+			}
+			return nil
+		}
+		c.replay()
+		failing.Store(entries.Swap(0))
+		r := remedytest.Follow(c.Cluster, remedytest.Try(c.Cluster, "dead-letters", "replay").String(),
+			"that their tablets rejected, so replay again")
+		r.Nyala("dead-letters", "replay")
+		r.Apply("type: int8", "type: int64")
+		r.Nyala("dead-letters", "replay")
+		r.WantRows("events", "id,n", "1|128")
+	}, "n, type: int64", "n, type: int8")
+}
+
+func TestRecordsWithSeveralRowsGoToAnotherTable(t *testing.T) {
+	withSums(t, func(c *sums) {
+		r := remedytest.Follow(c.Cluster, c.printedFor("write: merge", "write: merge, rows: items"),
+			"or insert the rows into another table and aggregate them")
+		c.ProduceTo("orders", kgo.StringRecord(`{"items":[{"id":1,"n":2},{"id":1,"n":3}]}`))
+		r.Add(`tables:
+  - name: items
+    columns: [{name: o, type: int64}, {name: i, type: int32}, {name: id, type: int64}, {name: n, type: int64}]
+    primary_key: [o, i]
+connectors: [{name: items, topics: [orders], table: items, write: insert, rows: items, add: {o: offset, i: index}}]`)
+		r.WantRows("items", "id,n", "1|2", "1|3")
+	})
+}
+
+func TestUnfinishedIncrementsCountOnce(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const query, row = "op=merge&source=s&sequence=", `{"id":1,"n":10}`
+		c.InterruptWrite(c.T.Context(), "n1", clustertest.EventRowsPath+"?"+query+"1", row)
+		r := remedytest.FollowStatus(c.Cluster, "send the same request again, with that source and sequence")
+		c.PostUntilAnswered("n1", query+r.Value(`sequence (\d+) of source s`), row)
+		r.WantRows("events", "id,n", "1|13")
+
+		// The tablet applies the next request, but its answers are lost.
+		server := c.Nodes["n1"].Routes.Writer
+		writerOf := server.Writer
+		server.Writer = func(view *catalog.Snapshot) ingest.TableWriter {
+			w := writerOf(view)
+			write := w.Write
+			w.Write = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+				_, err := write(ctx, tablet, slices.Clone(entry))
+				return ingest.Answer{}, errors.Join(err, errors.New("the connection broke"))
+			}
+			return w
+		}
+		r = remedytest.Follow(c.Cluster, c.Post("n1", query+"2", row).Error.Message, "may be in the table: send the same request again")
+		server.Writer = writerOf
+		c.PostUntilAnswered("n1", query+"2", row)
+		r.WantRows("events", "id,n", "1|23")
+	})
 }
 
 func TestSumsRestoreOverflowAsDeadLetter(t *testing.T) {

@@ -4,12 +4,13 @@ import (
 	"context"
 	"maps"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -18,6 +19,7 @@ import (
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/vfs"
 )
 
@@ -140,8 +142,20 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 // waits for it, or for the operator to declare it lost.
 func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.StartWithFlushedRows(t, 3, 1)
+		config := strings.Replace(clustertest.Config, "buckets: 2}", "buckets: 6}\n    replicas: 1", 1) // so that each node has a tablet
+		c := clustertest.NewOf(t, 3, 3, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
+		c.AllowVault()
+		c.StartAll()
 		defer c.StopAll()
+		c.Produce(0, 50)
+		c.Await("n1", 50)
+		c.AwaitHealthy("n1")
+		c.BackUp(clustertest.Vault)
+		c.Produce(50, 101)
+		c.Await("n1", 101)
+		c.AwaitHealthy("n1")
+		time.Sleep(3 * time.Second)
+
 		volume := c.StartWith("n2", clustertest.NewDisk(vfs.NewMem()))
 		c.AwaitReasonOf(c.Nodes["n1"], "node n2 is starting", "would have no quorum", "nyala unsafe recover n2")
 		empty := c.StartWith("n2", volume)
@@ -150,13 +164,19 @@ func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 
 		c.StartWith("n2", empty)
 		time.Sleep(5 * time.Second)
-		if _, err := c.Recovery("n1", http.MethodPost, "n2"); err != nil {
-			t.Fatal(err)
-		}
+		r := remedytest.FollowStatus(c, "If that is lost permanently, run nyala unsafe recover")
+		report := r.Run("nyala unsafe recover")
 		c.AwaitThat("the empty directory joins", func() bool {
 			node, _ := c.Nodes["n1"].Catalog.Snapshot().Node("n2")
 			return node.Member() == c.Nodes["n2"].Member()
 		})
+
+		restore := remedytest.Follow(c, report.Stdout,
+			"restore a backup with nyala restore --from DIR --table TABLE --as NEW_NAME, and drop")
+		restore.Run("nyala restore", clustertest.Vault, "events", "saved")
+		restore.Run("nyala connector resume")
+		restore.WantRows("saved", "id,text", clustertest.EventRows(0, 101)...)
+		r.WantRows("saved", "id,text", clustertest.EventRows(0, 101)...)
 	})
 }
 
@@ -396,18 +416,20 @@ func TestRolledBackQuorumStopsWhenWitnessReturns(t *testing.T) {
 					c.Kill(id, 1)
 				}
 				c.AwaitReasonOf(c.Nodes["n1"], "node n2 is down", "older copy of itself", "nyala unsafe recover")
-				rows := 201
+				r := remedytest.FollowStatus(c, "away instead and restart them, or keep its newer state with nyala unsafe recover",
+					"; after a permanent loss, run nyala unsafe recover")
+				rows := append(clustertest.EventRows(0, 200), "-1|NULL")
 				if keep == "restored" {
-					c.StartWith("n1", clustertest.NewDisk(vfs.NewMem()))
+					c.StartWith(r.Value(`move the directory of (\w+) away`), clustertest.NewDisk(vfs.NewMem()))
 				} else {
-					if _, err := c.Recovery("n1", http.MethodPost, "n2", "n3"); err != nil {
-						t.Fatal(err)
-					}
-					c.Disks["n2"], c.Disks["n3"], rows = clustertest.NewDisk(vfs.NewMem()), clustertest.NewDisk(vfs.NewMem()), 202
+					r.Run("nyala unsafe recover", "n2", "n3")
+					c.Disks["n2"], c.Disks["n3"] = clustertest.NewDisk(vfs.NewMem()), clustertest.NewDisk(vfs.NewMem())
+					rows = append(rows, "-2|NULL")
 				}
 				c.Start("n2")
 				c.Start("n3")
-				c.Await("n2", rows)
+				c.Await("n2", len(rows))
+				r.WantRows("events", "id,text", rows...)
 				c.AwaitHealthy("n1")
 			})
 		})

@@ -34,6 +34,31 @@ func Nyala(c *clustertest.Cluster, args ...string) Result {
 	return mustRun(c, "", args)
 }
 
+// Run runs the first command line in a printed text that starts with some words, including the commands
+// after && and |. values are what the text leaves to its reader: they replace placeholders such as FILE,
+// and the rest are appended. Each command must succeed. Run returns the result of the last one.
+func Run(c *clustertest.Cluster, printed, start string, values ...string) Result {
+	c.T.Helper()
+	at := strings.Index(printed, start)
+	if at < 0 {
+		c.T.Fatalf("want the command %q in: %s", start, printed)
+	}
+
+	stdin := ""
+	for words := filledIn(commandLine(printed[at:]), values); ; {
+		end := slices.IndexFunc(words, func(word string) bool { return word == "&&" || word == "|" })
+		if end < 0 {
+			return mustRun(c, stdin, words[1:])
+		}
+		result := mustRun(c, stdin, words[1:end])
+		stdin = ""
+		if words[end] == "|" {
+			stdin = result.Stdout
+		}
+		words = words[end+1:]
+	}
+}
+
 // File writes a temporary file, and returns its path.
 func File(t *testing.T, name, text string) string {
 	t.Helper()

@@ -25,10 +25,10 @@ var proseWords = strings.Fields("after afterwards again and before first for if 
 func commandLine(text string) (words []string) {
 	line, _, _ := strings.Cut(text, "\n")
 	for _, word := range strings.Fields(line) {
-		if slices.Contains(proseWords, word) || strings.HasPrefix(word, "(") {
+		bare := strings.TrimRight(word, ".,;:)`")
+		if slices.Contains(proseWords, bare) || strings.HasPrefix(word, "(") {
 			break
 		}
-		bare := strings.TrimRight(word, ".,;:)`")
 		words = append(words, bare)
 		if bare != word {
 			break

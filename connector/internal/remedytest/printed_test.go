@@ -8,7 +8,7 @@ import (
 func TestCommandsEndWhereTheProseContinues(t *testing.T) {
 	for text, want := range map[string]string{
 		"nyala connector seek app --to app:0:7; it is lost":      "nyala connector seek app --to app:0:7 x",
-		"nyala apply --rebuild again afterwards":                 "nyala apply --rebuild x",
+		"nyala apply --rebuild instead, or wait":                 "nyala apply --rebuild x",
 		"nyala dead-letters delete --contains TEXT --purge. See": "nyala dead-letters delete --contains x --purge",
 		"nyala config pull | nyala apply - --yes) is missing":    "nyala config pull | nyala apply - --yes x",
 	} {

@@ -68,43 +68,37 @@ func (r *Remedy) Value(pattern string) string {
 	return ""
 }
 
-// Run runs the printed command line that starts with some words, including the commands after && and |.
-// values are what the remedy leaves to its reader: they replace placeholders such as FILE, and the rest
-// are appended. Each command must succeed. Run returns the result of the last one.
-func (r *Remedy) Run(start string, values ...string) (last Result) {
+// Run runs the printed command line that starts with some words, as the function Run does. It prefers the
+// one that follows the first quote.
+func (r *Remedy) Run(start string, values ...string) Result {
 	r.c.T.Helper()
-	at := r.start + strings.Index(r.Text[r.start:], start)
-	if at < r.start {
-		at = strings.LastIndex(r.Text, start)
+	text := r.Text
+	if i := strings.Index(text[r.start:], start); i >= 0 {
+		text = text[r.start+i:]
 	}
-	if at < 0 {
-		r.c.T.Fatalf("want the command %q in: %s", start, r.Text)
-	}
-
-	stdin := ""
-	for words := filledIn(commandLine(r.Text[at:]), values); ; {
-		end := slices.IndexFunc(words, func(word string) bool { return word == "&&" || word == "|" })
-		if end < 0 {
-			return r.run(stdin, words[1:])
-		}
-		last, stdin = r.run(stdin, words[1:end]), ""
-		if words[end] == "|" {
-			stdin = last.Stdout
-		}
-		words = words[end+1:]
-	}
+	return r.note(Run(r.c, text, start, values...))
 }
 
 // Nyala runs a command that the remedy describes in prose, such as "pause the connector".
 func (r *Remedy) Nyala(args ...string) Result {
 	r.c.T.Helper()
-	return r.run("", args)
+	return r.note(Nyala(r.c, args...))
 }
 
-// run keeps a command's messages, because they may name the next step.
-func (r *Remedy) run(stdin string, args []string) Result {
+// Apply is Nyala for a change of the definition, in which pairs of old and new text are replaced.
+func (r *Remedy) Apply(pairs ...string) Result {
 	r.c.T.Helper()
-	result := mustRun(r.c, stdin, args)
+	return r.Nyala("apply", r.Edited(pairs...))
+}
+
+// Add is Nyala for more tables and connectors.
+func (r *Remedy) Add(definition string) Result {
+	r.c.T.Helper()
+	return r.Nyala("apply", "--add", File(r.c.T, "added.yaml", definition))
+}
+
+// note keeps a command's messages, because they may name the next step.
+func (r *Remedy) note(result Result) Result {
 	r.Text += "\n" + result.Stderr
 	r.compared = false
 	return result

@@ -15,6 +15,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 // otherSite has the two entries of kafka_clusters that mirror each other.
@@ -90,12 +91,12 @@ func (c *cluster) truncateLog(lost, next []write) {
 	lose(true)
 	c.ends["app"] = kept
 	c.produce("app", next...)
-	var advised api.SeekRequest
-	c.await("the status advises a seek", func() (found bool) {
-		advised, found = clustertest.AdvisedSeek("app", strings.Join(c.Nodes["n1"].Cluster.Status(c.T.Context()).Reasons, " "))
-		return found
+	var reasons string
+	c.await("the status advises a seek", func() bool {
+		reasons = strings.Join(c.Nodes["n1"].Cluster.Status(c.T.Context()).Reasons, "\n")
+		return strings.Contains(reasons, "nyala connector seek app ")
 	})
 	c.pause()
-	c.call(http.MethodPost, "connectors/app/seek", jsonOf(advised), nil)
+	remedytest.Run(c.Cluster, reasons, "nyala connector seek app ")
 	c.resume("app")
 }

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -94,7 +96,7 @@ func (s *simulation) continueClicks(id string, k api.Connector) error {
 		req.To = api.SeekMirror
 	}
 	for _, p := range k.Problems {
-		if printed, ok := clustertest.AdvisedSeek(k.Name, p.Text+" "+p.Remedy); ok {
+		if printed, ok := advisedSeek(k.Name, p.Text+" "+p.Remedy); ok {
 			req, advised = printed, true
 		}
 	}
@@ -111,7 +113,7 @@ func (s *simulation) seekClicks(id, name string, req api.SeekRequest) error {
 	f := s.failovers
 	plan, err := s.requestSeek(id, name, req, true)
 	if rejected, ok := errors.AsType[*web.Error](err); ok && rejected.Code == "mirror_not_found" {
-		estimate, ok := clustertest.AdvisedSeek(name, err.Error())
+		estimate, ok := advisedSeek(name, err.Error())
 		if !ok {
 			return err
 		}
@@ -200,4 +202,28 @@ func (s *simulation) finishInOriginal() {
 		})
 	}
 	s.pointAt(f.active)
+}
+
+var printedFlag = regexp.MustCompile(`--to ([^ ]+)|--force`)
+
+// advisedSeek converts the last seek command for a connector in a text to a request. The
+// operator cannot use package remedytest, because it checks the request, and a fault may fail any step.
+func advisedSeek(connector, text string) (req api.SeekRequest, found bool) {
+	i := strings.LastIndex(text, "nyala connector seek "+connector+" ")
+	if i < 0 {
+		return req, false
+	}
+	for _, flag := range printedFlag.FindAllStringSubmatch(text[i:], -1) {
+		parts := strings.Split(flag[1], ":")
+		switch {
+		case flag[1] == "":
+			req.Force = true
+		case len(parts) == 3:
+			partition, _ := strconv.Atoi(parts[1])
+			req.Partitions = append(req.Partitions, api.SeekTarget{Topic: parts[0], Partition: int32(partition), To: parts[2]})
+		default:
+			req.To = flag[1]
+		}
+	}
+	return req, true
 }

@@ -169,8 +169,7 @@ func (s *Builder) mergeClocks(keeper *clocks.Keeper) {
 	for _, t := range s.View.Tables {
 		if names := keeper.HoldingRetention(s.View, t); names != nil {
 			s.WarnOf(OfTable(t.Name), "table %s: retention is held, because connector %s has not read what Kafka had when a range "+
-				"expired: resume or repair it, and let it catch up; to give up those records, seek it to latest and resume it",
-				t.Name, strings.Join(names, ", "))
+				"expired: %s", t.Name, strings.Join(names, ", "), catchUp)
 		}
 	}
 }

@@ -75,8 +75,7 @@ func (s *Builder) whyDeadRowsStay(t *catalog.Table, oldest oldestDead) (why, rem
 		for _, k := range s.View.ConnectorsOf(t.Name) {
 			names = append(names, k.Name)
 		}
-		return "the table's history is held for the unread records of connector " + strings.Join(names, " or "),
-			"resume or repair it, and let it catch up, or seek it to latest"
+		return "the table's history is held for the unread records of connector " + strings.Join(names, " or "), catchUp
 	case oldest.tablet.Asleep:
 		return "tablet " + id + " sleeps, and waits for its turn to be woken", "wait, or run nyala tablet compact " + t.Name
 	case oldest.tablet.Leader == "":

@@ -112,8 +112,7 @@ func (s *Builder) whyExpiryIsHeld(t *catalog.Table) (why, remedy string) {
 	case t.Expire.Time(s.Times) != s.Times.Now:
 		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
 	case connectors != nil:
-		return "connector " + strings.Join(connectors, ", ") + " may have unread records that refresh its rows",
-			"resume or repair it, and let it catch up, or seek it to latest"
+		return "connector " + strings.Join(connectors, ", ") + " may have unread records that refresh its rows", catchUp
 	}
 	return "", ""
 }

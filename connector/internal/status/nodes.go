@@ -81,7 +81,7 @@ func (s *Builder) reportMissingFiles(node *api.Node) {
 	}
 	if slices.ContainsFunc(s.View.Tablets, onlyHere) {
 		f.Text += ", and no other node has those of a table with one replica"
-		f.Remedy = "if this persists, restore that table from a backup"
+		f.Remedy = "if this persists, restore that table from a backup with nyala restore --from DIR --table TABLE --as NEW_NAME"
 	} else {
 		f.Text += ", and is copying them from other nodes"
 	}

@@ -38,6 +38,9 @@ func (s *Builder) mergeRetention(overdueFor func(*catalog.Table) time.Duration) 
 	}
 }
 
+// catchUp is the remedy for a connector whose unread records keep old rows from being deleted.
+const catchUp = "resume or repair it, and let it catch up; to give up those records, seek it to latest and resume it"
+
 // whyOverdue returns what a table's oldest range waits for.
 func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 	p := t.Partitions[0]
@@ -50,7 +53,7 @@ func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
 	case p.High > s.View.Due(t, s.Times):
 		return "connector " + strings.Join(s.View.HoldingRetention(t, s.Times, 0), ", ") + " has not read what Kafka had by then",
-			"resume or repair it, and let it catch up, or seek it to latest"
+			catchUp
 	}
 	for _, id := range p.Tablets {
 		if tablet, ok := s.View.Tablet(id); ok && tablet.Asleep == nil {

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/internal/codes"
 )
 
@@ -268,8 +269,10 @@ func TestOpenTransactionIsNamed(t *testing.T) {
 		c.Must(err)
 		time.Sleep(35 * time.Second)
 		c.awaitProblem(codes.OpenTransaction, true, `transactional id "billing"`, "open for at least 2m")
+		r := remedytest.FollowStatus(c.Cluster, "let its producer commit or abort it")
 		c.Must(producer.EndTransaction(c.T.Context(), kgo.TryCommit))
 		c.awaitAll()
+		r.WantRows("events", "id", "1", "2", "3")
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 	"nyala/connector/catalog"
 )
 
+const replayHint = "use nyala dead-letters replay instead, or fill another table"
+
 // DeadLetterReader returns a connector that writes the dead letters of a connector to the same table, or
 // has done so. It returns "" if there is none. They may pass the dead_letter_topic of others on their way.
 func DeadLetterReader(connector string, defined []configs.Connector, view *catalog.Snapshot) string {
@@ -67,7 +69,7 @@ func checkDeadLetterTopics(current, next *configs.Config, before, view *catalog.
 			warnings = append(warnings, text+": a replay of them would write their records twice")
 		case sum == "":
 		case reader != existing && len(current.Tables) > 0:
-			no = append(no, reject([]string{"connectors", reader}, "use nyala dead-letters replay instead, or fill another table",
+			no = append(no, reject([]string{"connectors", reader}, replayHint,
 				"column %s is a sum, and could count records twice: %s", sum, text))
 		case guarded:
 			warnings = append(warnings, fmt.Sprintf("%s: a replay rejects them, because the sum %s would count them twice", text, sum))
@@ -99,7 +101,7 @@ func checkEarlierDeadLetterTopics(current, next *configs.Config, view *catalog.S
 		for _, of := range senders() {
 			begins := ReadsTopic(k, of.DeadLetterTopic) && !ReadsTopic(was, of.DeadLetterTopic)
 			if begins && of.Table == k.Table && of.Kafka == k.Kafka {
-				no = append(no, reject([]string{"connectors", k.Name}, "use nyala dead-letters replay instead, or fill another table",
+				no = append(no, reject([]string{"connectors", k.Name}, replayHint,
 					"column %s is a sum, and could count records twice: connector %s reads topic %s, which has dead letters of "+
 						"connector %s", sum, k.Name, of.DeadLetterTopic, of.Name))
 				break

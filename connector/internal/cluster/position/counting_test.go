@@ -1,6 +1,7 @@
 package position_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -112,18 +113,21 @@ func (c *counting) switchTo(kafka *clustertest.OtherKafka) {
 	c.restart()
 }
 
-// advised converts the last seek command in a text to a request.
-func (c *counting) advised(text string) api.SeekRequest {
+// followSeek runs the seek that a text advises, and resumes the connector if the command says so.
+func (c *counting) followSeek(text string, flags ...string) (plan api.SeekPlan) {
 	c.T.Helper()
-	req, ok := clustertest.AdvisedSeek("app", text)
-	if !ok {
-		c.T.Fatalf("no seek is advised: %s", text)
+	const resume = "nyala connector resume"
+	printed := remedytest.Run(c.Cluster, text, "nyala connector seek app ", append(flags, "--json")...)
+	c.Must(json.Unmarshal([]byte(printed.Stdout), &plan))
+	if strings.Contains(printed.Stderr, resume) {
+		remedytest.Run(c.Cluster, printed.Stderr, resume)
 	}
-	return req
+	return plan
 }
 
-// wantCounted compares the table with the model of a number of records that count has produced.
-func wantCounted(r *remedytest.Remedy, batches ...int) {
+// wantCounted compares the table with a model, which has the numbers that were passed to count.
+func (c *counting) wantCounted(r *remedytest.Remedy, batches ...int) {
+	c.T.Helper()
 	var sums [3]int
 	for _, n := range batches {
 		for i := range n {
@@ -132,6 +136,9 @@ func wantCounted(r *remedytest.Remedy, batches ...int) {
 	}
 	r.WantRows("events", "id,n", fmt.Sprint("0|", sums[0]), fmt.Sprint("1|", sums[1]), fmt.Sprint("2|", sums[2]))
 }
+
+// someAnd returns the numbers of countSome, and more.
+func someAnd(more ...int) []int { return append([]int{10, 20, 20, 10, 10}, more...) }
 
 // awaitStop waits until the status has a single reason with a text, and returns it.
 func (c *counting) awaitStop(text string) string {

@@ -8,6 +8,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/ingest"
 )
 
@@ -24,20 +25,27 @@ func (c *counting) crashBeforeCheckpoint(produce func()) {
 }
 
 // wantContinued follows the status's advice for a log that diverges at 50, and has 15 new records.
-func (c *counting) wantContinued(total int, exact bool) {
+func (c *counting) wantContinued(exact bool, counted ...int) {
 	c.T.Helper()
 	c.awaitStop("app/0 from offset 50")
 	c.restart()
-	req := c.advised(c.awaitStop("app/0 from offset 50"))
-	count(c.home.OtherKafka, "app", 1, 1) // other partitions continue
-	c.wantTotal(total + 1)
-	if req.Force == exact {
-		c.T.Errorf("got the request %+v, want force only for an estimate", req)
+	reason := c.awaitStop("app/0 from offset 50")
+	var r *remedytest.Remedy
+	if exact {
+		r = remedytest.Follow(c.Cluster, reason, "To read the new records at those offsets, run", "nyala connector seek %s %s")
+	} else {
+		r = remedytest.Follow(c.Cluster, reason, "To read the new records from there, run %s --force")
 	}
-	if plan := c.continueAt(req); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
+	if strings.Contains(reason, "--force") == exact {
+		c.T.Errorf("got %q, want --force only for an estimate", reason)
+	}
+	count(c.home.OtherKafka, "app", 1, 1) // other partitions continue
+	c.wantCounted(r, append(counted, 1)...)
+
+	if plan := c.followSeek(reason); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
 		c.T.Errorf("got the plan %+v", plan)
 	}
-	c.wantTotal(total + 1 + 15)
+	c.wantCounted(r, append(counted, 1, 15)...)
 	c.wantNoLoss()
 }
 
@@ -61,7 +69,7 @@ func TestLogThatLosesStoredRecordsStops(t *testing.T) {
 				if !test.running {
 					c.Start("n1")
 				}
-				c.wantContinued(80, test.newEpoch)
+				c.wantContinued(test.newEpoch, someAnd(10)...)
 			})
 		})
 	}
@@ -80,7 +88,7 @@ func TestLogThatDivergesAboveTheCheckpointStops(t *testing.T) {
 		lose(true)
 		count(c.home.OtherKafka, "app", 0, 15)
 		c.Start("n1")
-		c.wantContinued(60, true)
+		c.wantContinued(true, 40, 10, 10)
 	})
 }
 
@@ -98,7 +106,7 @@ func TestDivergenceBelowANewEpochIsExact(t *testing.T) {
 		lose(true)
 		count(c.home.OtherKafka, "app", 0, 15)
 		c.Start("n1")
-		c.wantContinued(90, true)
+		c.wantContinued(true, someAnd(10, 10)...)
 	})
 }
 

@@ -69,7 +69,7 @@ func TestOffsetsStayDistinctThroughLossFailoverAndFailback(t *testing.T) {
 			await("1")
 			lose(true)
 			send(c.home.OtherKafka)
-			plan := c.continueAt(c.advised(c.awaitStop("app/0 from offset 1")))
+			plan := c.followSeek(c.awaitStop("app/0 from offset 1"))
 			if text := fmt.Sprint(plan.Warnings); !strings.Contains(text, "begins generation 1") {
 				t.Errorf("the seek to the divergence warns of %s", text)
 			}

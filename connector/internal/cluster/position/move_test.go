@@ -47,7 +47,7 @@ func TestFailoverAndFailbackWithMirrorMakersNames(t *testing.T) {
 		c.restart()
 		reason := c.awaitStop("another Kafka cluster")
 		c.wantTotal(70)
-		if plan := c.continueAt(c.advised(reason)); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
+		if plan := c.followSeek(reason); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
 			c.T.Errorf("got the plan %+v", plan)
 		}
 		c.wantTotal(81)
@@ -101,7 +101,7 @@ func TestFailbackToAnEstimateLeavesNoGap(t *testing.T) {
 		c.switchTo(home)
 		c.SetDesired(catalog.Paused)
 		why := c.wantNoSeek(toMirror, "mirror_not_found", "--to app:0:54")
-		if plan := c.continueAt(c.advised(why)); plan.Skipped != 0 {
+		if plan := c.followSeek(why); plan.Skipped != 0 {
 			c.T.Errorf("got the plan %+v, want nothing skipped", plan)
 		}
 		c.wantTotal(79)
@@ -128,8 +128,9 @@ func TestMirrorThatIsInDoubtChangesNothing(t *testing.T) {
 		away.Append("app", home.Records("app", 0, 10, 50))
 		why := c.wantNoSeek(toMirror, "mirror_not_found", "several times, ending at the offsets 84, 124")
 		count(away, "app", 0, 3)
-		c.continueAt(c.advised(why))
-		c.wantTotal(73)
+		r := remedytest.Follow(c.Cluster, why, "nyala connector seek %s --to mirror")
+		c.followSeek(why)
+		c.wantCounted(r, someAnd(3)...)
 	})
 }
 
@@ -147,7 +148,7 @@ func (c *counting) moveToLaggingMirror() (away *clustertest.OtherKafka) {
 	count(away, "app", 0, 3)
 	c.switchTo(away)
 	c.SetDesired(catalog.Paused)
-	c.continueAt(c.advised(c.wantNoSeek(toMirror, "mirror_not_found", "--to home.app:0:64 --force")))
+	c.followSeek(c.wantNoSeek(toMirror, "mirror_not_found", "--to home.app:0:64 --force"))
 	c.wantTotal(83)
 	return away
 }
@@ -182,7 +183,7 @@ func TestFailbackBeforeTheStandbyIsMirrored(t *testing.T) {
 		c.Must(home.CreateTopic("away.app", 2, nil))
 		mirror(away, "app", home, "away.app", 0)
 		c.SetDesired(catalog.Running)
-		c.continueAt(c.advised(c.awaitStop("has records that were already read")))
+		c.followSeek(c.awaitStop("has records that were already read"))
 		c.wantTotal(89)
 	})
 }
@@ -234,7 +235,7 @@ func TestEstimateInACompactedCopyFollowsTheLastStoredRecord(t *testing.T) {
 		away.Append("app", slices.Delete(records, 2, 3))
 		c.switchTo(away)
 		c.SetDesired(catalog.Paused)
-		c.continueAt(c.advised(c.wantNoSeek(toMirror, "mirror_not_found", "but not those before it")))
+		c.followSeek(c.wantNoSeek(toMirror, "mirror_not_found", "but not those before it"))
 		c.wantTotal(6)
 	})
 }
@@ -268,25 +269,35 @@ func TestMapNamesTheCopy(t *testing.T) {
 	})
 }
 
+// commit stores the position of the connector's group in a mirror, as MirrorMaker does.
+func (c *counting) commit(kafka *clustertest.OtherKafka, topic string, first int64) {
+	commits := kadm.Offsets{}
+	commits.AddOffset(topic, 0, first, -1)
+	commits.AddOffset(topic, 1, 20, -1)
+	c.Must(kadm.NewClient(kafka.Client()).CommitAllOffsets(c.T.Context(), c.Config.Connectors[0].ConsumerGroup, commits))
+}
+
 // MirrorMaker translates a commit only to its last synchronization point.
 func TestTranslatedCommitIsComparedWithTheStoredRecords(t *testing.T) {
-	withCounting(t, 1, func(c *counting) {
-		c.countSome()
-		away := c.startAway("app")
-		mirror(c.home.OtherKafka, "app", away, "app", 0)
-		count(away, "app", 0, 9)
-		c.switchTo(away)
-		c.SetDesired(catalog.Paused)
-		commit := func(first int64) {
-			commits := kadm.Offsets{}
-			commits.AddOffset("app", 0, first, -1)
-			commits.AddOffset("app", 1, 20, -1)
-			c.Must(kadm.NewClient(away.Client()).CommitAllOffsets(c.T.Context(), c.Config.Connectors[0].ConsumerGroup, commits))
-		}
-		toGroup := api.SeekRequest{To: api.SeekGroup, Force: true}
-		commit(42)
-		c.wantNoSeek(toGroup, "may_count_twice", "--to mirror")
-		commit(54)
+	toGroup := api.SeekRequest{To: api.SeekGroup, Force: true}
+	withCommit := func(first int64, test func(c *counting)) {
+		withCounting(t, 1, func(c *counting) {
+			c.countSome()
+			away := c.startAway("app")
+			mirror(c.home.OtherKafka, "app", away, "app", 0)
+			count(away, "app", 0, 9)
+			c.switchTo(away)
+			c.SetDesired(catalog.Paused)
+			c.commit(away, "app", first)
+			test(c)
+		})
+	}
+	withCommit(42, func(c *counting) {
+		r := remedytest.Follow(c.Cluster, c.wantNoSeek(toGroup, "may_count_twice", ""), "To continue right after them, run")
+		c.followSeek(r.Text)
+		c.wantCounted(r, someAnd(9)...)
+	})
+	withCommit(54, func(c *counting) {
 		if plan := c.continueAt(toGroup); plan.Skipped != 4 {
 			c.T.Errorf("got the plan %+v, want 4 records skipped", plan)
 		}
@@ -307,7 +318,7 @@ func TestCopyInAClusterWithTheSameIDIsNotReadAgain(t *testing.T) {
 		c.wantTotal(70)
 		r := remedytest.Follow(c.Cluster, reason, "with the id %s: to continue right after them")
 		r.Run("nyala connector seek")
-		wantCounted(r, 10, 20, 20, 10, 10, 3)
+		c.wantCounted(r, someAnd(3)...)
 
 		c.switchTo(c.home.OtherKafka)
 		c.awaitStop("has left topic app for a copy")
@@ -315,7 +326,7 @@ func TestCopyInAClusterWithTheSameIDIsNotReadAgain(t *testing.T) {
 		count(c.home.OtherKafka, "app", 0, 6)
 		r = remedytest.FollowStatus(c.Cluster, "for a copy, and has read on there: to continue after the stored records")
 		r.Run("nyala connector seek")
-		wantCounted(r, 10, 20, 20, 10, 10, 3, 6)
+		c.wantCounted(r, someAnd(3, 6)...)
 	})
 }
 
@@ -333,18 +344,36 @@ func TestRestoreBesideAMirrorSkipsWhatItsTabletsHave(t *testing.T) {
 		mirror(home, "app", away, "app", 3)
 		c.Config = clustertest.WithBrokers(c.Config, away)
 		c.ReplaceCluster(1)
-		if warnings := c.Restore(api.RestoreRequest{}); !strings.Contains(warnings, "seek app --to mirror") {
-			c.T.Errorf("got the warnings %q", warnings)
-		}
+		r := remedytest.Follow(c.Cluster, c.Restore(api.RestoreRequest{}), "If this one is its mirror, run this before you resume it")
 		c.SetDesired(catalog.Running) // as the restore's last line suggests
 		c.awaitStop("another Kafka cluster")
 		c.SetDesired(catalog.Paused)
-		if plan, err := c.TrySeek(toMirror); err != nil || !plan.Applied || plan.Moves[0].To != 47 {
-			c.T.Fatalf("got %+v, %v", plan, err)
+		if plan := c.followSeek(r.Text); plan.Moves[0].To != 47 {
+			c.T.Fatalf("got %+v", plan)
 		}
-		c.SetDesired(catalog.Running)
-		c.wantTotal(86)
+		c.wantCounted(r, someAnd(9, 1, 6)...)
 	})
+}
+
+func TestBadRecordDuringABackupIsReplayedFromTheMirror(t *testing.T) {
+	const table = "primary_key: [id], columns: [{name: id, type: int64}, {name: n, type: int64, nullable: true, merge: sum}]"
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("home.app")
+		c.BackUpAround("backup.listed", func() {
+			home.Send("app", 0, `{"id":0,"n":1,"unknown":1}`)
+			c.AwaitDeadLetters("n1", 1)
+		})
+		mirror(home, "app", away, "home.app", 3)
+		c.Config = clustertest.WithBrokers(c.Config, away)
+		c.ReplaceCluster(1)
+		plan := c.followSeek(c.Restore(api.RestoreRequest{}))
+		r := remedytest.Follow(c.Cluster, fmt.Sprint(plan.Warnings), "replay only those of the copy")
+		c.AwaitDeadLetters("n1", 2)
+		r.Apply("on_unknown_field: dead_letter", "on_unknown_field: ignore")
+		r.Nyala("dead-letters", "replay", "--topic", "home.app")
+		c.wantCounted(r, someAnd(1)...)
+	}, asTable(table, "write: merge, on_unknown_field: dead_letter"))
 }
 
 // moveWithRecordsInFlight leaves the connector paused beside a mirror, with 6 of its 76 records above the
@@ -422,11 +451,8 @@ func TestUpgradeAdoptsThePositions(t *testing.T) {
 				count(away, "app", 0, 3)
 				c.switchTo(away)
 				r := remedytest.FollowStatus(c.Cluster, "correct the brokers. If it is a mirror, run nyala connector seek")
-				r.Run("nyala connector seek")
-				if desired == catalog.Paused {
-					r.Run("nyala connector resume")
-				}
-				wantCounted(r, 10, 20, 20, 10, 10, 3)
+				c.followSeek(r.Text)
+				c.wantCounted(r, someAnd(3)...)
 			}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
 		})
 	}
@@ -441,5 +467,12 @@ func TestUpgradeTogetherWithAMoveStops(t *testing.T) {
 		c.switchTo(away)
 		c.awaitStop("none of the topics that it has read")
 		c.wantTotal(70)
+
+		count(away, "home.app", 0, 3)
+		r := remedytest.FollowStatus(c.Cluster, "pause the connector and run nyala connector seek %s with the position to continue at")
+		r.Nyala("connector", "pause", "app")
+		c.commit(away, "home.app", 50)
+		c.followSeek(r.Text, "--to", r.Value(`such as --to (\w+)`))
+		c.wantCounted(r, someAnd(3)...)
 	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
 }

@@ -133,13 +133,13 @@ func TestNameOfAMovedTopicMeansItsCopy(t *testing.T) {
 		if status, body := load("50"); status != http.StatusOK {
 			c.T.Fatalf("before the move: got %d, %s", status, body)
 		}
-		c.SetDesired(catalog.Paused)
 		away := c.startAway("app")
 		mirror(c.home.OtherKafka, "app", away, "app", 0)
 		count(away, "app", 0, 6)
-		c.Apply(clustertest.Adding("connectors: [{name: app, kafka: away, topics: [app], table: events, write: merge}]"))
-		c.continueAt(toMirror)
-		c.wantTotal(76)
+		plan := c.Apply(clustertest.Adding("connectors: [{name: app, kafka: away, topics: [app], table: events, write: merge}]"))
+		r := remedytest.Follow(c.Cluster, strings.Join(plan.Warnings, "\n"), "there, and it reads nothing until you run")
+		r.Run("nyala connector pause")
+		c.wantCounted(r, someAnd(6)...)
 		time.Sleep(10 * time.Second)
 		if status, body := load("56"); status != http.StatusOK {
 			c.T.Errorf("got %d, %s", status, body)

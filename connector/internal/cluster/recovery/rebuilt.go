@@ -40,7 +40,8 @@ func (p *recoveryPlan) checkCopy(table *catalog.Table, left *leftTablet, t *api.
 		part += " of range " + t.Range
 	}
 	p.Losses = append(p.Losses, fmt.Sprintf("table %s, %s, may lack rows that the rebuild of %s copied. Its direct writes and "+
-		"replayed dead letters from before then are not restored: load them from the table %[1]s_before_REVISION, or from a backup",
+		"replayed dead letters from before then are not restored: export them from the table %[1]s_before_REVISION, or from "+
+		"a restored backup, and add the missing ones with nyala load --op insert, which keeps newer rows",
 		table.Name, part, swapText(table)))
 }
 

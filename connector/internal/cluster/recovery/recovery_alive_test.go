@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/vfs"
 )
 
@@ -121,8 +122,8 @@ func TestRecoveryFindsNodesThroughAPeer(t *testing.T) {
 func TestRecoveryOnTheWrongSide(t *testing.T) {
 	for _, keep := range []struct {
 		wiped []string
-		rows  int
-	}{{[]string{"n3"}, 102}, {[]string{"n1", "n2"}, 101}} {
+		puts  []string
+	}{{[]string{"n3"}, []string{"-1|NULL", "-2|NULL"}}, {[]string{"n1", "n2"}, []string{"-1|NULL"}}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.StartWithFlushedRows(t, 3, 3)
 			defer c.StopAll()
@@ -151,11 +152,13 @@ func TestRecoveryOnTheWrongSide(t *testing.T) {
 				t.Errorf("a get: got %d %s", w.Code, w.Body)
 			}
 
+			r := remedytest.Follow(c, w.Body.String(), "has continued without it: move the data directory of")
 			for _, id := range keep.wiped {
 				c.StartWith(id, clustertest.NewDisk(vfs.NewMem()))
 			}
 			c.Produce(100, 200)
-			c.Await("n2", keep.rows+100)
+			c.Await("n2", 200+len(keep.puts))
+			r.WantRows("events", "id,text", append(clustertest.EventRows(0, 200), keep.puts...)...)
 			c.AwaitHealthy("n3")
 		})
 	}

@@ -5,6 +5,7 @@ package recovery
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"nyala/connector/api"
 )
@@ -35,7 +36,11 @@ func correctReport(report *api.Recovery, executed api.Recovery) {
 }
 
 func noReplicaLeft(table string) string {
-	return fmt.Sprintf("table %s loses all rows of its tablets that have no replica left", table)
+	loss := fmt.Sprintf("table %s loses all rows of its tablets that have no replica left, and those tablets stay unavailable", table)
+	if strings.HasPrefix(table, "nyala.") {
+		return loss
+	}
+	return loss + ": restore a backup with nyala restore --from DIR --table TABLE --as NEW_NAME, and drop the old table"
 }
 
 // union appends the texts that list does not have.

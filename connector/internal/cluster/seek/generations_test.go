@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/internal/generation"
 )
 
@@ -98,6 +99,23 @@ func (c logCluster) recreate(topic string) {
 // edited returns a request for the first definition, with pairs of old and new text replaced.
 func (c logCluster) edited(pairs ...string) api.ApplyRequest {
 	return clustertest.Replacing(c.EditedFile(pairs...).StoredDefinition())
+}
+
+// wantInNewTable reads topics into the table fresh, and compares its rows, as source|id.
+func (c logCluster) wantInNewTable(r *remedytest.Remedy, topics, key string, rows ...string) {
+	c.T.Helper()
+	_, definition, _ := strings.Cut(logConfig, "tables:")
+	r.Add("tables:" + strings.NewReplacer("events", "fresh", "name: app", "name: fresh", "[app]", topics, "[part, position]", key).
+		Replace(definition))
+	r.WantRows("fresh", "source,id", rows...)
+}
+
+// rejection returns why a change is rejected.
+func (c logCluster) rejection(req api.ApplyRequest, text string) string {
+	c.T.Helper()
+	_, err := c.Submit("n1", req)
+	clustertest.WantRemote(c.T, err, api.DefinitionRejected, text)
+	return fmt.Sprint(err)
 }
 
 func (c logCluster) upgrade() {
@@ -209,7 +227,8 @@ func TestSeekIntoAMirrorExplainsItsGeneration(t *testing.T) {
 func TestTableOfTheLastFormatKeepsItsOffsets(t *testing.T) {
 	withLog(t, catalog.FeatureGenerations.Format()-1, nil, func(c logCluster) {
 		c.send("west", 4)
-		c.WantRejection(c.edited("[app]", "[app, west]"), "finish the upgrade of all nodes")
+		r := remedytest.Follow(c.Cluster, c.rejection(c.edited("[app]", "[app, west]"), ""),
+			"finish the upgrade of all nodes before a table gets a second topic")
 		c.BackUp(clustertest.Vault)
 		c.upgrade()
 		c.Restore(api.RestoreRequest{From: clustertest.Vault, Table: "events", As: "copy"})
@@ -218,7 +237,7 @@ func TestTableOfTheLastFormatKeepsItsOffsets(t *testing.T) {
 		}
 		c.Apply(c.edited("[app]", "[app, west]"))
 		c.send("app", 3)
-		c.await("events", "1|0|0", "2|1|1", "3|2|2", "4|1000000000000000|0")
+		r.WantRows("events", "id,position,plain", "1|0|0", "2|1|1", "3|2|2", "4|1000000000000000|0")
 		c.WantExact("n1", "events", 4)
 	})
 }
@@ -233,7 +252,8 @@ func TestStatusNamesTopicsThatTheLastFormatHasMixed(t *testing.T) {
 		c.await("events", "2|1|1", "3|0|0")
 		c.upgrade()
 		c.WantWarning("n1", "column position does not distinguish the offsets of two topics named app, "+
-			"so their records can overwrite each other: read the topics into a new table")
+			"so their records can overwrite each other")
+		c.wantInNewTable(remedytest.FollowStatus(c.Cluster, "read the topics into a new table"), "[app]", "[part, position]", "app|3")
 	})
 }
 
@@ -258,6 +278,8 @@ func TestGenerationBeyondTheColumnStopsThePartition(t *testing.T) {
 		c.send("app", 3)
 		c.AwaitStatusText(false, "column position cannot hold the offset with its generation: got generation 9223, want at most 9222")
 		c.await("events", "1|0|0", "2|1|1", "3|9222000000000000002|2")
+		r := remedytest.FollowStatus(c.Cluster, "into a new table, whose primary key has a column with the topic's name")
+		c.wantInNewTable(r, "[app, west]", keyWithTopic[1], "app|1", "app|2", "app|3", "west|4")
 	})
 }
 
@@ -284,11 +306,16 @@ func TestChangeThatIntroducesAFlawIsRejected(t *testing.T) {
 		c.WantRejection(c.edited("topics: [app]", "topics_regex: ^(app|west)$"), "compares the offsets of topics app and west")
 		c.Apply(c.edited("[app]", "[west]"))
 		c.await("events", "1|0|0", "2|1000000000000000|0")
-		c.WantRejection(c.edited(), "higher offsets from a topic that was read after app")
+		r := remedytest.Follow(c.Cluster, c.rejection(c.edited(), "higher offsets from a topic that was read after app"),
+			"or whose primary key distinguishes the topics")
+		c.wantInNewTable(r, "[app, west]", "[source, id]\n    version_column: position", "app|1", "app|2", "west|2")
 	})
 	withLog(t, catalog.NewestFormat, []string{"[part, position]", "[position]"}, func(c logCluster) {
 		c.Must(c.Broker.CreateTopic("wide", 2, nil))
-		c.WantRejection(c.edited("[app]", "[app, wide]"), "records of the 2 partitions of topic wide can overwrite each other")
+		why := c.rejection(c.edited("[app]", "[app, wide]"), "records of the 2 partitions of topic wide can overwrite each other")
+		r := remedytest.Follow(c.Cluster, why, "use a table whose primary key also has a column with add: partition")
+		c.send("wide", 3, 4, 5, 6)
+		c.wantInNewTable(r, "[app, wide]", "[part, position]", "app|1", "app|2", "wide|3", "wide|4", "wide|5", "wide|6")
 	})
 }
 
@@ -311,13 +338,16 @@ func TestRebuildKeepsTheValueOfEachOffset(t *testing.T) {
 		c.send("west", 3)
 		c.Apply(c.edited("[app]", "[app, west]"))
 		c.await("events", "1|0|0", "2|1|1", "3|1000000000000000|0")
+		var why string
 		for key, reason := range map[string]string{
 			"[source, part, position]": "column position has the offsets of topic west in generation 1, and would get them in generation 0",
 			"[part, position, plain]":  "column plain has the offsets of topic west in generation 0, and would get them in generation 1",
 		} {
 			rebuild := c.edited("[app]", "[app, west]", "[part, position]", key)
 			rebuild.Rebuild = true
-			c.WantRejection(rebuild, reason)
+			why = c.rejection(rebuild, reason)
 		}
+		r := remedytest.Follow(c.Cluster, why, "read the topics into a new table, or keep the column's part")
+		c.wantInNewTable(r, "[app, west]", keyWithTopic[1], "app|1", "app|2", "west|3")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 func TestPauseSurvivesRestartsAndKeepsLag(t *testing.T) {
@@ -65,6 +66,12 @@ func TestPauseWarnsOfRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.AwaitStatusText(false, "partition 0 of app has lost offsets 0 to 1")
+
+		r := remedytest.FollowStatus(c, ": to record the gap, run nyala connector seek")
+		r.Run("nyala connector seek")
+		r.Run("nyala connector resume")
+		r.WantRows("events", "id", "2")
+		r.WantRows("nyala.gaps", "first,next", "0|2")
 	})
 }
 

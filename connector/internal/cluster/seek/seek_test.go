@@ -16,6 +16,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -314,13 +315,18 @@ func recoverAfterSeek(t *testing.T, seeksAgain bool) {
 	}
 	c.Start(left)
 	time.Sleep(20 * time.Second)
-	report, err := c.Recovery(left, http.MethodPost, lost...)
+	report, err := c.Recovery(left, http.MethodGet, lost...)
 	if err != nil || len(report.Records) != 1 || report.Records[0].First != 0 || report.Records[0].NeedsSeek != seeksAgain {
 		t.Fatalf("missing records: got %+v, %v", report.Records, err)
 	}
-	if !seeksAgain {
-		time.Sleep(2 * time.Second)
-		c.AwaitRead(left, 0, 20)
-		c.WantExact(left, "events", 20)
+	printed := remedytest.Nyala(c, append([]string{"unsafe", "recover"}, lost...)...)
+	time.Sleep(2 * time.Second)
+	if seeksAgain {
+		r := remedytest.Follow(c, printed.Stdout, "precede a seek, so they are NOT read again until you run")
+		r.Run("nyala connector seek")
+		r.Run("nyala connector resume")
+		r.WantRows("events", "text", slices.Repeat([]string{"new"}, 20)...)
 	}
+	c.AwaitRead(left, 0, 20)
+	c.WantExact(left, "events", 20)
 }

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -127,11 +128,12 @@ func TestLostObjectIsNamedAndRepairedFromABackup(t *testing.T) {
 				if p := w.awaitProblem(object + " " + problem); p.Cause != "cold_object_lost" || p.Severity != api.SeverityDown {
 					t.Errorf("got %+v", p)
 				}
-				hash := strings.TrimSuffix(object[strings.LastIndexByte(object, '-')+1:], rowset.ParquetSuffix)
+				r := remedytest.FollowStatus(w.Cluster, "copy it from a backup's objects/HASH, where HASH is the end of its name")
+				hash := r.Value(`the object \S+-(\w+)\.parquet`)
 				saved, err := vfs.ReadFile(w.Shared, path.Join(clustertest.Vault, "objects", hash))
 				w.Must(errors.Join(err, vfs.ReplaceFile(w.Shared, object, saved)))
 				w.AwaitHealthy("n1")
-				w.wantRows()
+				w.wantRowsAfter(r)
 			})
 		})
 	}
@@ -161,9 +163,11 @@ func TestEmptyLocationGetsNoFiles(t *testing.T) {
 		if got := w.objects(); len(got) != 2*oldDays {
 			t.Fatalf("got the objects %q", got)
 		}
-		w.Must(w.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, nil))
+		r := remedytest.FollowStatus(w.Cluster, "only if the prefix was deleted, run nyala unsafe claim-cold")
+		r.Run("nyala unsafe claim-cold")
 		w.AwaitCold("events", oldDays+1)
 		w.AwaitHealthy("n1")
+		w.wantRowsAfter(r)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/cold"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -213,15 +214,14 @@ func TestCopiedClusterDeletesNothing(t *testing.T) {
 				t.Errorf("got %+v", p)
 			}
 		}
+		r := remedytest.FollowStatus(original.Cluster, "stop the cluster that was started from copied disks, and run")
 		copied.Stop("n1")
-		var claim api.ColdClaim
-		original.Must(original.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, &claim))
-		if len(claim.Claimed) != 1 {
-			t.Errorf("got %+v", claim)
+		if printed := r.Run("nyala unsafe claim-cold"); strings.Count(printed.Stderr, "now owns its objects") != 1 {
+			t.Errorf("got %s", printed)
 		}
 		original.AwaitHealthy("n1")
 		original.awaitGone(original.replaceOldestObjects())
-		original.wantRows()
+		original.wantRowsAfter(r)
 	})
 }
 

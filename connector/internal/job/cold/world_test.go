@@ -20,6 +20,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 const (
@@ -153,6 +154,12 @@ func (w *world) wantRows() {
 	for node := range w.Nodes {
 		w.Must(w.compare(node, "events"))
 	}
+}
+
+// wantRowsAfter is wantRows at the end of a remedy.
+func (w *world) wantRowsAfter(r *remedytest.Remedy) {
+	w.T.Helper()
+	r.WantRows("events", "text", slices.Collect(maps.Values(w.texts))...)
 }
 
 func (w *world) objects() []string { return w.ColdObjects(clustertest.ColdTo) }

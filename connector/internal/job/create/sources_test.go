@@ -19,6 +19,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/infer"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
@@ -93,29 +94,62 @@ func TestRemedyOfANewKey(t *testing.T) {
 	play(t, 1, original, func(w world) {
 		w.ProduceTo("db", inserts("t", 1)...)
 		w.Apply(clustertest.Adding(fmt.Sprintf(mirror, "id")))
+		var first string
 		for n := range 2 { // an acknowledgement alone lasts until the next event
 			w.acknowledge("app")
 			w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, n+1, "id", "n"))
 			w.AwaitDeadLetters("n1", n+1)
 			w.restart("n1")
 			w.AwaitStatusText(false, "the key of its source table shop.t has changed to (id, n)")
+			if n == 0 {
+				first = remedytest.Try(w.Cluster, "status").String()
+			}
 		}
 		w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, 2, "id", "n"))
 		w.AwaitStatusText(false, "do not replay these dead letters")
+
+		// The first warning has the time of the first event, which an acknowledgement gives up.
+		r := remedytest.Follow(w.Cluster, first+remedytest.Try(w.Cluster, "status").String(),
+			"give the table that primary key with nyala apply --rebuild, and", "seek the connector back to %s",
+			"follow the remedy for the change of its source table, and do not replay these dead letters")
 		w.WantColumn("events", "n", "0")
 		w.wantUnfollowed("events")
 
-		rebuild := clustertest.Adding(fmt.Sprintf(mirror, "id, n"))
-		rebuild.Rebuild = true
-		w.Must(second(w.Submit("n1", rebuild)))
-		w.AwaitRevision(3)
-		w.SetDesired(catalog.Paused)
-		w.Seek(api.SeekRequest{To: api.SeekEarliest})
-		w.ResumeConnector("app")
+		r.Run("nyala apply", "--add", remedytest.File(t, "key.yaml", fmt.Sprintf(mirror, r.Value(`has changed to \((.*?)\)`))))
+		r.Nyala("connector", "pause", "app")
+		r.Nyala("connector", "seek", "app", "--to", r.Value(`back to (\S+Z)`))
+		r.Run("nyala connector resume")
 		w.AwaitRowCount("n1", "events", 3)
-		w.acknowledge("app")
+		r.Run("nyala connector acknowledge")
+		r.WantRows("events", "id,n", "0|0", "0|1", "0|2")
 		w.AwaitHealthy("n1")
 		w.WantNoDifferences()
+	})
+}
+
+func TestRemediesOfRowsThatLeftWithoutEvents(t *testing.T) {
+	ddl := func(sql string) *kgo.Record {
+		return kgo.StringRecord(fmt.Sprintf(`{"database":"shop","table":"t","type":"table-alter","ts":1,"sql":%q}`, sql))
+	}
+	play(t, 1, original, func(w world) {
+		w.ProduceTo("db", inserts("t", 3)...)
+		w.Apply(clustertest.Adding(declaredMirror))
+		w.ProduceTo("db2")
+		w.AwaitRowCount("n1", "events", 3)
+
+		w.ProduceTo("db", ddl("ALTER TABLE t DROP PARTITION p0"))
+		r := remedytest.FollowStatus(w.Cluster, "remove those rows with nyala delete, or")
+		r.Run("nyala delete", "events", "--where", "id = 0")
+		r.Run("nyala connector acknowledge")
+		r.WantRows("events", "id", "1", "2")
+
+		w.ProduceTo("db", ddl("ALTER TABLE t EXCHANGE PARTITION p1 WITH TABLE u"))
+		r = remedytest.FollowStatus(w.Cluster, "delete the table's rows and")
+		r.Nyala("delete", "events", "--where", "id is not null")
+		w.ProduceTo("db", clustertest.MaxwellInsert("t", 2, 0, "id"), clustertest.MaxwellInsert("t", 7, 0, "id"))
+		r.Run("nyala connector acknowledge")
+		r.WantRows("events", "id", "2", "7")
+		w.AwaitHealthy("n1")
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 	"nyala/store/vfs"
 )
 
@@ -159,9 +160,10 @@ func TestRetentionWaitsForPausedInput(t *testing.T) {
 		c.ProduceValues(aged(3, 0))
 		time.Sleep(time.Minute)
 		c.WantWarning("n1", "retention is held, because connector app")
-		c.SetDesired(catalog.Running)
+		r := remedytest.FollowStatus(c, "resume or repair it, and let it catch up")
+		r.Nyala("connector", "resume", "app")
 		c.AwaitDecided("n1", 3)
-		c.Await("n1", 0)
+		r.WantRows("events", "id")
 		wantInExport(c, "id", "1", "2", "3")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 const expireLine = "    expire: {column: seen, after: 5s}\n"
@@ -106,6 +107,10 @@ func TestExpiryDeletesOnlyOldRows(t *testing.T) {
 			c.T.Errorf("got the warnings %q", s.Warnings)
 		}
 		c.WantWarning("n1", "1 row will never expire, because seen is null")
+
+		r := remedytest.FollowStatus(c, "have every writer set %s, and delete or update those rows")
+		r.Nyala("delete", "events", "--where", r.Value(`writer set (\w+)`)+" is null")
+		r.WantRows("events", "id", "2")
 	})
 }
 
@@ -140,6 +145,18 @@ func TestExpiryStopsWhenItIsLengthenedOrRemoved(t *testing.T) {
 			wantAfterPass(c)
 		})
 	}
+}
+
+func TestExpiryContinuesOnceUnreadRecordsAreGivenUp(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		c.SetDesired(catalog.Paused)
+		putSessions(c, session(1, 0), session(2, time.Hour))
+		c.Send(0, session(1, time.Hour))
+		r := remedytest.FollowStatus(c, "to give up those records, seek it to latest and resume it")
+		r.Nyala("connector", "seek", "app", "--to", r.Value(`seek it to (\w+)`))
+		r.Run("nyala connector resume")
+		r.WantRows("events", "id", "2")
+	})
 }
 
 func TestExpiryWaitsForARefreshInKafka(t *testing.T) {

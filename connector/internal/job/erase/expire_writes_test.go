@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 )
 
 // counting adds a sum to the sessions.
@@ -189,6 +190,18 @@ func TestDeadLetterHoldsOnlyItsRowAndNotForever(t *testing.T) {
 			c.T.Errorf("writes are still held: %+v", hold)
 		}
 	}, counting("after: 5s", "after: 5s, hold_row: 30s")...)
+}
+
+func TestReplayRefreshesAHeldRow(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		c.Send(0, visit(1, 0, 1), visit(2, 0, 1))
+		time.Sleep(time.Second)
+		c.Send(0, visit(1, time.Hour, 1000))
+		r := remedytest.FollowStatus(c, "repair their cause and run nyala dead-letters replay --connector %s before then")
+		r.Apply("type: int8", "type: int64")
+		r.Run("nyala dead-letters replay")
+		r.WantRows("events", "id,n", "1|1001")
+	}, counting()...)
 }
 
 func TestDeadLetterWithoutAKeyHoldsTheTableForAWhile(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 )
 
 var smallNumbers = []string{"text, type: string", "n, type: int8"}
@@ -145,19 +146,20 @@ func TestRebuildSaysThatItForgetsDirectDeletes(t *testing.T) {
 	}
 	for _, remove := range []func(*clustertest.Cluster){byKey, byCondition} {
 		withSessions(t, 1, func(c *clustertest.Cluster) {
-			wantNote := func(want bool) {
-				rebuild := c.Rebuilding("buckets: 1", "buckets: 2")
-				rebuild.DryRun = true
-				plan, err := c.Submit("n1", rebuild)
-				if text := clustertest.JSON(plan); err != nil || strings.Contains(text, "a late record can bring back") != want {
-					c.T.Errorf("got %s, %v, want a note on late records: %t", text, err, want)
-				}
-			}
+			rebuild := []string{"apply", "--add", "--rebuild", remedytest.File(t, "two.yaml", c.EditedTable("buckets: 1", "buckets: 2"))}
+			plan := func() string { return remedytest.Nyala(c, append(rebuild, "--dry-run")...).String() }
 			c.Send(0, visit(1, time.Hour, 5))
 			wantAfterPass(c, "1")
-			wantNote(false)
+			if text := plan(); strings.Contains(text, "a late record can bring back") {
+				c.T.Errorf("got %s, want no note on late records", text)
+			}
 			remove(c)
-			wantNote(true)
+
+			r := remedytest.Follow(c, plan(), "let late records arrive before the rebuild")
+			c.Send(0, visit(1, time.Hour, 4), visit(2, time.Hour, 1))
+			c.AwaitDecided("n1", 3)
+			r.Nyala(rebuild...)
+			r.WantRows("events", "id", "2")
 		}, "text, type: string, nullable: true", "n, type: int64", "    primary_key", "    version_column: n\n    primary_key",
 			"write: merge", "write: changes")
 	}

@@ -12,6 +12,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
 )
 
 const (
@@ -52,18 +53,19 @@ func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
 		c.Send(0, `{"id":1,"p":{"plan":7}}`, `{"id":2,"p":{"plan":"pro"}}`, `{"id":3}`)
 		c.AwaitDecided("n1", 3)
 		plan := c.Apply(inPlace(rebuilding, "}], primary", withPlan))
-		if !strings.Contains(fmt.Sprint(plan.Warnings), "null in its existing rows until you run nyala apply --rebuild") {
-			t.Errorf("got the warnings %q", plan.Warnings)
-		}
+		read := c.Request("n1", http.MethodGet, clustertest.EventRowsPath+"?columns=plan").Header().Get(api.WarningHeader)
+		put := c.Post("n1", "if=plan+is+null", `{"id":1}`).Error.Message
+		r := remedytest.Follow(c, strings.Join(append(plan.Warnings, read, put), "\n"),
+			"null in its existing rows until you run nyala apply --rebuild", "run nyala apply --rebuild, or read its path",
+			"if: column %s is null in the rows from before it was added")
 		c.WantEvents("n1", []string{"1|NULL", "2|NULL", "3|NULL"}, "id", "plan")
 		wantUnfilled(c, true)
 		submit(c, rebuilding("}], primary", withPlan))
 		c.AwaitRebuild("n1", "1 of 3 rows do not convert", "row (id=2): column plan: got a string of 3 bytes in p.plan, want int32")
 
 		asText := strings.Replace(withPlan, "int32", "string", 1)
-		submit(c, rebuilding("}], primary", asText))
-		c.AwaitRebuild("n1")
-		c.WantEvents("n1", []string{"1|7", "2|pro", "3|NULL"}, "id", "plan")
+		r.Run("nyala apply", remedytest.File(t, "text.yaml", rebuilding("}], primary", asText).Text))
+		r.WantRows("events", "id,plan", "1|7", "2|pro", "3|NULL")
 		wantUnfilled(c, false)
 		if plan := submit(c, rebuilding("}], primary", asText)); plan.Rebuild != "" {
 			t.Errorf("got %+v, want nothing left to fill", plan)

@@ -15,6 +15,7 @@ import (
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/connector/read/query"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
@@ -344,13 +345,13 @@ func TestRebuildToTheStoredDefinition(t *testing.T) {
 		req := clustertest.Replacing(text)
 		c.WantRejection(req, "--rebuild")
 		req.Rebuild = true
-		if plan, err := c.Submit("n1", req); err != nil || !strings.Contains(fmt.Sprint(plan.Changes), "primary key [id tenant]") {
-			t.Fatalf("got %+v, %v", plan, err)
+		r := remedytest.FollowStatus(c, "to be rebuilt (nyala config pull | nyala apply - --rebuild --yes)")
+		if printed := r.Run("nyala config pull"); !strings.Contains(printed.Stdout, "primary key [id tenant]") {
+			t.Fatalf("got %s", printed)
 		}
-		c.AwaitRebuild("n1")
 		c.AwaitRevision(3)
 		c.Produce(100, 200)
-		c.Await("n1", 200)
+		r.WantRows("events", "id,text", clustertest.EventRows(0, 200)...)
 		c.AwaitHealthy("n1")
 		if plan, err := c.Submit("n1", req); err != nil || plan.Rebuild != "" || len(plan.Changes) > 0 {
 			t.Errorf("got %+v, %v, want no second rebuild", plan, err)

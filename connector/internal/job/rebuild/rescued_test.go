@@ -9,6 +9,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
+	"nyala/connector/internal/remedytest"
 	"nyala/ingest"
 	"nyala/ingest/transform"
 	"nyala/store/schema"
@@ -116,11 +117,18 @@ func TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns(t *testing.T) {
 		c.PostUntilAnswered("n1", "op=upsert", `{"id":3,"x":[null]}`)
 		want := []string{`1|false|NULL|{"contact":{"fax":1}}`, "2|false|NULL|{" + fields + "}", "3|false|NULL|[null]"}
 		req := rebuilding(append(added, "[id]", "[id], hash: {buckets: 2}")...)
-		for _, note := range []string{"consent, phone: rescued values stay", "move into column consent, phone,", "no table needs"} {
-			wantNote(c, submit(c, req), note)
-			c.AwaitRebuild("n1")
-			c.WantEvents("n1", want, "id", "consent", "phone", "x")
-			want[1] = `2|true|555|{"contact":{"fax":1}}`
+		plan := submit(c, req)
+		wantNote(c, plan, "consent, phone: rescued values stay")
+		r := remedytest.Follow(c, strings.Join(plan.Warnings, "\n"), "To move them, run nyala apply --rebuild again afterwards")
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", want, "id", "consent", "phone", "x")
+
+		want[1] = `2|true|555|{"contact":{"fax":1}}`
+		for _, note := range []string{"move into column consent, phone,", "no table needs"} {
+			if printed := r.Run("nyala apply", r.Edited()); !strings.Contains(printed.Stderr, note) {
+				t.Errorf("got %s, want the note %q", printed, note)
+			}
+			r.WantRows("events", "id,consent,phone,x", want...)
 		}
 	})
 }
@@ -144,7 +152,14 @@ func TestRescuedValuesMoveAsAFreshRecordIsRead(t *testing.T) {
 		c.AwaitRebuild("n1")
 		c.WantEvents("n1", []string{`1|1970-01-01T00:00:00Z|NULL|{"raw":"dGVh"}`, "2|1970-01-01T00:00:00Z|ZEdWaA==|NULL"},
 			"id", "at", "raw", "x")
-		c.WantRejection(req, "column raw cannot take its rescued values")
+		_, err := c.Submit("n1", req)
+		clustertest.WantRemote(t, err, api.DefinitionRejected, "column raw cannot take its rescued values")
+
+		r := remedytest.Follow(c, fmt.Sprint(err), "seek back, so that the connector reads their records again")
+		r.Nyala("connector", "pause", "app")
+		r.Nyala("connector", "seek", "app", "--to", "earliest")
+		r.Run("nyala connector resume")
+		r.WantRows("events", "id,raw,x", "1|ZEdWaA==|NULL", "2|ZEdWaA==|NULL")
 	})
 }
 
