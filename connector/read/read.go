@@ -15,6 +15,7 @@ import (
 	"nyala/connector/internal/schematag"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -48,6 +49,17 @@ func (to response) byTablet() bool { return to.position != nil && to.position.by
 // Rows starts an internal read, which bypasses admission control. The caller closes the stream.
 func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows, error) {
 	return r.rows(ctx, table, q, response{})
+}
+
+// Count counts the rows of a table that match all conditions, in an internal read.
+func (r *Reader) Count(ctx context.Context, table string, where ...string) (n int64, _ error) {
+	rows, err := r.Rows(ctx, table, query.Request{Count: true, Where: where})
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Stream.Close()
+	err = Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
+	return n, err
 }
 
 // rows starts a read. If it has a response format, it is a user read and must be admitted.

@@ -45,7 +45,7 @@ func TestBatchesThroughACrashAReplayAndVerify(t *testing.T) {
 
 		changeConnector(c, 2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
 		clustertest.Replayer(c.Nodes["n1"]).Breaks.EntryRows = 1
-		if r, err := c.ReplayOn("n1", replay.Request{}); err != nil || r.Replayed != 2 {
+		if r, err := c.ReplayOn("n1", replay.Request{Overwrite: true}); err != nil || r.Replayed != 2 { // some rows are as recent
 			t.Fatalf("replay: %+v %v", r, err)
 		}
 		c.AwaitTexts("n1", "1|v196", "4|f", "5|a", "6|d", "7|b", "9|e")

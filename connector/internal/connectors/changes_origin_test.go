@@ -139,7 +139,7 @@ func TestReplayedUpdateOfTheKeyDeletesTheOldRow(t *testing.T) {
 		c.AwaitRead("n1", 0, 4)
 		changeConnector(c, 2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
 		clustertest.Replayer(c.Nodes["n2"]).Breaks.EntryRows = 1
-		if r, err := c.ReplayOn("n2", replay.Request{}); err != nil || r.Replayed != 2 {
+		if r, err := c.ReplayOn("n2", replay.Request{Overwrite: true}); err != nil || r.Replayed != 2 { // some rows are as recent
 			t.Fatalf("replay: %+v %v", r, err)
 		}
 		c.AwaitTexts("n3", "3|c", "4|d")

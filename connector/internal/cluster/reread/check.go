@@ -13,14 +13,12 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/cluster/system"
-	"nyala/connector/read"
-	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/startoffsets"
 	"nyala/offsets"
-	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 const (
@@ -94,25 +92,15 @@ func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) 
 	}
 
 	for _, name := range slices.DeleteFunc(slices.Clone(out.Earlier), r.defines) {
-		letters, errLetters := c.count(ctx, schema.DeadLettersTable, name)
-		claims, errClaims := c.count(ctx, schema.ReplaysTable, name)
+		own := "connector = " + where.Quote(name)
+		letters, errLetters := c.Reader.Count(ctx, schema.DeadLettersTable, own)
+		claims, errClaims := c.Reader.Count(ctx, schema.ReplaysTable, own)
 		out.Unchecked = cmp.Or(out.Unchecked, errLetters, errClaims)
 		if letters > claims {
 			out.WithLetters = append(out.WithLetters, name)
 		}
 	}
 	return out
-}
-
-// count counts a connector's rows in a system table. A connector's name needs no escaping.
-func (c *Checker) count(ctx context.Context, table, connector string) (n int64, _ error) {
-	rows, err := c.Reader.Rows(ctx, table, query.Request{Count: true, Where: []string{"connector = '" + connector + "'"}})
-	if err != nil {
-		return 0, err
-	}
-	defer rows.Stream.Close()
-	err = read.Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
-	return n, err
 }
 
 // readsOfSameTopics lists what the table's connectors have read above the new offsets.

@@ -26,7 +26,7 @@ type Awaiting struct {
 func (s *Replayer) EachAwaiting(ctx context.Context, connector string, since catalog.Micros, visit func(Awaiting) error) error {
 	own := textIs("connector", connector)
 	recent := []string{own, fmt.Sprint("time >= ", int64(since))}
-	if n, err := s.count(ctx, schema.DeadLettersTable, recent...); n == 0 || err != nil { // much cheaper than a scan in key order
+	if n, err := s.Reader.Count(ctx, schema.DeadLettersTable, recent...); n == 0 || err != nil { // much cheaper than a scan in key order
 		return err
 	}
 	letters, err := s.openLetters(ctx, recent, []string{own, "replayed is not null"})

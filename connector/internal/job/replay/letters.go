@@ -74,7 +74,7 @@ type unclaimedLetters struct {
 }
 
 func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
-	total, err := r.count(ctx, schema.DeadLettersTable, r.request.Where...) // including the claimed ones
+	total, err := r.Reader.Count(ctx, schema.DeadLettersTable, r.request.Where...) // including the claimed ones
 	if err != nil {
 		return nil, err
 	}
@@ -107,17 +107,6 @@ func (s *Replayer) openLetters(ctx context.Context, where, claimed []string) (*u
 		streams: []query.Stream{letters.Stream, claims.Stream},
 		meter:   &progress.Meter{},
 	}, nil
-}
-
-// count counts the matching rows of a table.
-func (s *Replayer) count(ctx context.Context, table string, where ...string) (n int64, _ error) {
-	rows, err := s.Reader.Rows(ctx, table, query.Request{Count: true, Where: where})
-	if err != nil {
-		return 0, err
-	}
-	defer rows.Stream.Close()
-	err = read.Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
-	return n, err
 }
 
 // next advances to the next unclaimed dead letter, or returns io.EOF.

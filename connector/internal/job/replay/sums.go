@@ -91,7 +91,7 @@ func (r *Replay) findLostClaims(ctx context.Context, t *catalog.Table, connector
 		}
 	}
 	for run, next := range applied { // a recovery loses the last claims of a run
-		n, err := r.count(ctx, schema.ReplaysTable, textIs("run", read.TopicID(run)), fmt.Sprint("sequence = ", next-1))
+		n, err := r.Reader.Count(ctx, schema.ReplaysTable, textIs("run", read.TopicID(run)), fmt.Sprint("sequence = ", next-1))
 		if err != nil || n == 0 {
 			return true, err
 		}

@@ -9,11 +9,8 @@ import (
 
 	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/job/replay"
-	"nyala/connector/read"
-	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/internal/wait"
-	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/where"
 )
@@ -61,25 +58,15 @@ func (k *Keeper) countAwaiting(ctx context.Context, connector string, limit int6
 
 	// Two counts are cheap, and usually suffice. Their difference is too low if replayed dead letters were deleted.
 	own := "connector = " + where.Quote(connector)
-	replayed, err := k.count(ctx, schema.ReplaysTable, own, "replayed is not null")
+	replayed, err := k.Reader.Count(ctx, schema.ReplaysTable, own, "replayed is not null")
 	if err != nil {
 		return 0, err
 	}
-	letters, err := k.count(ctx, schema.DeadLettersTable, own)
+	letters, err := k.Reader.Count(ctx, schema.DeadLettersTable, own)
 	if err != nil || letters-replayed >= limit {
 		return limit, err
 	}
 
 	err = k.replayer.EachAwaiting(ctx, connector, 0, func(replay.Awaiting) error { n++; return nil })
 	return min(n, limit), err
-}
-
-func (k *Keeper) count(ctx context.Context, table string, conditions ...string) (n int64, _ error) {
-	rows, err := k.Reader.Rows(ctx, table, query.Request{Count: true, Where: conditions})
-	if err != nil {
-		return 0, err
-	}
-	defer rows.Stream.Close()
-	err = read.Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
-	return n, err
 }
