@@ -137,6 +137,9 @@ type Options struct {
 	Sender           *Sender
 	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
 	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
+	// Predecessor, unless it is nil, returns the highest checkpoint that the table's other connectors have in a
+	// partition. A connector that has taken over the group of another one continues there.
+	Predecessor func(offsets.Source) (next int64, found bool)
 	// Checkpointing, unless it is nil, is called before checkpoints are raised. It can save what the connector has
 	// counted, because the records below them are not read again.
 	Checkpointing func(context.Context, *Connector)

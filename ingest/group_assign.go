@@ -154,7 +154,10 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	if c.commit.Offset < 0 || made.topic == "" {
 		return c
 	}
+	inherited, succeeds := s.options.inheritedStart(c.source, made)
 	switch {
+	case c.isNew && succeeds:
+		c.commit = kgo.EpochOffset{Epoch: -1, Offset: inherited}
 	case made.topic != id.String():
 		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition,
 			"commit", commit.Offset)
@@ -171,6 +174,17 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.commit.Offset = -1
 	}
 	return c
+}
+
+// inheritedStart returns where a renamed connector continues. It is recognized by a commit of this cluster in its
+// group, and by another connector that has filled the same table from the partition. The commit itself may be for
+// another table, so only that connector's checkpoint says which records the table has.
+func (o *Options) inheritedStart(source offsets.Source, made commitOrigin) (next int64, succeeds bool) {
+	cluster, _, _ := strings.Cut(made.cluster.ID, ".") // without the incarnation
+	if o.Predecessor == nil || cluster != o.Cluster.ID || made.topic != source.Topic.String() {
+		return 0, false
+	}
+	return o.Predecessor(source)
 }
 
 // noteIgnoredCommits reports in the status the sources for which another cluster's commits were

@@ -91,19 +91,34 @@ func (l *Logs) Commit(ctx context.Context, p Log) (int64, error) {
 	return -1, nil
 }
 
-// FirstOffset returns where the connector would start in a partition of a topic that it has never read, and
-// whether the commit of another program decides that.
-func (l *Logs) FirstOffset(ctx context.Context, p Log) (next int64, byCommit bool, _ error) {
+// StartCause says what decides where a connector starts.
+type StartCause uint8
+
+// The causes.
+const (
+	ByStartFrom   StartCause = iota
+	ByCommit                 // of another program
+	ByPredecessor            // the checkpoint of the connector whose group it has taken over
+)
+
+// FirstOffset returns where the connector would start in a partition of a topic that it has never read.
+func (l *Logs) FirstOffset(ctx context.Context, p Log) (next int64, _ StartCause, _ error) {
 	commit, err := l.Commit(ctx, p)
 	if err != nil {
-		return 0, false, err
+		return 0, ByStartFrom, err
 	}
-	found, _ := l.commits.Lookup(p.Topic, p.Source.Partition)
-	if commit >= 0 && parseCommit(found.Metadata).topic == "" && l.options.Start.Offsets == "" {
-		return commit, true, nil
+	if commit >= 0 && l.options.Start.Offsets == "" {
+		found, _ := l.commits.Lookup(p.Topic, p.Source.Partition)
+		made := parseCommit(found.Metadata)
+		if made.topic == "" {
+			return commit, ByCommit, nil
+		}
+		if inherited, succeeds := l.options.inheritedStart(p.Source, made); succeeds {
+			return inherited, ByPredecessor, nil
+		}
 	}
 	next, err = l.At(ctx, p, l.options.Start)
-	return next, false, err
+	return next, ByStartFrom, err
 }
 
 // Records returns up to a number of the first data records in a log's range, in the form that a Judge takes.

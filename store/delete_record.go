@@ -102,6 +102,8 @@ type Deletes struct {
 	// Written has, for each key, the time at which its row was last written, or 0 if it has no row. A node
 	// of data format 9 leaves it empty.
 	Written []Timestamp `json:"written,omitempty"`
+	// LiveVersions has the version of each key's row, or NoVersion. It is empty if Versions or Written is.
+	LiveVersions []batch.Version `json:"live_versions,omitempty"`
 }
 
 // Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
@@ -124,9 +126,14 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 	for _, key := range keys {
 		until, trace, err := search.deletedUntil(key)
 		if err == nil && s.schema.VersionColumn() >= 0 && s.schema.CellVersionsColumn() < 0 {
-			var version batch.Version
-			version, err = search.lowestAdmitted(&trace)
-			out.Versions = append(out.Versions, version)
+			var lowest, live batch.Version
+			if trace.alive {
+				live, err = trace.rowVersion(s.schema)
+			} else {
+				lowest, err = search.lowestAdmitted(&trace)
+			}
+			out.Versions = append(out.Versions, lowest)
+			out.LiveVersions = append(out.LiveVersions, live)
 		}
 		if err != nil {
 			return Deletes{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)

@@ -26,12 +26,12 @@ type traceSearch struct {
 
 // deleteTrace is the result for one key. Its times are 0 if nothing was found.
 type deleteTrace struct {
-	alive      bool          // the key has a live row, and the fields after written are meaningless
+	alive      bool          // the key has a live row, and its markers and rowDeleted are meaningless
 	written    Timestamp     // when that row was written
 	marked     Timestamp     // its newest marker
 	marker     batch.Version // the highest of its markers, in a table without cell versions
 	rowDeleted Timestamp     // when the newest row that readers could see was deleted
-	inMemory   cell          // that row, unless it is onDisk
+	inMemory   cell          // the live row or else that one, unless it is onDisk
 	onDisk     storedRow
 }
 
@@ -131,11 +131,8 @@ func (m *memRowSet) markerAt(key []byte, at Timestamp, s *schema.Schema) batch.V
 	return batch.VersionOf(m.cell(row1-1).value(position, &s.Columns[position]).Int)
 }
 
-// lowestAdmitted returns an element of Deletes.Versions.
+// lowestAdmitted returns the element of Deletes.Versions for a key without a row.
 func (s *traceSearch) lowestAdmitted(trace *deleteTrace) (version batch.Version, err error) {
-	if trace.alive {
-		return batch.NoVersion, nil
-	}
 	if trace.rowDeleted > s.mu.deletes.truncated {
 		version, err = trace.version(s.mu.schema)
 	}
@@ -173,6 +170,7 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 	if deleted := m.deletions.at(row1 - 1); deleted == 0 {
 		trace.alive = true
 		trace.written = m.insertTime(row1 - 1)
+		trace.inMemory = m.cell(row1 - 1)
 	} else if deleted > max(s.after, trace.rowDeleted) {
 		trace.rowDeleted, trace.inMemory = deleted, m.cell(row1-1)
 	}
@@ -190,6 +188,7 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 			case deleted == 0:
 				trace.alive = true
 				trace.written = inserted
+				trace.onDisk = storedRow{disk: d, row: row}
 			case deleted <= s.after:
 				return
 			case deleted == inserted:
@@ -250,6 +249,11 @@ func (trace *deleteTrace) version(s *schema.Schema) (batch.Version, error) {
 	if trace.alive || trace.rowDeleted == 0 {
 		return batch.NoVersion, nil
 	}
+	return trace.rowVersion(s)
+}
+
+// rowVersion returns the version of the live row, or else of the deleted one. The trace must have a row.
+func (trace *deleteTrace) rowVersion(s *schema.Schema) (batch.Version, error) {
 	if d := trace.onDisk.disk; d != nil {
 		versions, err := d.readVersions([]uint32{trace.onDisk.row})
 		if err != nil {

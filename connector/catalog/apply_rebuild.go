@@ -286,7 +286,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired.Expired, next.ExpiryHold = c.view().ExpiredBy(old, c.now), c.holdOfNewExpiry(&next, old.ExpiryHold)
 	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
 	next.Generations = old.Generations
-	next.inheritRescued(old)
+	next.inheritSymptoms(old)
 	for _, k := range connectors {
 		retired.LoseConnector(k)
 	}

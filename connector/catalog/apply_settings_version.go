@@ -151,16 +151,16 @@ func (cmd SettleSettings) apply(c *change) Result {
 // activated returns the connector with its pending version activated. The version starts after the
 // last stored record.
 func (c *change) activated(old *Connector, held []Position) *Connector {
-	next := *old
+	next, starts := *old, c.beginnings(old, held)
 	next.Versions = append(slices.Clone(old.Versions), SettingsVersion{
 		Version: old.Coming.Version, Settings: old.Coming.Settings, Schema: old.Coming.Schema, Since: c.now,
-		From: c.beginnings(old, held), Replaced: old.InForce().Settings,
+		From: starts, Replaced: old.InForce().Settings,
 	})
 	if c.view().Supports(featureDistinctSettings) {
 		next.Versions = withoutRepeat(next.Versions)
 	}
 	if c.view().Supports(FeatureOldRecords) {
-		next.Former = old.formerAfterChange(c.now)
+		next.Former = old.formerAfterChange(c.now, starts)
 	}
 	next.Coming, next.Cutting, next.Unread, next.Carried = nil, false, nil, nil
 	return &next

@@ -257,17 +257,45 @@ func (all *Symptoms) addEmpty(report EmptyColumns) {
 	}
 }
 
-// inheritRescued copies the flaws of rescued values to the new table of a rebuild, except for a column that has got
-// another type. The nodes notice all other flaws again while they copy the rows.
-func (t *Table) inheritRescued(old *Table) {
+// inheritSymptoms copies the symptoms to the new table of a rebuild, which ends only those that it may have repaired.
+// A search ends a flaw that the new rows turn out not to have.
+func (t *Table) inheritSymptoms(old *Table) {
+	// The new table has other column ids. A column that has got another type starts without symptoms.
+	idOf := func(id schema.ColumnID) (_ schema.ColumnID, same bool) {
+		was := old.Schema.ByID(id)
+		if was == nil {
+			return 0, id == 0
+		}
+		i := t.Schema.Position(was.Name)
+		if i < 0 || t.Schema.Columns[i].TypeText() != was.TypeText() {
+			return 0, false
+		}
+		return t.Schema.Columns[i].ID, true
+	}
+	all := &t.Symptoms
+
 	for _, f := range old.Symptoms.Stored {
-		was := old.Schema.ByID(f.Column)
-		if f.Kind != SymptomRescued || was == nil {
-			continue
+		id, same := idOf(f.Column)
+		f.Column = id
+		if same && f.Kind != SymptomUnfilled && all.FlawIndex(f.Symptom) < 0 {
+			all.Stored = append(slices.Clip(all.Stored), f)
 		}
-		if i := t.Schema.Position(was.Name); i >= 0 && t.Schema.Columns[i].TypeText() == was.TypeText() {
-			f.Column = t.Schema.Columns[i].ID
-			t.Symptoms.Stored = append(slices.Clip(t.Symptoms.Stored), f)
+	}
+	for _, s := range old.Symptoms.Shares {
+		id, same := idOf(s.Column)
+		s.Column = id
+		ofOtherVersion := s.Connector == "" && t.Schema.VersionColumnName() != old.Schema.VersionColumnName()
+		if same && !ofOtherVersion && all.ShareIndex(s.Symptom) < 0 {
+			all.Shares = append(slices.Clip(all.Shares), s)
 		}
+	}
+	for _, e := range old.Symptoms.Empty {
+		inherited := EmptyColumns{Connector: e.Connector, Basis: e.Basis, Schema: t.Schema.Version, Rows: e.Rows}
+		for _, was := range e.Columns {
+			if id, same := idOf(was); same {
+				inherited.Columns = append(inherited.Columns, id)
+			}
+		}
+		all.Empty = append(slices.Clip(all.Empty), inherited)
 	}
 }

@@ -132,7 +132,7 @@ func TestVerifyOverflows(t *testing.T) {
 		wantOutcome(c, "app:0:3", api.TraceDeadLetter)
 		replayed := func(want int64) {
 			c.T.Helper()
-			got, err := c.ReplayOn("n1", replay.Request{})
+			got, err := c.ReplayOn("n1", replay.Request{Overwrite: true})
 			if r := c.WantExact("n1", "events", 2).Result; err != nil || r.Outcomes != (api.Outcomes{Combined: 6 + want, DeadLetters: 1}) {
 				c.T.Fatalf("replay: %+v, %v; verify: %s", got, err, clustertest.JSON(r))
 			}

@@ -84,6 +84,7 @@ func (s *Set) OptionsOf(c configs.Connector) (ingest.Options, error) {
 	o.Positions = position.Record{System: s.System, Reader: s.Reader, Connector: c.Name, Incarnation: incarnation,
 		KafkaName: c.Kafka, KafkaOf: s.kafkaOf}
 	o.Checkpointing = func(ctx context.Context, k *ingest.Connector) { s.Checkpointing(ctx, c.Name, k) }
+	o.Predecessor = func(source offsets.Source) (int64, bool) { return s.furthestOther(c.Table, source) }
 	o.BrokerFailed = s.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, s.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
@@ -182,6 +183,17 @@ func (s *Set) unread(c configs.Connector) func(topic string) string {
 		}
 		return why(topic)
 	}
+}
+
+// furthestOther implements ingest.Options.Predecessor.
+func (s *Set) furthestOther(table string, own offsets.Source) (furthest int64, found bool) {
+	for _, k := range s.Catalog.Snapshot().ConnectorsOf(table) {
+		next, begun := s.Catalog.Checkpoint(offsets.Source{Connector: k.Name, Topic: own.Topic, Partition: own.Partition})
+		if begun && k.Name != own.Connector {
+			furthest, found = max(furthest, next), true
+		}
+	}
+	return furthest, found
 }
 
 // kafkaOf implements position.Record.KafkaOf.

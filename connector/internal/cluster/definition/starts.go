@@ -28,7 +28,9 @@ type start struct {
 	connector configs.Connector
 	before    configs.Connector // zero for a new one
 	reading   reread.Reading
-	hasRows   bool // the table exists
+
+	hasRows        bool // the table exists
+	hasCheckpoints bool // the connector has read one of the topics before, so start_from does not apply
 
 	warnings   []string
 	rejections []configs.Rejection
@@ -141,31 +143,34 @@ func (c *start) check(ctx context.Context) error {
 	return nil
 }
 
-// findOffsets sets Reading.From, and says if the commits of another program decide it.
+// findOffsets sets Reading.From, and says if something else than start_from decides it.
 func (c *start) findOffsets(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reread.OpenTimeout)
 	defer cancel()
 
-	var committed []startoffsets.Position
+	starts := map[ingest.StartCause][]startoffsets.Position{}
 	for _, p := range c.reading.Logs.Partitions {
 		if ReadsTopic(c.before, p.Topic) {
 			continue
 		}
 		if checkpoint, begun := c.System.Catalog.Checkpoint(p.Source); begun { // it has read the topic before
 			c.reading.From[p.Source] = checkpoint
+			c.hasCheckpoints = true
 			continue
 		}
-		next, byCommit, err := c.reading.Logs.FirstOffset(ctx, p)
+		next, cause, err := c.reading.Logs.FirstOffset(ctx, p)
 		if err != nil {
 			return err
 		}
 		c.reading.From[p.Source] = next
-		if byCommit {
-			committed = append(committed, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: next})
-		}
+		starts[cause] = append(starts[cause], startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: next})
 	}
 
-	if len(committed) > 0 {
+	if inherited := starts[ingest.ByPredecessor]; len(inherited) > 0 {
+		c.warn("has the consumer group of an earlier connector of table %s, so it continues at that one's checkpoints, and not at "+
+			"start_from: %s", c.connector.Table, somePositions(inherited))
+	}
+	if committed := starts[ingest.ByCommit]; len(committed) > 0 {
 		c.warn("starts at the offsets that another program has committed in group %s, and not at start_from: %s",
 			c.connector.ConsumerGroup, somePositions(committed))
 	}
@@ -213,6 +218,9 @@ func (c *start) report(found reread.Outcome) {
 	if len(found.Continue) > 0 {
 		continues = fmt.Sprintf(". To continue after the stored records, set start_from: [%s]", startoffsets.Join(found.Continue))
 	}
+	if continues != "" && c.hasCheckpoints {
+		continues += ", and use a new name, because this one continues at its own checkpoints"
+	}
 	if no := found.Rejection; no != nil {
 		c.rejections = append(c.rejections, reject([]string{"connectors", c.connector.Name}, no.Remedy+continues, "%s", no.Reason))
 		return
@@ -221,15 +229,21 @@ func (c *start) report(found reread.Outcome) {
 	if found.Unchecked != nil {
 		c.warnUnchecked(found.Unchecked)
 	}
+	if found.Doubt != "" {
+		c.warnings = append(c.warnings, found.Doubt)
+	}
+	if found.Skips != "" {
+		c.warn("skips records that connector %s has not stored in table %s%s", found.Skips, c.connector.Table, continues)
+	}
+	for _, name := range found.WithLetters {
+		c.warnings = append(c.warnings, fmt.Sprintf("connector %s has dead letters that only it can replay, so they stay missing "+
+			"unless connector %s reads their records again", name, c.connector.Name))
+	}
 	if len(found.Earlier) == 0 || !c.hasRows {
 		return
 	}
 	c.warn("reads records again that table %s already has from connector %s%s", c.connector.Table, strings.Join(found.Earlier, " and "),
 		continues)
-	for _, name := range found.WithLetters {
-		c.warnings = append(c.warnings, fmt.Sprintf("connector %s has dead letters that only it can replay, so they stay missing "+
-			"unless connector %s reads their records again", name, c.connector.Name))
-	}
 	settings, _ := control.ParseSettings(c.reading.Settings) // this node has just written them
 	c.warnings = append(c.warnings, c.Rereads.Warnings(c.view, c.reading.Table, settings)...)
 }

@@ -54,13 +54,16 @@ type Reading struct {
 type Outcome struct {
 	// Earlier names the other connectors through which the table has some of the records.
 	Earlier []string
-	// Continue has the checkpoints that those connectors have in the same topics.
+	// Skips names a connector that will not be running, and has not reached the new offsets.
+	Skips string
+	// Continue has the highest checkpoints that the other connectors have in the same topics.
 	Continue []startoffsets.Position
-	// WithLetters names those that will not be running, and have dead letters that were not replayed.
+	// WithLetters names the other connectors that will not be running, and have dead letters that were not replayed.
 	WithLetters []string
 
 	Rejection *Rejection
-	Unchecked error // why the check is incomplete
+	Doubt     string // a record that would get a second key, which may be intended
+	Unchecked error  // why the check is incomplete
 }
 
 // Rejection is why records must not be read again.
@@ -82,16 +85,27 @@ func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 
-	reads := c.readsOfSameTopics(view, r, &out)
+	reads, beside := c.readsOfSameTopics(view, r, &out)
 	copies, err := c.readsOfOriginals(ctx, view, r, &out)
 	if out.Rejection == nil && r.Schema != nil {
 		out.Rejection, out.Unchecked = c.findSecondKey(ctx, r, append(reads, copies...))
 	}
-	if err != nil {
-		out.Unchecked = err
+	out.Unchecked = cmp.Or(err, out.Unchecked)
+
+	// Two running connectors may take different rows from each record, such as a buyer's and a seller's.
+	if out.Rejection == nil && r.Schema != nil {
+		doubt, err := c.findSecondKey(ctx, r, beside)
+		if doubt != nil {
+			out.Doubt = doubt.Reason
+		}
+		out.Unchecked = cmp.Or(out.Unchecked, err)
 	}
 
-	for _, name := range slices.DeleteFunc(slices.Clone(out.Earlier), r.defines) {
+	for _, k := range view.ConnectorsOf(r.Table.Name) {
+		name := k.Name
+		if name == r.Connector || r.defines(name) || len(out.Continue) == 0 {
+			continue
+		}
 		own := "connector = " + where.Quote(name)
 		letters, errLetters := c.Reader.Count(ctx, schema.DeadLettersTable, own)
 		claims, errClaims := c.Reader.Count(ctx, schema.ReplaysTable, own)
@@ -103,37 +117,48 @@ func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) 
 	return out
 }
 
-// readsOfSameTopics lists what the table's connectors have read above the new offsets.
-func (c *Checker) readsOfSameTopics(view *catalog.Snapshot, r Reading, out *Outcome) (list []earlierRead) {
+// readsOfSameTopics lists what the table's connectors have read above the new offsets. beside has
+// the reads of those that keep running, in the partitions that are new to this one.
+func (c *Checker) readsOfSameTopics(view *catalog.Snapshot, r Reading, out *Outcome) (list, beside []earlierRead) {
 	for _, p := range r.Logs.Partitions {
 		from, starts := r.From[p.Source]
 		if !starts {
 			continue
 		}
-		furthest := int64(0)
+		var furthest *catalog.Connector // of the other connectors
+		stored := int64(0)              // its checkpoint
 		for _, k := range view.ConnectorsOf(r.Table.Name) {
 			source := offsets.Source{Connector: k.Name, Topic: p.Source.Topic, Partition: p.Source.Partition}
-			checkpoint, _ := c.System.Catalog.Checkpoint(source)
+			checkpoint, begun := c.System.Catalog.Checkpoint(source)
+			if begun && k.Name != r.Connector && (furthest == nil || checkpoint > stored) {
+				furthest, stored = k, checkpoint
+			}
+
 			read := earlierRead{Log: p, by: k, topic: p.Topic}
 			read.First, read.Next = max(from, p.First), min(max(checkpoint, view.Reached(source)), p.Next)
 			if read.First >= read.Next {
 				continue
 			}
-
 			if k.Name != r.Connector {
 				out.addEarlier(k.Name)
-				furthest = max(furthest, checkpoint)
 			}
-			// Two running connectors may take different rows from each record, such as a buyer's and a seller's.
 			if k.Name == r.Connector || !r.defines(k.Name) {
 				list = append(list, read)
+			} else if c.isNew(r, p) {
+				beside = append(beside, read)
 			}
 		}
-		if furthest > 0 {
-			out.Continue = append(out.Continue, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: furthest})
+
+		if furthest == nil {
+			continue
+		}
+		stored = max(stored, p.First)
+		out.Continue = append(out.Continue, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: stored})
+		if stored < from && !r.defines(furthest.Name) {
+			out.Skips = furthest.Name
 		}
 	}
-	return list
+	return list, beside
 }
 
 func (r *Reading) defines(connector string) bool {

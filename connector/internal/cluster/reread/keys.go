@@ -30,17 +30,18 @@ func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierR
 	}
 	reads = slices.DeleteFunc(reads, func(read earlierRead) bool { return len(c.earlierSettings(r, read)) == 0 })
 	for _, read := range reads[:min(len(reads), sampleReads)] {
-		records, err := sample(ctx, r.Logs, read.Log)
-		if err != nil {
-			return nil, err
-		}
-		now, err := c.decode(ctx, r, r.Settings, r.Schema, records, read.Topic)
+		spread, err := sample(ctx, r.Logs, read.Log)
 		if err != nil {
 			return nil, err
 		}
 
+		// Settings that applied only briefly would be missed by a sample of the entire range.
 		for _, former := range c.earlierSettings(r, read) {
-			if no, err := c.compareKeys(ctx, r, read, former, records, now); no != nil || err != nil {
+			records, err := sample(ctx, r.Logs, read.partReadWith(former))
+			if err != nil {
+				return nil, err
+			}
+			if no, err := c.compareKeys(ctx, r, read, former, append(records, spread...)); no != nil || err != nil {
 				return no, err
 			}
 		}
@@ -48,11 +49,28 @@ func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierR
 	return nil, nil
 }
 
+// partReadWith returns the offsets of a read that were first read with some settings. They are empty if that is
+// unknown.
+func (read earlierRead) partReadWith(former catalog.FormerSettings) ingest.Log {
+	part := read.Log
+	part.Range = offsets.Range{}
+	for _, span := range former.Read {
+		if span.Source(read.Source.Connector) == read.Source {
+			part.Range = offsets.Range{First: max(span.First, read.First), Next: min(span.Next, read.Next)}
+		}
+	}
+	return part
+}
+
 // earlierSettings lists the settings that may have given the records of an earlier read other keys.
 func (c *Checker) earlierSettings(r Reading, read earlierRead) []catalog.FormerSettings {
 	active := read.by.InForce()
 	now := catalog.Micros(c.System.Now().UnixMicro())
-	list := append(slices.Clone(read.by.Former), catalog.FormerSettings{Settings: active.Settings, Schema: active.Schema, Until: now})
+	last := catalog.FormerSettings{Settings: active.Settings, Schema: active.Schema, Until: now}
+	if n := len(read.by.Former); n > 0 {
+		last.Since = read.by.Former[n-1].Until
+	}
+	list := append(slices.Clone(read.by.Former), last)
 
 	// The key may have the topic's name, which a mirror changes.
 	return slices.DeleteFunc(list, func(f catalog.FormerSettings) bool { return f.Settings == r.Settings && !read.mirrors })
@@ -117,7 +135,12 @@ func (c *Checker) settingsOf(t *catalog.Table, settings string, s *schema.Schema
 
 // compareKeys looks for a record whose former key has a row that the new settings would not replace.
 func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, former catalog.FormerSettings, records []ingest.DeadLetter,
-	now decoded) (*Rejection, error) {
+) (*Rejection, error) {
+	now, err := c.decode(ctx, r, r.Settings, r.Schema, records, read.Topic)
+	if err != nil {
+		return nil, err
+	}
+
 	// A rebuild has replaced the schemas, and has written all rows again.
 	columns, until := r.Table.SchemaAt(max(former.Schema, r.Table.Rebuilt.Schema)), max(former.Until, r.Table.Rebuilt.At)
 	then, err := c.decode(ctx, r, former.Settings, columns, records, read.topic)
@@ -141,11 +164,12 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 		}
 	}
 
-	// A row that was written after the change belongs to another record, which has that key now.
+	// A row that was written at another time belongs to another record, which other settings give that key.
 	slices.SortStableFunc(stored, func(a, b Stored) int { return a.Claim - b.Claim })
 	for _, k := range stored {
 		record := then.records[k.Claim]
-		hasRow := k.Op != batch.Delete && k.Written != 0 && catalog.Micros(k.Written) <= until
+		written := catalog.Micros(k.Written)
+		hasRow := k.Op != batch.Delete && k.Written != 0 && written >= former.Since && written <= until
 		replacesIt := slices.ContainsFunc(newKeys[record], func(key []byte) bool { return bytes.Equal(key, k.Key) })
 		if claim := slices.Index(now.records, record); hasRow && !replacesIt && claim >= 0 {
 			return &Rejection{

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/connector/internal/remedytest"
 )
 
@@ -48,6 +50,34 @@ func TestSeekRejectsASecondKey(t *testing.T) {
 	})
 }
 
+func TestSeekFindsTheFewRecordsThatHadOtherSettings(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		sendMany := func() {
+			var records []*kgo.Record
+			for range 600 {
+				records = append(records, &kgo.Record{Value: []byte(inSeconds)})
+			}
+			u.ProduceTo("app", records...)
+			u.send()
+		}
+		sendMany()
+		u.apply(inOwn, inMillis)
+		u.send(inSeconds)
+		u.apply(inMillis, inOwn)
+		sendMany()
+		u.wantText(u.rejected(u.rewind()...), "offset 600 of app/0 has the row")
+	}, "table: events", "table: events, "+inOwn)
+}
+
+func TestSeekAcceptsSettingsThatHaveReadNothing(t *testing.T) {
+	withUser(t, orders, func(u user) {
+		u.send(`{"id":1,"other":2}`, `{"id":2,"other":1}`)
+		u.apply("fields: {}", "fields: {id: other}")
+		u.nyala("apply", u.file(orders), "--yes")
+		u.nyala(u.rewind()...)
+	})
+}
+
 // The rows of a second read have keys that the former settings gave to other records.
 func TestSeekAcceptsKeysThatWereWrittenAfterTheChange(t *testing.T) {
 	withUser(t, orders, func(u user) {
@@ -66,11 +96,7 @@ func TestSeekAcceptsKeysThatWereWrittenAfterTheChange(t *testing.T) {
 func TestNewTableGetsTheKeysOfACorrectedUnit(t *testing.T) {
 	withUser(t, readings, func(u user) {
 		u.send(inSeconds, inSeconds)
-		u.AwaitThat("the group has a commit", func() bool {
-			commits, _ := u.KafkaAdmin().FetchOffsets(u.T.Context(), "nyala-app")
-			commit, _ := commits.Lookup("app", 0)
-			return commit.At == 2
-		})
+		u.awaitCommit(2)
 		r := remedytest.Follow(u.Cluster, u.apply(inMillis, inOwn), "to correct those keys, read the topics into a new table")
 		u.wantText(r.Text, "the unit of column at")
 		r.Nyala("apply", r.Edited("events", "corrected", "name: app", "name: corrected"))
@@ -94,19 +120,24 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 			u.send(`{"id":1,"state":"new"}`, `{"id":2,"state":"new"}`)
 			u.PostRows("", `{"id":1,"state":"corrected"}`)
 			u.nyala("delete", "events", "--where", "id = 2", "--yes")
-			plan := u.nyala("apply", u.edited("name: app", "name: renamed"), "--dry-run")
+			plan := u.nyala("apply", u.edited("name: app", "name: renamed", "nyala-app", "nyala-renamed"), "--dry-run")
 			u.wantText(plan, "has had direct writes", "go back in time", "deleted rows can return")
 
 			r := remedytest.Follow(u.Cluster, plan, "To continue after the stored records, set start_from: [%s]")
-			r.Nyala("apply", r.Edited("name: app", "name: renamed", "start_from: earliest", r.Value(`(start_from: \[.*?\])`)))
+			r.Nyala("apply", r.Edited("name: app", "name: renamed", "nyala-app", "nyala-renamed", "start_from: earliest",
+				r.Value(`(start_from: \[.*?\])`)))
 			u.send(`{"id":3,"state":"new"}`)
 			r.WantRows("events", "id,state", "1|corrected", "3|new")
+
+			back := u.nyala("apply", u.edited("name: renamed", "name: app", "nyala-renamed", "nyala-app"), "--dry-run")
+			u.wantText(back, "start_from: [app:0:3], and use a new name")
 		})
 	})
 	t.Run("it rejects a second key", func(t *testing.T) {
 		withUser(t, readings, func(u user) {
 			u.send(inSeconds, inSeconds)
-			printed := u.rejected("apply", u.edited("name: app", "name: renamed", inMillis, inOwn), "--yes")
+			printed := u.rejected("apply", u.edited("name: app", "name: renamed", "nyala-app", "nyala-renamed", inMillis, inOwn),
+				"--yes")
 			u.wantText(printed, "connector renamed would store records of table events twice")
 		})
 	})
@@ -115,7 +146,7 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 			u.send(`{"id":1,"other":2,"state":"new"}`)
 			second := "connectors: [{name: other, edition: 2, topics: [app], table: events, fields: {id: other}}]"
 			plan := u.nyala("apply", "--add", u.file(second), "--yes")
-			u.wantText(plan, "reads records again that table events already has from connector app")
+			u.wantText(plan, "reads records again that table events already has from connector app", "would store records of table events twice")
 			u.AwaitRowCount("n1", "events", 2)
 		})
 	})

@@ -106,12 +106,15 @@ func TestReplayLeavesARowThatIsWrittenAfterItsClaim(t *testing.T) {
 
 func TestReplayLeavesTheDecisionToVersionsAndCounters(t *testing.T) {
 	const counted = "{name: n, type: int8, nullable: true, merge: sum}"
-	t.Run("a version", func(t *testing.T) {
+	t.Run("a version, unless it is equal", func(t *testing.T) {
 		withUser(t, orders, func(u user) {
 			u.send(`{"id":2,"state":"paid","n":3,"x":0}`, `{"id":2,"state":"late","n":2}`)
+			u.send(`{"id":1,"state":"pending","n":5,"x":0}`, `{"id":1,"state":"cancelled","n":5}`)
+			u.FlushEvents()
+			u.send(`{"id":3,"state":"pending","n":5,"x":0}`, `{"id":3,"state":"cancelled","n":5}`)
 			u.apply("on_unknown_field: dead_letter", "on_unknown_field: ignore")
-			u.wantText(u.nyala("dead-letters", "replay"), "Replayed 1")
-			u.wantStates("2|paid")
+			u.wantText(u.nyala("dead-letters", "replay"), "Replayed 1", "Still rejected: 2")
+			u.wantStates("1|cancelled", "2|paid", "3|cancelled")
 		}, "type: int8, nullable: true", "type: int8", "[id]", "[id]\n    version_column: n",
 			"events}", "events, on_unknown_field: dead_letter}")
 	})

@@ -85,3 +85,38 @@ func TestOverflowAfterASeekIsVerified(t *testing.T) {
 		}
 	})
 }
+
+func (u user) awaitCommit(offset int64) {
+	u.AwaitThat("the group has a commit", func() bool {
+		commits, _ := u.KafkaAdmin().FetchOffsets(u.T.Context(), "nyala-app")
+		commit, _ := commits.Lookup("app", 0)
+		return commit.At == offset
+	})
+}
+
+func TestRenamedConnectorLosesNoBacklog(t *testing.T) {
+	withBacklog := func(t *testing.T, test func(u user)) {
+		withUser(t, orders, func(u user) {
+			u.send()
+			u.send(`{"id":1,"state":"new"}`)
+			u.awaitCommit(1)
+			u.PostRows("", `{"id":1,"state":"corrected"}`)
+			u.nyala("connector", "pause", "app")
+			u.send(`{"id":2,"state":"new"}`)
+			test(u)
+		}, "table: events}", "table: events, start_from: latest}")
+	}
+	t.Run("in the same group", func(t *testing.T) {
+		withBacklog(t, func(u user) {
+			u.wantText(u.apply("name: app", "name: renamed"), "continues at that one's checkpoints, and not at start_from: app:0:1")
+			u.send()
+			u.wantStates("1|corrected", "2|new")
+		})
+	})
+	t.Run("in another group", func(t *testing.T) {
+		withBacklog(t, func(u user) {
+			plan := u.nyala("apply", u.edited("name: app", "name: renamed", "nyala-app", "other"), "--dry-run")
+			u.wantText(plan, "skips records that connector app has not stored in table events", "start_from: [app:0:1]")
+		})
+	})
+}

@@ -22,7 +22,7 @@ type Tablets struct {
 	Replicas *replicas.Set
 }
 
-// Stored is a key of a claim, with what its tablet knows of it. The last three fields are those of store.Deletes.
+// Stored is a key of a claim, with what its tablet knows of it. The last four fields are as in store.Deletes.
 type Stored struct {
 	ingest.ClaimedKey
 	Tablet uint64
@@ -30,6 +30,7 @@ type Stored struct {
 	Written        int64
 	DeletedUntil   int64
 	LowestAdmitted batch.Version
+	LiveVersion    batch.Version
 }
 
 // Find looks up the keys of some claims. It omits those for which the table has no range.
@@ -72,6 +73,9 @@ func (t Tablets) findIn(ctx context.Context, tablet catalog.TabletID, at int64, 
 		list[i] = Stored{ClaimedKey: claimed[i], Tablet: uint64(tablet), DeletedUntil: until}
 		if deletes.Written != nil {
 			list[i].Written = deletes.Written[i]
+		}
+		if deletes.LiveVersions != nil {
+			list[i].LiveVersion = deletes.LiveVersions[i]
 		}
 		if deletes.Versions != nil {
 			list[i].LowestAdmitted = deletes.Versions[i]

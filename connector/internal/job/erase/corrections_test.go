@@ -50,7 +50,7 @@ func TestLoadSaysWhatItClearsAndWhatItDoesNotReach(t *testing.T) {
 		// A script gets no question, and a file whose rows only omit their nulls gets no warning.
 		remedytest.Nyala(c.Cluster, "load", "events", partial)
 		c.WantColumn("events", "site", "NULL", "north")
-		sparse := remedytest.File(t, "all.json", `{"id":3,"at":1000000000000,"v":1}`+"\n"+reading(4, 0, 1))
+		sparse := remedytest.File(t, "all.json", `{"id":3,"at":900000000000,"v":1}`+"\n"+reading(4, 0, 1))
 		if got := remedytest.Nyala(c.Cluster, "load", "events", sparse).String(); strings.Contains(got, "lacks") {
 			t.Errorf("got %s", got)
 		}

@@ -254,7 +254,7 @@ func TestReplayDoesNotBackdateARow(t *testing.T) {
 			c.Send(0, visit(1, -time.Minute, 1000), visit(1, time.Hour, 1))
 			wantAfterPass(c, "1")
 			c.Apply(clustertest.Adding(c.EditedTable("int8", "int64")))
-			_, err := c.ReplayOn("n1", replay.Request{})
+			_, err := c.ReplayOn("n1", replay.Request{Overwrite: true})
 			c.Must(err)
 			wantAfterPass(c, "1")
 			c.WantColumn("events", "n", "1000")

@@ -201,7 +201,8 @@ func (left leftLetters) remedies(view *catalog.Snapshot) (list []string) {
 			continue
 		}
 		list = append(list, fmt.Sprintf("Some dead letters of connector %[1]s have newer rows. If you know that they are the newest "+
-			"records of their keys, pass --overwrite. Otherwise, read them again in order with the later records: "+
+			"records of their keys, pass --overwrite. If the later records of their keys are in other partitions, delete these dead "+
+			"letters instead. Otherwise, read them again in order with the later records: "+
 			"nyala connector pause %[1]s && nyala connector seek %[1]s %[2]s && nyala connector resume %[1]s",
 			name, strings.Join(positions[name], " ")))
 	}

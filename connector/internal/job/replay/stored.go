@@ -62,8 +62,8 @@ func (r *Replay) findStoredRowsOf(ctx context.Context, table string, letters []*
 			l.revives = true
 		}
 
-		// A delete without a version removes a row of any version.
-		versionDecides := t.Schema.VersionColumn() >= 0 && k.Version != batch.NoVersion
+		// A delete without a version removes a row of any version, and between equal versions the later write wins.
+		versionDecides := t.Schema.VersionColumn() >= 0 && k.Version != batch.NoVersion && k.Version != k.LiveVersion
 		if !versionDecides && k.Op != batch.Insert && !merges[k.Claim] {
 			l.replaces = append(l.replaces, storedKey{idOf(k.Tablet, k.Key), k.Written})
 		}

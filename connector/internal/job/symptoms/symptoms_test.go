@@ -60,6 +60,11 @@ func readAgain(r *remedytest.Remedy) {
 
 var versioned = definition("{name: lsn, type: int64}", ", version_column: lsn", ", write: changes")
 
+// rebuild copies the table without repairing anything.
+func rebuild(c clustertest.OneNode) {
+	remedytest.Nyala(c.Cluster, "apply", "--rebuild", remedytest.Edited(c.Cluster, "buckets: 1", "buckets: 2"))
+}
+
 //nyala:quick
 func TestNoteOnIgnoredRecordsEndsOnlyWhenRecordsAreApplied(t *testing.T) {
 	clustertest.OnOneNode(t, versioned, func(t *testing.T, c clustertest.OneNode) {
@@ -71,6 +76,8 @@ func TestNoteOnIgnoredRecordsEndsOnlyWhenRecordsAreApplied(t *testing.T) {
 		}
 
 		c.Send(0, each(100, `{"id":%d,"lsn":7}`)...)
+		wantLasting(c, true, "100 of the last 100 rows from Kafka were ignored")
+		rebuild(c)
 		wantLasting(c, true, "100 of the last 100 rows from Kafka were ignored")
 		c.Send(0, each(100, `{"id":%d,"lsn":901}`)...)
 		wantEnded(c, "ignored")
@@ -137,6 +144,8 @@ func TestNoteOnMisreadTimesLastsWhileOneIsStored(t *testing.T) {
 	clustertest.OnOneNode(t, definition("{name: sent, type: timestamp}", "", ""), func(t *testing.T, c clustertest.OneNode) {
 		c.Send(0, `{"id":1,"sent":1795000001}`, `{"id":2,"sent":"1970-01-21T18:20:07Z"}`)
 		wantLasting(c, true, "column sent of events has received times in early 1970")
+		rebuild(c)
+		wantLasting(c, true, "column sent of events has received times in early 1970")
 
 		r := remedytest.FollowStatus(c.Cluster, "or set timestamp_unit or the column's unit in fields",
 			"write the rows again whose time is before 1970-03-01")
@@ -171,9 +180,11 @@ func TestNoteOnEmptyColumnsCountsAbsentFields(t *testing.T) {
 		}
 		c.Send(0, records[0])
 		wantLasting(c, true, "columns revenue, page of events had no value in any of the last 1000 records")
+		rebuild(c)
+		wantLasting(c, true, "columns revenue, page of events had no value")
 		c.Send(0, `{"id":1,"ulr":"/"}`)
 		c.AwaitStatusText(true, "column revenue of events had no value")
-		c.Apply(clustertest.Adding(strings.Replace(misspelt, "amout", "amount", 1)))
+		c.Apply(clustertest.Adding(strings.NewReplacer("amout", "amount", "buckets: 1", "buckets: 2").Replace(misspelt)))
 		wantEnded(c, "no value")
 	})
 }
