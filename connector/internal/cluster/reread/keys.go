@@ -153,16 +153,18 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 	if err != nil {
 		return nil, err
 	}
-	byTablet, err := router.KeysByTablet(ctx, r.Options.Table, now.claims)
+	replacing, err := c.Find(ctx, router, r.Options.Table, now.claims)
 	if err != nil {
 		return nil, err
 	}
-	newKeys := map[int][][]byte{} // by record; a key without a range is missing, and equals no stored one
-	for _, keys := range byTablet {
-		for _, k := range keys {
-			newKeys[now.records[k.Claim]] = append(newKeys[now.records[k.Claim]], k.Key)
-		}
+	newKeys := map[int][]Stored{} // by record; a key without a range is missing, and equals no stored one
+	for _, k := range replacing {
+		newKeys[now.records[k.Claim]] = append(newKeys[now.records[k.Claim]], k)
 	}
+
+	// After a rebuild, the time of a row does not say which settings wrote it. A record that has a row under its new
+	// key is then left alone, because reading it again adds none.
+	isRebuilt := r.Table.Rebuilt.At > former.Until
 
 	// A row that was written at another time belongs to another record, which other settings give that key.
 	slices.SortStableFunc(stored, func(a, b Stored) int { return a.Claim - b.Claim })
@@ -170,7 +172,9 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 		record := then.records[k.Claim]
 		written := catalog.Micros(k.Written)
 		hasRow := k.Op != batch.Delete && k.Written != 0 && written >= former.Since && written <= until
-		replacesIt := slices.ContainsFunc(newKeys[record], func(key []byte) bool { return bytes.Equal(key, k.Key) })
+		replacesIt := slices.ContainsFunc(newKeys[record], func(n Stored) bool {
+			return bytes.Equal(n.Key, k.Key) || (isRebuilt && n.Written != 0)
+		})
 		if claim := slices.Index(now.records, record); hasRow && !replacesIt && claim >= 0 {
 			return &Rejection{
 				Reason: fmt.Sprintf("connector %s would store records of table %s twice: offset %d of %s/%d has the row (%s), and now "+

@@ -88,6 +88,10 @@ func TestSeekAcceptsKeysThatWereWrittenAfterTheChange(t *testing.T) {
 		u.nyala(u.rewind()...)
 		u.nyala("connector", "resume", "app")
 		u.AwaitRowCount("n1", "events", 2)
+		u.nyala(u.rewind("--dry-run")...)
+
+		u.nyala("connector", "resume", "app")
+		u.nyala("apply", "--rebuild", u.edited("buckets: 4", "buckets: 2"))
 		u.nyala(u.rewind()...)
 	})
 }

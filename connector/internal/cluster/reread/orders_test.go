@@ -15,6 +15,7 @@ tables:
   - name: events
     columns: [{name: id, type: int64}, {name: state, type: string, nullable: true}, {name: n, type: int8, nullable: true}]
     primary_key: [id]
+    hash: {buckets: 4}
 connectors: [{name: app, edition: 2, topics: [app], table: events}]
 `
 
