@@ -274,7 +274,7 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 			have = api.Replica{Node: r.Node, State: api.ReplicaMissing, Reason: "not open yet"}
 		}
 		if have.State == api.ReplicaDamaged && len(t.Replicas) == 1 { // the reason starts with a repair that cannot succeed
-			_, damage, _ := strings.Cut(have.Reason, ": ") //nyala:allow prose it rewords the text
+			_, damage, _ := strings.Cut(have.Reason, ": ")
 			have.Reason = "no other replica can repair it: " + damage
 		}
 		if have.Leader {

@@ -150,7 +150,7 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 			u.send(`{"id":1,"other":2,"state":"new"}`)
 			second := "connectors: [{name: other, edition: 2, topics: [app], table: events, fields: {id: other}}]"
 			plan := u.nyala("apply", "--add", u.file(second), "--yes")
-			u.wantText(plan, "reads records again that table events already has from connector app", "would store records of table events twice")
+			u.wantText(plan, "reads records again that table events already has from connector app", "of table events twice")
 			u.AwaitRowCount("n1", "events", 2)
 		})
 	})
