@@ -84,18 +84,10 @@ func keySettings(k configs.Connector, rename func(string) string) map[string]str
 // columnSettings returns the settings that say which value a connector of a definition writes to a column.
 func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) map[string]string {
 	format, field := recordformat.Of(k.Format), fieldOf(k, c.Name)
-	source := "field " + field.Path
-	if i := slices.IndexFunc(k.Constants, func(o configs.Constant) bool { return o.Column == c.Name }); i >= 0 {
-		source = "constant " + k.Constants[i].Text
-	} else if added := addedColumns(k)[c.Name]; added != "" {
-		source = "add " + added
-	} else if format.Cells {
-		source = "row key"
-	}
 	hashed := slices.ContainsFunc(of.Connectors, func(o configs.Connector) bool {
 		return o.Table == k.Table && slices.Contains(o.HashColumns, c.Name)
 	})
-	settings := map[string]string{"the source": source, "the hashing": fmt.Sprint(hashed)}
+	settings := map[string]string{"the source": sourceOfColumn(k, c), "the hashing": fmt.Sprint(hashed)}
 	if format.Cells { // the type says how many bytes it takes
 		settings["the type"] = c.Type.String()
 	}
@@ -109,6 +101,20 @@ func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) 
 		settings["decimals"] = string(k.Decimals)
 	}
 	return settings
+}
+
+// sourceOfColumn says from which part of a record a connector fills a column.
+func sourceOfColumn(k configs.Connector, c *configs.Column) string {
+	if i := slices.IndexFunc(k.Constants, func(o configs.Constant) bool { return o.Column == c.Name }); i >= 0 {
+		return "constant " + k.Constants[i].Text
+	}
+	if added := addedColumns(k)[c.Name]; added != "" {
+		return "add " + added
+	}
+	if recordformat.Of(k.Format).Cells {
+		return "row key"
+	}
+	return "field " + fieldOf(k, c.Name).Path
 }
 
 func fieldOf(k configs.Connector, column string) configs.Field {

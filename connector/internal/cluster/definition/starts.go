@@ -25,6 +25,7 @@ const positionsShown = 8
 type start struct {
 	*Server
 	view      *catalog.Snapshot // with the tables' next names
+	next      *configs.Config
 	connector configs.Connector
 	before    configs.Connector // zero for a new one
 	reading   reread.Reading
@@ -42,7 +43,7 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 ) (warnings []string, no []configs.Rejection) {
 	unreachable := map[string]error{} // by Kafka cluster, so that each delays the plan only once
 	for _, k := range next.Connectors {
-		c := &start{Server: s, view: view, connector: k}
+		c := &start{Server: s, view: view, next: next, connector: k}
 		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			c.before = current.Connectors[i]
 		}
@@ -50,7 +51,7 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 		if moves || sameTopics(c.before, k) {
 			continue
 		}
-		c.prepare(next, w, rebuilt)
+		c.prepare(w, rebuilt)
 		if !c.hasNeighbours() && !c.hasOwnStart() {
 			continue
 		}
@@ -67,7 +68,7 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 }
 
 // prepare sets what the definition says of the reading.
-func (c *start) prepare(next *configs.Config, w catalog.Wanted, rebuilt string) {
+func (c *start) prepare(w catalog.Wanted, rebuilt string) {
 	k, r := c.connector, &c.reading
 	r.Connector, r.From = k.Name, map[offsets.Source]int64{}
 	if i := slices.IndexFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }); i >= 0 {
@@ -76,7 +77,7 @@ func (c *start) prepare(next *configs.Config, w catalog.Wanted, rebuilt string) 
 
 	// Of two new connectors, only the second is compared with the first, so that only one is rejected.
 	precedes := true
-	for _, other := range next.Connectors {
+	for _, other := range c.next.Connectors {
 		precedes = precedes && other.Name != k.Name
 		if _, exists := c.view.Connector(other.Name); other.Table == k.Table && (precedes || exists) {
 			r.Defined = append(r.Defined, other)
@@ -221,6 +222,9 @@ func (c *start) report(found reread.Outcome) {
 	if continues != "" && c.hasCheckpoints {
 		continues += ", and use a new name, because this one continues at its own checkpoints"
 	}
+	if found.Doubt != nil && slices.ContainsFunc(found.Earlier, c.takesKeyLike) {
+		found.Rejection = found.Doubt
+	}
 	if no := found.Rejection; no != nil {
 		c.rejections = append(c.rejections, reject([]string{"connectors", c.connector.Name}, no.Remedy+continues, "%s", no.Reason))
 		return
@@ -229,8 +233,8 @@ func (c *start) report(found reread.Outcome) {
 	if found.Unchecked != nil {
 		c.warnUnchecked(found.Unchecked)
 	}
-	if found.Doubt != "" {
-		c.warnings = append(c.warnings, found.Doubt)
+	if found.Doubt != nil {
+		c.warnings = append(c.warnings, found.Doubt.Reason)
 	}
 	if found.Skips != "" {
 		c.warn("skips records that connector %s has not stored in table %s%s", found.Skips, c.connector.Table, continues)
@@ -246,6 +250,20 @@ func (c *start) report(found reread.Outcome) {
 		continues)
 	settings, _ := control.ParseSettings(c.reading.Settings) // this node has just written them
 	c.warnings = append(c.warnings, c.Rereads.Warnings(c.view, c.reading.Table, settings)...)
+}
+
+// takesKeyLike reports whether another connector fills the primary key from the same parts of a record. Two keys
+// for one record are then a mistake, such as a corrected unit, and not two rows that the record describes.
+func (c *start) takesKeyLike(name string) bool {
+	i := slices.IndexFunc(c.next.Connectors, func(o configs.Connector) bool { return o.Name == name })
+	if i < 0 {
+		return false
+	}
+	table := c.next.TableOf(c.connector)
+	return !slices.ContainsFunc(table.PrimaryKey, func(key string) bool {
+		column := columnNamed(table, key)
+		return sourceOfColumn(c.connector, column) != sourceOfColumn(c.next.Connectors[i], column)
+	})
 }
 
 func (c *start) warnUnchecked(err error) {

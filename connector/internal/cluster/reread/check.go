@@ -62,8 +62,9 @@ type Outcome struct {
 	WithLetters []string
 
 	Rejection *Rejection
-	Doubt     string // a record that would get a second key, which may be intended
-	Unchecked error  // why the check is incomplete
+	// Doubt is a record that a connector which keeps running has stored under another key. That may be intended.
+	Doubt     *Rejection
+	Unchecked error // why the check is incomplete
 }
 
 // Rejection is why records must not be read again.
@@ -94,10 +95,7 @@ func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) 
 
 	// Two running connectors may take different rows from each record, such as a buyer's and a seller's.
 	if out.Rejection == nil && r.Schema != nil {
-		doubt, err := c.findSecondKey(ctx, r, beside)
-		if doubt != nil {
-			out.Doubt = doubt.Reason
-		}
+		out.Doubt, err = c.findSecondKey(ctx, r, beside)
 		out.Unchecked = cmp.Or(out.Unchecked, err)
 	}
 

@@ -145,6 +145,14 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 			u.wantText(printed, "connector renamed would store records of table events twice")
 		})
 	})
+	t.Run("also beside the former connector", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			_, former, _ := strings.Cut(readings, "connectors:")
+			corrected := "connectors:" + strings.Replace(former, "name: app", "name: corrected, "+inOwn, 1)
+			u.wantText(u.rejected("apply", "--add", u.file(corrected), "--yes"), "would store records of table events twice")
+		})
+	})
 	t.Run("two running connectors may have other keys", func(t *testing.T) {
 		withUser(t, orders, func(u user) {
 			u.send(`{"id":1,"other":2,"state":"new"}`)
