@@ -138,7 +138,8 @@ type Options struct {
 	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
 	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
 	// Predecessor, unless it is nil, returns the highest checkpoint that the table's other connectors have in a
-	// partition. A connector that has taken over the group of another one continues there.
+	// partition. A connector that has taken over the group of another one continues there, and otherwise ignores
+	// the commits of Nyala. Without this function, it takes those of its own cluster for its own.
 	Predecessor func(offsets.Source) (next int64, found bool)
 	// Checkpointing, unless it is nil, is called before checkpoints are raised. It can save what the connector has
 	// counted, because the records below them are not read again.

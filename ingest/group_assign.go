@@ -164,7 +164,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 		return c
-	case c.isNew && s.options.Run == 0:
+	case c.isNew && s.options.Run == 0 && s.options.Predecessor != nil:
 		c.ignoredCommit, c.committer = commit.Offset, made.cluster
 		c.commit.Offset = -1
 	case made.cluster.ID == "" && s.options.Life == 0:
