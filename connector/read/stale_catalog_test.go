@@ -79,6 +79,7 @@ func TestReadsSeeChangesThatTheirNodeMissed(t *testing.T) {
 func TestGetConfirmsTheCatalogInItsOneRoundTrip(t *testing.T) {
 	clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "a"))
+		time.Sleep(10 * time.Second) // the start of the connector adds entries too
 		for _, id := range c.IDs() {
 			fastest, applied := time.Hour, c.Nodes[id].Catalog.Applied()
 			for range 20 {
