@@ -208,9 +208,11 @@ func (c *Cluster) AwaitDecided(id string, records int64) api.Connector {
 	return api.Connector{}
 }
 
-// Calm reports whether a cluster is healthy apart from rejected records.
+// Calm reports whether a cluster is healthy apart from rejected records and rescued values, which tests send on
+// purpose.
 func Calm(s *api.Status) bool {
-	return !slices.ContainsFunc(s.Reasons, func(r string) bool { return !strings.Contains(r, "were rejected") })
+	isOther := func(r string) bool { return !strings.Contains(r, "were rejected") && !strings.Contains(r, "were rescued") }
+	return !slices.ContainsFunc(s.Reasons, isOther)
 }
 
 // AwaitRead waits until the checkpoint of a partition of the topic app reaches next.
