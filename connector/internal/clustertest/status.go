@@ -211,7 +211,9 @@ func (c *Cluster) AwaitDecided(id string, records int64) api.Connector {
 // Calm reports whether a cluster is healthy apart from rejected records and rescued values, which tests send on
 // purpose.
 func Calm(s *api.Status) bool {
-	isOther := func(r string) bool { return !strings.Contains(r, "were rejected") && !strings.Contains(r, "were rescued") }
+	isOther := func(r string) bool {
+		return !strings.Contains(r, "were rejected") && !strings.Contains(r, "were rescued")
+	}
 	return !slices.ContainsFunc(s.Reasons, isOther)
 }
 
