@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"nyala/internal/codes"
 	"nyala/store/batch"
 )
 
@@ -16,13 +17,15 @@ import (
 //	4  length n of the entry, little endian; 0: the end; 0xffffffff: an error follows
 //	n  an entry of kind Rows (package batch)
 //
-// An error is a 4-byte length followed by its text. A stream that stops without an end or an error
-// was truncated, and the reader returns ErrCut so that a partial result never looks complete.
+// An error is its text and then its code (package codes), each after a 4-byte length. Release 0.6.0
+// neither sends nor reads the code. A stream that stops without an end or an error was truncated, and
+// the reader returns ErrCut so that a partial result never looks complete.
 
 const (
 	frameEnd   = 0
 	frameError = 1<<32 - 1
 	frameMax   = 256 << 20
+	textMax    = 64 << 10 // of an error
 )
 
 // ErrCut means that a stream of rows ended before its end frame.
@@ -58,10 +61,13 @@ func (s *StreamWriter) End() error {
 
 // Fail ends the stream with an error that the reader will return.
 func (s *StreamWriter) Fail(cause error) error {
-	text := cause.Error()
 	out := binary.LittleEndian.AppendUint32(nil, frameError)
-	out = binary.LittleEndian.AppendUint32(out, uint32(len(text)))
-	_, err := s.w.Write(append(out, text...))
+	for _, text := range []string{cause.Error(), codes.Of(cause)} {
+		text = text[:min(len(text), textMax)]
+		out = binary.LittleEndian.AppendUint32(out, uint32(len(text)))
+		out = append(out, text...)
+	}
+	_, err := s.w.Write(out)
 	return err
 }
 
@@ -82,14 +88,7 @@ func (s *StreamReader) Next() (*batch.Batch, error) {
 	case n == frameEnd:
 		return nil, io.EOF
 	case n == frameError:
-		if n, err = s.length(); err != nil {
-			return nil, err
-		}
-		text := make([]byte, min(n, 64<<10))
-		if _, err := io.ReadFull(s.r, text); err != nil {
-			return nil, fmt.Errorf("query: %w: %w", ErrCut, err)
-		}
-		return nil, errors.New(string(text))
+		return nil, s.sendersError()
 	case n > frameMax:
 		return nil, fmt.Errorf("query: frame of %d bytes, want at most %d", n, frameMax)
 	}
@@ -102,6 +101,32 @@ func (s *StreamReader) Next() (*batch.Batch, error) {
 		return nil, err
 	}
 	return &p.Batch, nil
+}
+
+// sendersError reads the rest of an error frame. The code lets a node that passes the rows on tell its client
+// whether to try again.
+func (s *StreamReader) sendersError() error {
+	text, err := s.text()
+	if err != nil {
+		return err
+	}
+	code, err := s.text()
+	if err != nil || code == "" {
+		return errors.New(text)
+	}
+	return codes.Errorf(code, "%s", text)
+}
+
+func (s *StreamReader) text() (string, error) {
+	n, err := s.length()
+	if err != nil {
+		return "", err
+	}
+	text := make([]byte, min(n, textMax))
+	if _, err := io.ReadFull(s.r, text); err != nil {
+		return "", fmt.Errorf("query: %w: %w", ErrCut, err)
+	}
+	return string(text), nil
 }
 
 func (s *StreamReader) length() (uint32, error) {

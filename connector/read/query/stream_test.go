@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"testing"
+
+	"nyala/internal/codes"
 )
 
 func TestStreamRoundTrip(t *testing.T) {
@@ -49,5 +51,20 @@ func TestStreamError(t *testing.T) {
 	}
 	if _, err := NewStreamReader(&wire).Next(); err == nil || err.Error() != "disk on fire" {
 		t.Fatalf("got %v", err)
+	}
+}
+
+func TestStreamErrorKeepsItsCode(t *testing.T) {
+	var wire bytes.Buffer
+	if err := NewStreamWriter(&wire).Fail(codes.Errorf(codes.ColdUnavailable, "no bucket")); err != nil {
+		t.Fatal(err)
+	}
+	released := wire.Bytes()[:wire.Len()-4-len(codes.ColdUnavailable)] // as release 0.6.0 sends it
+
+	for want, frame := range map[string][]byte{codes.ColdUnavailable: wire.Bytes(), "": released} {
+		_, err := NewStreamReader(bytes.NewReader(frame)).Next()
+		if err == nil || err.Error() != "no bucket" || codes.Of(err) != want {
+			t.Errorf("got %v with the code %q, want %q", err, codes.Of(err), want)
+		}
 	}
 }
