@@ -91,18 +91,6 @@ type ClaimedKey struct {
 	Op      batch.Op
 }
 
-// KeysByTablet is like AllKeysByTablet, but omits the keys that the claims delete.
-func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
-	byTablet, err := w.AllKeysByTablet(ctx, table, claims)
-	for tablet, keys := range byTablet {
-		byTablet[tablet] = slices.DeleteFunc(keys, func(k ClaimedKey) bool { return k.Op == batch.Delete })
-		if len(byTablet[tablet]) == 0 {
-			delete(byTablet, tablet)
-		}
-	}
-	return byTablet, err
-}
-
 // AllKeysByTablet returns the keys that claims write or delete. It creates no range, and omits the keys that
 // have none.
 func (w *ClaimWriter) AllKeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {

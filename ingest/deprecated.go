@@ -1,8 +1,14 @@
 package ingest
 
-// Names of release 0.1.0 that were renamed or moved. See docs/internals/compatibility.md.
+// Released names that were renamed, moved or replaced. See docs/internals/compatibility.md.
 
-import "nyala/internal/codes"
+import (
+	"context"
+	"slices"
+
+	"nyala/internal/codes"
+	"nyala/store/batch"
+)
 
 // Decision is the former name of SettingsVersion.
 //
@@ -25,4 +31,18 @@ var ErrChanging = ErrSettingsChanging
 func BadRecordOffset(reason string) (offset int64, ok bool) {
 	code, offset := codes.OfReleasedPartition(reason)
 	return offset, code == codes.BadRecord
+}
+
+// KeysByTablet is like AllKeysByTablet, but omits the keys that the claims delete.
+//
+// Deprecated: use [ClaimWriter.AllKeysByTablet].
+func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
+	byTablet, err := w.AllKeysByTablet(ctx, table, claims)
+	for tablet, keys := range byTablet {
+		byTablet[tablet] = slices.DeleteFunc(keys, func(k ClaimedKey) bool { return k.Op == batch.Delete })
+		if len(byTablet[tablet]) == 0 {
+			delete(byTablet, tablet)
+		}
+	}
+	return byTablet, err
 }

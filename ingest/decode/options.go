@@ -181,11 +181,19 @@ func (o *Options) Dropped(path []string) bool {
 // Path returns the location of a column's value in the record, outermost name first. It is nil for
 // a column that is in Options.Add, is computed, or is not read.
 func (o *Options) Path(column int) []string {
+	if o.Paths == nil && slices.Contains(o.Counted, o.Schema.Columns[column].Name) {
+		return nil
+	}
+	return o.FieldPath(column)
+}
+
+// FieldPath is like Path, but also returns the field that a column counts.
+func (o *Options) FieldPath(column int) []string {
 	if o.Paths != nil {
 		return o.Paths[column]
 	}
 	name := o.Schema.Columns[column].Name
-	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue || slices.Contains(o.Counted, name) {
+	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue {
 		return nil
 	}
 	if o.Schema.Columns[column].IsComputed() && !o.CurrentNames {

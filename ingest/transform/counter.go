@@ -19,12 +19,11 @@ type counter struct {
 
 // newCounter returns nil if no column is counted. It adds the counted fields to the known ones of o.
 func newCounter(o *decode.Options, newFormat func(decode.Options) (decode.Format, error)) (_ *counter, err error) {
-	c, uncounted := &counter{}, *o
-	uncounted.Counted = nil
+	c := &counter{}
 	for _, name := range o.Counted {
-		if i := o.Schema.Position(name); i >= 0 && uncounted.Path(i) != nil {
+		if i := o.Schema.Position(name); i >= 0 && o.FieldPath(i) != nil {
 			c.columns = append(c.columns, i)
-			ignoreField(o, uncounted.Path(i))
+			ignoreField(o, o.FieldPath(i))
 		}
 	}
 	if c.columns == nil {

@@ -290,10 +290,8 @@ func namesOfLine(o *decode.Options) (names []string) {
 	if len(o.CSV.Names) > 0 || o.CSV.Header {
 		return o.CSV.Names
 	}
-	uncounted := *o
-	uncounted.Counted = nil // a counted column has its position too
 	for i := range o.Schema.Columns {
-		if name := strings.Join(uncounted.Path(i), "."); name != "" && !slices.Contains(names, name) {
+		if name := strings.Join(o.FieldPath(i), "."); name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -302,9 +300,7 @@ func namesOfLine(o *decode.Options) (names []string) {
 
 // sourceText describes where a connector gets a column's values from. It may contain the secret.
 func sourceText(s *ingest.Settings, column int) string {
-	uncounted := s.Options
-	uncounted.Counted = nil // a counted column has a field too
-	name, path := s.Schema.Columns[column].Name, uncounted.Path(column)
+	name, path := s.Schema.Columns[column].Name, s.FieldPath(column)
 	drops := slices.DeleteFunc(s.DroppedPaths(), func(drop []string) bool {
 		n := min(len(drop), len(path))
 		return n == 0 || !slices.EqualFunc(drop[:n], path[:n], strings.EqualFold)
