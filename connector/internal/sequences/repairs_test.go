@@ -19,7 +19,7 @@ import (
 	"nyala/connector/internal/remedytest"
 )
 
-var repairSeeds = flag.String("repairs.fixed", "4,8", "the seeds of TestFixedRepairs, such as 3,7-9")
+var repairSeeds = flag.String("repairs.fixed", "8,13", "the seeds of TestFixedRepairs, such as 3,7-9")
 
 // After each repair, the table has the rows that the user meant.
 func TestRepairs(t *testing.T) {
@@ -51,7 +51,7 @@ func TestFixedRepairs(t *testing.T) {
 			}
 		})
 	})
-	for _, advice := range []string{adviceSeek, adviceDelete, adviceContinue, adviceRepeat, adviceLetters} {
+	for _, advice := range []string{adviceSeek, adviceCompare, adviceDelete, adviceContinue, adviceRepeat, adviceLetters} {
 		if !followed[advice] {
 			t.Errorf("no seed follows %q", advice)
 		}
@@ -61,6 +61,7 @@ func TestFixedRepairs(t *testing.T) {
 // The words by which the operator recognizes advice.
 const (
 	adviceSeek     = "read them again in order with the later records: "
+	adviceCompare  = "Compare each dead letter with its row"
 	adviceDelete   = "first remove the rows that have the former keys"
 	adviceContinue = "To continue after the stored records, set "
 	adviceRepeat   = "direct writes, which old records can undo: repeat them later"
@@ -75,7 +76,8 @@ type operator struct {
 
 	connector, startFrom, unit string
 	width                      int
-	printed                    string // by the commands of the current step
+	printed                    string   // by the commands of the current step
+	sent                       [2][]int // by partition and offset: the record's number
 }
 
 func (o *operator) definition() string {
@@ -151,6 +153,9 @@ func (o *operator) act(step repairStep, number int) {
 		if o.sees(adviceSeek) {
 			o.runLine(o.after(adviceSeek, `[^\n]*`))
 		}
+		if o.sees(adviceCompare) {
+			o.overwriteOutdated(step.rows)
+		}
 	case "correct the unit and seek":
 		apply()
 		o.runLine(fmt.Sprintf("nyala connector pause %s && nyala connector seek %[1]s --to earliest && nyala connector resume %[1]s",
@@ -172,7 +177,23 @@ func (o *operator) write(writes []meantWrite) {
 			at := time.Unix(int64(w.second), 0).UTC().Format(time.RFC3339)
 			o.PostUntilAnswered("n1", "", fmt.Sprintf(`{"id":%d,"at":%q,"n":%d}`, w.id, at, w.n))
 		} else {
+			o.sent[w.id%2] = append(o.sent[w.id%2], w.n)
 			o.Send(int32(w.id%2), fmt.Sprintf(`{"id":%d,"at":%d,"n":%d}`, w.id, w.second, w.n))
+		}
+	}
+}
+
+// overwriteOutdated replays, one by one, the dead letters whose rows the user means and the table lacks.
+func (o *operator) overwriteOutdated(meant []string) {
+	stored, err := o.Table("n1", "events", "id", "at", "n")
+	check(err)
+	for partition, numbers := range o.sent {
+		for offset, n := range numbers {
+			isItsRow := func(row string) bool { return strings.HasSuffix(row, fmt.Sprint("|", n)) }
+			if slices.ContainsFunc(meant, isItsRow) && !slices.ContainsFunc(stored, isItsRow) {
+				o.insist("dead-letters", "replay", "--connector", o.connector, "--topic", "app", "--partition", fmt.Sprint(partition),
+					"--offset", fmt.Sprint(offset), "--overwrite")
+			}
 		}
 	}
 }

@@ -40,6 +40,46 @@ func TestReplayLeavesADeadLetterWhoseRowIsNewer(t *testing.T) {
 	})
 }
 
+// A seek would set order 1 back to pending.
+func TestReplayAdvisesNoSeekThatUndoesAnotherWrite(t *testing.T) {
+	for writer, cancel := range map[string]func(u user){
+		"direct writes": func(u user) { u.PostRows("", cancelled) },
+		"another topic": func(u user) {
+			u.ProduceTo("refunds", &kgo.Record{Value: []byte(cancelled)})
+			u.apply("topics: [app]", "topics: [app, refunds]")
+		},
+		"another connector": func(u user) {
+			u.ProduceTo("refunds", &kgo.Record{Value: []byte(cancelled)})
+			u.nyala("apply", "--add", u.file("connectors: [{name: refunds, edition: 2, topics: [refunds], table: events}]"), "--yes")
+		},
+		"another partition": func(u user) {
+			_, err := u.KafkaAdmin().CreatePartitions(u.T.Context(), 1, "app")
+			u.Must(err)
+			u.Send(1, cancelled)
+		},
+	} {
+		t.Run(writer, func(t *testing.T) {
+			withUser(t, orders, func(u user) {
+				var withoutKeys []*kgo.Record
+				for _, value := range []string{pending, `{"id":3,"state":"new","n":1}`, `{"id":3,"state":"paid","n":300}`} {
+					withoutKeys = append(withoutKeys, &kgo.Record{Value: []byte(value)})
+				}
+				u.ProduceTo("app", withoutKeys...)
+				u.send()
+				cancel(u)
+				u.AwaitRowCount("n1", "events", 2)
+				u.widen()
+
+				printed := u.nyala("dead-letters", "replay")
+				u.wantText(printed, "which may come from "+writer)
+				r := remedytest.Follow(u.Cluster, printed, "Compare each dead letter with its row. Only if it should replace the row")
+				r.Nyala("dead-letters", "replay", "--topic", "app", "--partition", "0", "--offset", "2", "--overwrite")
+				r.WantRows("events", "id,state", "1|cancelled", "3|paid")
+			})
+		})
+	}
+}
+
 func TestReplayFindsANewerRowInAFile(t *testing.T) {
 	withUser(t, orders, func(u user) {
 		u.send(pending, cancelled)

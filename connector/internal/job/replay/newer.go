@@ -3,18 +3,14 @@ package replay
 // Dead letters that would replace a newer row.
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/connector/catalog"
 	"nyala/ingest"
-	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -47,7 +43,7 @@ func (r *Replay) checkNewerRows(l *judgedLetter) {
 	l.Row = guarded(&l.Verdict, l.replaces[0].written+1)
 }
 
-// guarded returns a verdict's row as an entry that has UnlessWritten, so that whoever sends the claim passes
+// guarded returns a verdict's row as an entry that has UnlessWritten, so that the node that sends the claim passes
 // that time on. It does not change a claim of several rows, which could not be released after some tablets
 // have applied their part.
 func guarded(v *ingest.Verdict, since int64) []byte {
@@ -169,42 +165,4 @@ func (o origin) precedes(other origin) bool {
 		return o.offset < other.offset
 	}
 	return o.produced < other.produced
-}
-
-// leftLetters has the first dead letter of each partition that was left because of a newer row.
-type leftLetters map[offsets.Source]origin
-
-// leave returns the verdict on such a dead letter, and notes it for the remedy.
-func (r *Replay) leave(letter origin, table string) ingest.Verdict {
-	if first, ok := r.left[letter.source]; !ok || letter.offset < first.offset {
-		r.left[letter.source] = letter
-	}
-	return ingest.Verdict{Stage: "connector", Code: rowIsNewer,
-		Reason: fmt.Sprintf("%s: its row in table %s was written later, so the record could undo a newer one", rowIsNewer, table)}
-}
-
-// remedies returns, for each connector, how to get the rows that its records would have given in their order.
-func (left leftLetters) remedies(view *catalog.Snapshot) (list []string) {
-	positions := map[string][]string{}
-	byPartition := func(a, b origin) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.source.Partition, b.source.Partition))
-	}
-	for _, first := range slices.SortedFunc(maps.Values(left), byPartition) {
-		name := first.source.Connector
-		positions[name] = append(positions[name], fmt.Sprintf("--to %s:%d:%d", first.topic, first.source.Partition, first.offset))
-	}
-
-	for _, name := range slices.Sorted(maps.Keys(positions)) {
-		if k, ok := view.Connector(name); ok && view.SumOf(k.Table) != nil {
-			list = append(list, fmt.Sprintf("The sums of table %s lack the dead letters whose rows are newer. To add them, although their "+
-				"other values then replace newer ones, run: nyala dead-letters replay --connector %s --overwrite", k.Table, name))
-			continue
-		}
-		list = append(list, fmt.Sprintf("Some dead letters of connector %[1]s have newer rows. If you know that they are the newest "+
-			"records of their keys, pass --overwrite. If the later records of their keys are in other partitions, delete these dead "+
-			"letters instead. Otherwise, read them again in order with the later records: "+
-			"nyala connector pause %[1]s && nyala connector seek %[1]s %[2]s && nyala connector resume %[1]s",
-			name, strings.Join(positions[name], " ")))
-	}
-	return list
 }
