@@ -15,7 +15,7 @@ import (
 const FeatureSymptoms Feature = "the symptoms of tables"
 
 // Symptoms are the evidence for the notes of the status about a table. They contain no values of rows,
-// because whoever reads the status may have no right to read the table.
+// because a reader of the status may have no right to read the table.
 type Symptoms struct {
 	Shares []InputShare   `json:"shares,omitempty"`
 	Stored []StoredFlaw   `json:"stored,omitempty"`

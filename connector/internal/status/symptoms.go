@@ -72,7 +72,7 @@ func (s *Builder) noteIgnored(t *catalog.Table) {
 	}
 }
 
-// noteFlaw quotes no value, because whoever reads the status may have no right to read the table.
+// noteFlaw quotes no value, because a reader of the status may have no right to read the table.
 func (s *Builder) noteFlaw(t *catalog.Table, kind catalog.SymptomKind, c *schema.Column) {
 	subject := fmt.Sprintf("column %s of %s", c.Name, t.Name)
 	switch kind {

@@ -42,8 +42,8 @@ func (k *Keeper) searchLoop(ctx context.Context) {
 			}
 			began := time.Now()
 			searched, err := k.search(ctx, view, t)
-			if err != nil {
-				k.Logger.Debug("cannot search for flaws", "table", t.Name, "error", err)
+			if err != nil && ctx.Err() == nil {
+				k.Logger.Warn("cannot search for flaws; the table's notes stay as they are", "table", t.Name, "error", err)
 			}
 			if searched {
 				pausedUntil[t.ID] = time.Now().Add(pauseAfter(began, searchPauseMin))
