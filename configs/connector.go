@@ -203,8 +203,7 @@ func (c *connectorSettings) checkDeadLetterTopic() {
 	if topic == "" {
 		return
 	}
-	pattern, err := regexp.Compile(c.TopicsRegex)
-	if slices.Contains(c.Topics, topic) || c.TopicsRegex != "" && err == nil && pattern.MatchString(topic) {
+	if c.Reads(topic) {
 		c.Report(c.Node("dead_letter_topic").At, c.Object("dead_letter_topic"),
 			yamldoc.Problemf("the connector itself reads %q", topic).WithHint("dead letters would loop forever"))
 	}

@@ -3,6 +3,7 @@ package configs
 // A connector's settings: their fields, their keys in the file, their values, and the edition.
 
 import (
+	"regexp"
 	"slices"
 
 	"nyala/configs/internal/yamldoc"
@@ -45,6 +46,16 @@ type Connector struct {
 	DeadLetterTopic    string  // "" means none
 	Fields             []Field // columns whose path differs from their name; in file order
 	Add                []Add   // columns that are not filled from the record's value; in file order
+}
+
+// Reads reports whether a connector lists a topic, or has a pattern that matches it. An invalid pattern matches
+// nothing.
+func (k *Connector) Reads(topic string) bool {
+	if k.TopicsRegex == "" {
+		return slices.Contains(k.Topics, topic)
+	}
+	matches, _ := regexp.MatchString(k.TopicsRegex, topic)
+	return matches
 }
 
 // keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see

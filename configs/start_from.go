@@ -5,7 +5,6 @@ package configs
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"time"
 
 	"nyala/configs/internal/yamldoc"
@@ -105,11 +104,10 @@ func (c *connectorSettings) checkStartOffsets() {
 		return
 	}
 
-	pattern, err := regexp.Compile(c.TopicsRegex)
+	_, invalid := regexp.Compile(c.TopicsRegex) // which is reported already
 	listed := map[startoffsets.Position]bool{}
 	for _, p := range list {
-		matches := c.TopicsRegex != "" && (err != nil || pattern.MatchString(p.Topic))
-		if !matches && !slices.Contains(c.Topics, p.Topic) {
+		if invalid == nil && !c.Reads(p.Topic) {
 			report("the connector does not read topic %q", p.Topic)
 			return
 		}

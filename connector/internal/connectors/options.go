@@ -13,7 +13,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/position"
 	"nyala/ingest"
 	"nyala/ingest/decode"
@@ -199,7 +198,7 @@ func (s *Set) furthestOther(table string, own offsets.Source) (furthest int64, f
 // kafkaOf implements position.Record.KafkaOf.
 func (s *Set) kafkaOf(connector, topic string) *ingest.Kafka {
 	for _, k := range s.Definition.Connectors() {
-		if k.Name != connector || !definition.ReadsTopic(k, topic) {
+		if k.Name != connector || !k.Reads(topic) {
 			continue
 		}
 		if kafka, err := s.Kafka(k.Kafka); err == nil {

@@ -6,7 +6,6 @@ package definition
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -300,7 +299,7 @@ func purgeWarnings(current, next *configs.Config, view *catalog.Snapshot) (list 
 		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			before = current.Connectors[i]
 		}
-		added := func(topic string) bool { return ReadsTopic(k, topic) && !ReadsTopic(before, topic) }
+		added := func(topic string) bool { return k.Reads(topic) && !before.Reads(topic) }
 		if !slices.ContainsFunc(k.Topics, added) && (k.TopicsRegex == "" || k.TopicsRegex == before.TopicsRegex) {
 			continue
 		}
@@ -320,13 +319,4 @@ func purgeWarnings(current, next *configs.Config, view *catalog.Snapshot) (list 
 		}
 	}
 	return list
-}
-
-// ReadsTopic reports whether a connector lists a topic, or has a pattern that matches it.
-func ReadsTopic(k configs.Connector, topic string) bool {
-	if k.TopicsRegex == "" {
-		return slices.Contains(k.Topics, topic)
-	}
-	matches, _ := regexp.MatchString(k.TopicsRegex, topic) // the definition is valid
-	return matches
 }

@@ -27,7 +27,7 @@ func DeadLetterReader(connector string, defined []configs.Connector, view *catal
 	for next := 0; next < len(topics); next++ {
 		for _, k := range defined {
 			known, exists := view.Connector(k.Name)
-			reads := ReadsTopic(k, topics[next]) || exists && slices.Contains(known.Topics, topics[next])
+			reads := k.Reads(topics[next]) || exists && slices.Contains(known.Topics, topics[next])
 			if !reads || k.Kafka != of.Kafka || k.Name == of.Name {
 				continue
 			}
@@ -99,7 +99,7 @@ func checkEarlierDeadLetterTopics(current, next *configs.Config, view *catalog.S
 			continue
 		}
 		for _, of := range senders() {
-			begins := ReadsTopic(k, of.DeadLetterTopic) && !ReadsTopic(was, of.DeadLetterTopic)
+			begins := k.Reads(of.DeadLetterTopic) && !was.Reads(of.DeadLetterTopic)
 			if begins && of.Table == k.Table && of.Kafka == k.Kafka {
 				no = append(no, reject([]string{"connectors", k.Name}, replayHint,
 					"column %s is a sum, and could count records twice: connector %s reads topic %s, which has dead letters of "+

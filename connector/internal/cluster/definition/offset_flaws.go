@@ -75,7 +75,7 @@ func topicsRead(k configs.Connector, view *catalog.Snapshot) []catalog.KnownTopi
 	if !ok {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(known.Known), func(t catalog.KnownTopic) bool { return t.Deleted || !ReadsTopic(k, t.Name) })
+	return slices.DeleteFunc(slices.Clone(known.Known), func(t catalog.KnownTopic) bool { return t.Deleted || !k.Reads(t.Name) })
 }
 
 // offsetFeed is the connectors that may write the same rows of a table, and identify them or their

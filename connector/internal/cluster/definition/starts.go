@@ -60,7 +60,7 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 			unreachable[k.Kafka] = c.check(ctx)
 		}
 		if err := unreachable[k.Kafka]; err != nil {
-			c.warnUnchecked(err)
+			c.checkWithoutKafka(err)
 		}
 		warnings, no = append(warnings, c.warnings...), append(no, c.rejections...)
 	}
@@ -151,7 +151,7 @@ func (c *start) findOffsets(ctx context.Context) error {
 
 	starts := map[ingest.StartCause][]startoffsets.Position{}
 	for _, p := range c.reading.Logs.Partitions {
-		if ReadsTopic(c.before, p.Topic) {
+		if c.before.Reads(p.Topic) {
 			continue
 		}
 		if checkpoint, begun := c.System.Catalog.Checkpoint(p.Source); begun { // it has read the topic before
@@ -264,6 +264,29 @@ func (c *start) takesKeyLike(name string) bool {
 		column := columnNamed(table, key)
 		return sourceOfColumn(c.connector, column) != sourceOfColumn(c.next.Connectors[i], column)
 	})
+}
+
+// checkWithoutKafka presumes that the connector reads again what the table's other connectors have read from its new
+// topics.
+func (c *start) checkWithoutKafka(cause error) {
+	k := &c.connector
+	isNewTopic := func(topic string) bool { return k.Reads(topic) && !c.before.Reads(topic) }
+	for _, other := range c.view.ConnectorsOf(k.Table) {
+		if other.Name == k.Name || !slices.ContainsFunc(other.Topics, isNewTopic) || k.StartFrom.At == configs.StartLatest {
+			continue
+		}
+
+		// A connector that keeps running may take another row from each record.
+		stays := slices.ContainsFunc(c.reading.Defined, func(o configs.Connector) bool { return o.Name == other.Name })
+		if stays && !c.takesKeyLike(other.Name) {
+			continue
+		}
+		if no := c.Rereads.Presume(c.reading, other, cause); no != nil {
+			c.report(reread.Outcome{Rejection: no})
+			return
+		}
+	}
+	c.warnUnchecked(cause)
 }
 
 func (c *start) warnUnchecked(err error) {

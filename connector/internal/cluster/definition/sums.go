@@ -50,7 +50,7 @@ func otherReader(k configs.Connector, defined []configs.Connector, view *catalog
 	}
 	for _, topic := range slices.Concat(k.Topics, read) {
 		for _, other := range defined {
-			if other.Name != k.Name && other.Kafka == k.Kafka && ReadsTopic(k, topic) && ReadsTopic(other, topic) {
+			if other.Name != k.Name && other.Kafka == k.Kafka && k.Reads(topic) && other.Reads(topic) {
 				return other.Name, topic
 			}
 		}
@@ -60,7 +60,7 @@ func otherReader(k configs.Connector, defined []configs.Connector, view *catalog
 			continue
 		}
 		for _, topic := range other.Topics {
-			if ReadsTopic(k, topic) && !slices.Contains(read, topic) {
+			if k.Reads(topic) && !slices.Contains(read, topic) {
 				return other.Name, topic
 			}
 		}

@@ -81,7 +81,7 @@ type earlierRead struct {
 	mirrors bool   // it read them from another topic
 }
 
-// Check examines a reading. Without an answer from Kafka or the tablets, it rejects nothing.
+// Check examines a reading. Without an answer from Kafka or the tablets, it rejects only what [Checker.Presume] does.
 func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) (out Outcome) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

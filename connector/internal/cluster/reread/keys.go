@@ -4,6 +4,7 @@ package reread
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,27 +24,48 @@ const (
 	windowRecords = 50
 )
 
-// findSecondKey rejects a reading if a sampled record would be stored beside the row that it has.
+// findSecondKey rejects a reading if a sampled record would be stored beside the row that it has. If the sample
+// cannot be examined, the settings decide.
 func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierRead) (*Rejection, error) {
 	if !c.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
 		return nil, nil
 	}
-	reads = slices.DeleteFunc(reads, func(read earlierRead) bool { return len(c.earlierSettings(r, read)) == 0 })
-	for _, read := range reads[:min(len(reads), sampleReads)] {
-		spread, err := sample(ctx, r.Logs, read.Log)
+	examined := 0
+	for i, read := range reads {
+		earlier := c.earlierSettings(r, read.by, read.mirrors)
+		if len(earlier) == 0 {
+			continue
+		}
+
+		no, err := c.examine(ctx, r, read, earlier)
+		if err != nil {
+			for _, left := range reads[i:] {
+				no = cmp.Or(no, c.Presume(r, left.by, err))
+			}
+		}
+		examined++
+		if no != nil || err != nil || examined == sampleReads {
+			return no, err
+		}
+	}
+	return nil, nil
+}
+
+// examine compares the keys of a sample of one read under each of its earlier settings.
+func (c *Checker) examine(ctx context.Context, r Reading, read earlierRead, earlier []catalog.FormerSettings) (*Rejection, error) {
+	spread, err := sample(ctx, r.Logs, read.Log)
+	if err != nil {
+		return nil, err
+	}
+
+	// Settings that applied only briefly would be missed by a sample of the entire range.
+	for _, former := range earlier {
+		own, err := sample(ctx, r.Logs, read.partReadWith(former))
 		if err != nil {
 			return nil, err
 		}
-
-		// Settings that applied only briefly would be missed by a sample of the entire range.
-		for _, former := range c.earlierSettings(r, read) {
-			records, err := sample(ctx, r.Logs, read.partReadWith(former))
-			if err != nil {
-				return nil, err
-			}
-			if no, err := c.compareKeys(ctx, r, read, former, append(records, spread...)); no != nil || err != nil {
-				return no, err
-			}
+		if no, err := c.compareKeys(ctx, r, read, former, append(own, spread...)); no != nil || err != nil {
+			return no, err
 		}
 	}
 	return nil, nil
@@ -62,18 +84,24 @@ func (read earlierRead) partReadWith(former catalog.FormerSettings) ingest.Log {
 	return part
 }
 
-// earlierSettings lists the settings that may have given the records of an earlier read other keys.
-func (c *Checker) earlierSettings(r Reading, read earlierRead) []catalog.FormerSettings {
-	active := read.by.InForce()
+// earlierSettings lists the settings with which a connector may have given records other keys. With mirrors, it has
+// read them from another topic.
+func (c *Checker) earlierSettings(r Reading, by *catalog.Connector, mirrors bool) []catalog.FormerSettings {
+	active := by.InForce()
 	now := catalog.Micros(c.System.Now().UnixMicro())
 	last := catalog.FormerSettings{Settings: active.Settings, Schema: active.Schema, Until: now}
-	if n := len(read.by.Former); n > 0 {
-		last.Since = read.by.Former[n-1].Until
+	if n := len(by.Former); n > 0 {
+		last.Since = by.Former[n-1].Until
 	}
-	list := append(slices.Clone(read.by.Former), last)
+	list := append(slices.Clone(by.Former), last)
 
 	// The key may have the topic's name, which a mirror changes.
-	return slices.DeleteFunc(list, func(f catalog.FormerSettings) bool { return f.Settings == r.Settings && !read.mirrors })
+	return slices.DeleteFunc(list, func(f catalog.FormerSettings) bool { return f.Settings == r.Settings && !mirrors })
+}
+
+// schemaOf returns the columns that some former settings filled. A rebuild has replaced the schemas from before it.
+func (r *Reading) schemaOf(former catalog.FormerSettings) *schema.Schema {
+	return r.Table.SchemaAt(max(former.Schema, r.Table.Rebuilt.Schema))
 }
 
 // sample reads windows of records from the start of a range to its end.
@@ -136,14 +164,11 @@ func (c *Checker) settingsOf(t *catalog.Table, settings string, s *schema.Schema
 // compareKeys looks for a record whose former key has a row that the new settings would not replace.
 func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, former catalog.FormerSettings, records []ingest.DeadLetter,
 ) (*Rejection, error) {
-	now, err := c.decode(ctx, r, r.Settings, r.Schema, records, read.Topic)
+	then, err := c.decode(ctx, r, former.Settings, r.schemaOf(former), records, read.topic)
 	if err != nil {
 		return nil, err
 	}
-
-	// A rebuild has replaced the schemas, and has written all rows again.
-	columns, until := r.Table.SchemaAt(max(former.Schema, r.Table.Rebuilt.Schema)), max(former.Until, r.Table.Rebuilt.At)
-	then, err := c.decode(ctx, r, former.Settings, columns, records, read.topic)
+	now, err := c.decode(ctx, r, r.Settings, r.Schema, records, read.Topic)
 	if err != nil || len(then.claims) == 0 || len(now.claims) == 0 {
 		return nil, err
 	}
@@ -165,6 +190,7 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 	// After a rebuild, the time of a row does not say which settings wrote it. A record that has a row under its new
 	// key is then left alone, because reading it again adds none.
 	isRebuilt := r.Table.Rebuilt.At > former.Until
+	until := max(former.Until, r.Table.Rebuilt.At)
 
 	// A row that was written at another time belongs to another record, which other settings give that key.
 	slices.SortStableFunc(stored, func(a, b Stored) int { return a.Claim - b.Claim })

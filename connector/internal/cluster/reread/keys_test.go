@@ -1,10 +1,12 @@
 package reread_test
 
 import (
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/connector/internal/remedytest"
 )
@@ -161,6 +163,56 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 			u.wantText(plan, "reads records again that table events already has from connector app", "of table events twice")
 			u.AwaitRowCount("n1", "events", 2)
 		})
+	})
+}
+
+func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
+	rename := []string{"name: app", "name: renamed", "nyala-app", "nyala-renamed"}
+	t.Run("another unit is rejected", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			u.Wires["n1"].Set(true)
+			file := u.edited(append(rename, inMillis, inOwn)...)
+			printed := u.rejected("apply", file, "--yes")
+			u.wantText(printed, "other settings for the key column at")
+
+			r := remedytest.Follow(u.Cluster, printed, "run the command again when Kafka and the table can be read")
+			u.Wires["n1"].Set(false)
+			u.wantText(u.rejected("apply", file, "--yes"), "first remove the rows that have the former keys")
+			r.Nyala("delete", "events", "--where", "at < '1971-01-01'", "--yes")
+			r.Nyala("apply", file, "--yes")
+			r.WantRows("events", "position,at", rightReadings...)
+		})
+	})
+	t.Run("also if it was corrected earlier", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			u.apply(inMillis, inOwn)
+			u.Wires["n1"].Set(true)
+			u.wantText(u.rejected("apply", u.edited(rename...), "--yes"), "may store records of table events twice")
+		})
+	})
+	t.Run("a setting that keys do not depend on only warns", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds)
+			u.Wires["n1"].Set(true)
+			plan := u.apply(append(rename, "on_unknown_field: ignore", "on_unknown_field: dead_letter")...)
+			u.wantText(plan, "which could not be checked")
+		})
+	})
+}
+
+func TestSeekIsRejectedIfItsRecordsCannotBeFetched(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		u.send(inSeconds, inSeconds)
+		u.apply(inMillis, inOwn)
+		seek := u.rewind()
+		u.Broker.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			u.Broker.KeepControl()
+			return nil, io.EOF, true
+		})
+		u.wantText(u.rejected(seek...), "their keys could not be compared")
+		u.wantText(u.nyala(append(seek, "--force", "--dry-run")...), "may store records of table events twice")
 	})
 }
 

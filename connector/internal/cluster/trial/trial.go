@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"unicode/utf8"
 
@@ -76,13 +75,7 @@ func (all Kafkas) topicsWithRecords(ctx context.Context, k configs.Connector, t 
 	if err != nil {
 		return nil, err
 	}
-	pattern, err := regexp.Compile(k.TopicsRegex)
-	if err != nil {
-		return nil, err
-	}
-	listed, err := kafka.Topics(ctx, func(topic string) bool {
-		return slices.Contains(k.Topics, topic) || (k.TopicsRegex != "" && pattern.MatchString(topic))
-	})
+	listed, err := kafka.Topics(ctx, k.Reads)
 	if err != nil {
 		return nil, err
 	}

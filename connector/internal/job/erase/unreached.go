@@ -5,7 +5,6 @@ package erase
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -83,11 +82,10 @@ func (r *run) listTopics(view *catalog.Snapshot) {
 
 // topicsRead returns the topics that a definition of a connector lists, or matches among those that it has read.
 func topicsRead(k configs.Connector, known *catalog.Connector) []string {
-	pattern, err := regexp.Compile(k.TopicsRegex)
-	if k.TopicsRegex == "" || err != nil {
+	if k.TopicsRegex == "" {
 		return k.Topics
 	}
-	return slices.DeleteFunc(slices.Clone(known.Topics), func(topic string) bool { return !pattern.MatchString(topic) })
+	return slices.DeleteFunc(slices.Clone(known.Topics), func(topic string) bool { return !k.Reads(topic) })
 }
 
 // listCopies lists the copies outside the cluster.
