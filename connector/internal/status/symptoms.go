@@ -133,11 +133,14 @@ func (s *Builder) addSymptoms(m *mergedConnector, c *configs.Connector) {
 	m.filled = s.emptyColumns(m, t, c)
 
 	if f, isHigh := s.highShare(t, catalog.Symptom{Kind: catalog.SymptomMistyped, Connector: c.Name}); isHigh {
+		readAgain := "read the topic again with nyala connector seek"
+		if t.Schema.SumColumn() != nil {
+			readAgain = "read the topic into a new table, because a sum would count the other records twice"
+		}
 		m.symptoms = append(m.symptoms, Finding{Cause: Cause{CauseIgnored, c.Name}, Severity: api.SeverityOK,
 			Text: fmt.Sprintf("connector %s: its `where` has skipped %d of the last %d records that might match, because a JSON value had "+
 				"another type than the condition's constant, such as \"120\" instead of 120", c.Name, f.Count, f.Of),
-			Remedy: "add a column of the right type for that field, and test the column instead; then read the topic again " +
-				"with nyala connector seek"})
+			Remedy: "add a column of the right type for that field, and test the column instead; then " + readAgain})
 	}
 
 	// Queries cannot use a column that lacks most of its values, just as if most records were rejected.

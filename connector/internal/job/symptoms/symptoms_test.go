@@ -116,6 +116,20 @@ func TestRemedyForAFilterThatMeetsAnotherType(t *testing.T) {
 	})
 }
 
+func TestRemedyForAFilterOfASum(t *testing.T) {
+	counting := definition("{name: props, type: json, nullable: true}, {name: n, type: int64, nullable: true, merge: sum}", "",
+		`, write: merge, where: "props.amount > 100"`)
+	clustertest.OnOneNode(t, counting, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, each(20, `{"id":1,"n":1,"props":{"amount":"1%02d1"}}`)...)
+		c.Send(0, `{"id":1,"n":1,"props":{"amount":120}}`)
+
+		r := remedytest.FollowStatus(c.Cluster, "read the topic into a new table, because a sum would count the other records twice")
+		r.Nyala("apply", r.Edited("events", "corrected", "name: app", "name: corrected", "props.amount > 100", "amount > 100",
+			"    primary_key:", "      - {name: amount, type: int64, nullable: true, from: props.amount}\n    primary_key:"))
+		r.WantRows("corrected", "id,n", "1|21")
+	})
+}
+
 var rescuing = definition("{name: power, type: int64, nullable: true}, {name: rest, type: json, nullable: true}", "", ", rescue: rest")
 
 func TestMostValuesRescuedIsUnhealthyUntilTheyAreMoved(t *testing.T) {
