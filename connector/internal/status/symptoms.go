@@ -116,7 +116,9 @@ func (s *Builder) noteFutureTimes(t *catalog.Table, c *schema.Column) {
 		effect = "which later records may be unable to replace"
 		remedy = "find those rows with nyala scan " + rows + ", and correct them with nyala load --op update"
 	}
-	if !future.IsSet {
+	if future.IsSet || t.HasDefaultBounds {
+		remedy = "correct the producer's clock if it is still wrong; then " + remedy
+	} else {
 		remedy = "set future on the column, so that a wrong clock makes bad records; then " + remedy
 	}
 	s.noteOfTable(t, CauseWrongTimes, fmt.Sprintf("column %s of %s has a time in the future, after %s, %s", c.Name, t.Name, limit, effect),

@@ -112,10 +112,10 @@ func HasMisreadTime(c *batch.Column) bool {
 	return false
 }
 
-// WatchesFuture reports whether a column has a time that decides something, in a table that is too old to have
-// default bounds for it.
+// WatchesFuture reports whether a column has a time that decides something. Bounds do not make that needless,
+// because they are relative to the record's timestamp, which a producer's wrong clock may have set too.
 func WatchesFuture(t *catalog.Table, c *schema.Column) bool {
-	if t.HasDefaultBounds || c.Type.Kind != schema.Timestamp && c.Type.Kind != schema.Date {
+	if c.Type.Kind != schema.Timestamp && c.Type.Kind != schema.Date {
 		return false
 	}
 	ordersOthers := slices.ContainsFunc(t.Schema.Columns, func(other schema.Column) bool { return other.By == c.Name })

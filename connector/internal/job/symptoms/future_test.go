@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
@@ -46,6 +48,21 @@ func TestRemedyForAVersionInTheFuture(t *testing.T) {
 		r.Nyala("delete", "events", "--where", setFuture(r), "--purge")
 		c.Send(0, `{"id":1,"v":0,"at":`+unsetClock+`}`, inMillis(`{"id":1,"v":1,"at":%d}`))
 		r.WantRows("events", "id,v", "1|1", "2|2")
+		wantEnded(c, "in the future")
+	})
+}
+
+// The default bounds accept the record, because they are relative to its timestamp.
+func TestRemedyForAClockThatAlsoSetsKafkasTimestamp(t *testing.T) {
+	latest := definition("{name: at, type: timestamp}, {name: v, type: int64}", ", version_column: at", "")
+	clustertest.OnOneNode(t, latest, func(t *testing.T, c clustertest.OneNode) {
+		wrong := time.Now().AddDate(3, 0, 0)
+		c.ProduceTo("app", &kgo.Record{Timestamp: wrong, Value: fmt.Appendf(nil, `{"id":1,"v":0,"at":%d}`, wrong.UnixMilli())})
+
+		r := remedytest.FollowStatus(c.Cluster, "correct the producer's clock if it is still wrong")
+		r.Nyala("delete", "events", "--where", r.Value(`--where\s+"([^"]+)"`), "--purge")
+		c.Send(0, inMillis(`{"id":1,"v":1,"at":%d}`))
+		r.WantRows("events", "id,v", "1|1")
 		wantEnded(c, "in the future")
 	})
 }
