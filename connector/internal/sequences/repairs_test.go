@@ -51,7 +51,7 @@ func TestFixedRepairs(t *testing.T) {
 			}
 		})
 	})
-	for _, advice := range []string{adviceSeek, adviceCompare, adviceDelete, adviceContinue, adviceRepeat, adviceLetters} {
+	for _, advice := range []string{adviceCompare, adviceDelete, adviceContinue, adviceRepeat, adviceLetters} {
 		if !followed[advice] {
 			t.Errorf("no seed follows %q", advice)
 		}
@@ -60,8 +60,7 @@ func TestFixedRepairs(t *testing.T) {
 
 // The words by which the operator recognizes advice.
 const (
-	adviceSeek     = "read them again in order with the later records: "
-	adviceCompare  = "Compare each dead letter with its row"
+	adviceCompare  = "Compare each of them with its row"
 	adviceDelete   = "first remove the rows that have the former keys"
 	adviceContinue = "To continue after the stored records, set "
 	adviceRepeat   = "direct writes, which old records can undo: repeat them later"
@@ -150,9 +149,6 @@ func (o *operator) act(step repairStep, number int) {
 		o.width++
 		apply()
 		o.insist("dead-letters", "replay", "--connector", o.connector)
-		if o.sees(adviceSeek) {
-			o.runLine(o.after(adviceSeek, `[^\n]*`))
-		}
 		if o.sees(adviceCompare) {
 			o.overwriteOutdated(step.rows)
 		}

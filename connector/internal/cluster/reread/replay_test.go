@@ -25,59 +25,19 @@ func (u user) widen() { u.apply("type: int8", "type: int32") }
 //nyala:quick
 func TestReplayLeavesADeadLetterWhoseRowIsNewer(t *testing.T) {
 	withUser(t, orders, func(u user) {
-		// The last dead letter is the newest record of its key, but its row was written at the same moment.
-		u.send(pending, cancelled, `{"id":2,"state":"new","n":300}`, `{"id":3,"state":"new","n":1}`, `{"id":3,"state":"paid","n":300}`)
+		// The first dead letter is the newest record of its key, but its row was written at the same moment.
+		u.send(`{"id":3,"state":"new","n":1}`, `{"id":3,"state":"paid","n":300}`, pending, cancelled, `{"id":2,"state":"new","n":300}`)
 		r := remedytest.FollowStatus(u.Cluster, "the column's type or the connector's settings, then replay the dead letters")
 		r.Nyala("apply", r.Edited("type: int8", "type: int32"))
 		u.wantText(r.Nyala("dead-letters", "replay", "--dry-run").Stdout, "1 would become rows and 2 would not", "row_is_newer")
 		printed := r.Nyala("dead-letters", "replay")
 		r.WantRows("events", "id,state", "1|cancelled", "2|new", "3|new")
 
-		r = remedytest.Follow(u.Cluster, printed.String(), "Otherwise, read them again in order with the later records")
-		r.Run("nyala connector pause")
+		r = remedytest.Follow(u.Cluster, printed.String(), "Compare each of them with its row, and replay it alone")
+		r.Run("nyala dead-letters replay")
 		r.WantRows("events", "id,state", "1|cancelled", "2|new", "3|paid")
-		u.wantText(u.nyala("dead-letters", "replay", "--dry-run"), "Of 0 dead letters")
+		u.wantText(u.nyala("dead-letters", "replay", "--dry-run"), "Of 1 dead letter")
 	})
-}
-
-// A seek would set order 1 back to pending.
-func TestReplayAdvisesNoSeekThatUndoesAnotherWrite(t *testing.T) {
-	for writer, cancel := range map[string]func(u user){
-		"direct writes": func(u user) { u.PostRows("", cancelled) },
-		"another topic": func(u user) {
-			u.ProduceTo("refunds", &kgo.Record{Value: []byte(cancelled)})
-			u.apply("topics: [app]", "topics: [app, refunds]")
-		},
-		"another connector": func(u user) {
-			u.ProduceTo("refunds", &kgo.Record{Value: []byte(cancelled)})
-			u.nyala("apply", "--add", u.file("connectors: [{name: refunds, edition: 2, topics: [refunds], table: events}]"), "--yes")
-		},
-		"another partition": func(u user) {
-			_, err := u.KafkaAdmin().CreatePartitions(u.T.Context(), 1, "app")
-			u.Must(err)
-			u.Send(1, cancelled)
-		},
-	} {
-		t.Run(writer, func(t *testing.T) {
-			withUser(t, orders, func(u user) {
-				var withoutKeys []*kgo.Record
-				for _, value := range []string{pending, `{"id":3,"state":"new","n":1}`, `{"id":3,"state":"paid","n":300}`} {
-					withoutKeys = append(withoutKeys, &kgo.Record{Value: []byte(value)})
-				}
-				u.ProduceTo("app", withoutKeys...)
-				u.send()
-				cancel(u)
-				u.AwaitRowCount("n1", "events", 2)
-				u.widen()
-
-				printed := u.nyala("dead-letters", "replay")
-				u.wantText(printed, "which may come from "+writer)
-				r := remedytest.Follow(u.Cluster, printed, "Compare each dead letter with its row. Only if it should replace the row")
-				r.Nyala("dead-letters", "replay", "--topic", "app", "--partition", "0", "--offset", "2", "--overwrite")
-				r.WantRows("events", "id,state", "1|cancelled", "3|paid")
-			})
-		})
-	}
 }
 
 func TestReplayFindsANewerRowInAFile(t *testing.T) {

@@ -49,7 +49,7 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
 	err := r.asJob(ctx)
 	last := r.progress
-	last.Remedies = r.remedies()
+	last.Remedies = r.left.remedies(r.System.Catalog.Snapshot())
 	last.Sample = r.sample
 	last.Done = err == nil
 	if !last.Done {

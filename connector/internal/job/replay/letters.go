@@ -184,7 +184,6 @@ type origin struct {
 	topic    string
 	offset   int64
 	produced catalog.Micros
-	hasKey   bool // the record is known to have a key
 }
 
 // judgedLetter is a dead letter with its verdict, without its record.

@@ -5,6 +5,7 @@ package replay
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -22,8 +23,8 @@ const rowIsNewer = "row_is_newer"
 // has the tablet check again when it applies the row, which may be hours later.
 //
 // A row does not say which record wrote it, only when. So a dead letter is also left if an earlier record
-// was stored late, as in a backfill, or if a rebuild has copied the row since. Only a seek can then find the
-// right order. The replay's own writes are known, so several dead letters of one key are applied in turn.
+// was stored late, as in a backfill, or if a rebuild has copied the row since. Only the operator can then
+// decide. The replay's own writes are known, so several dead letters of one key are applied in turn.
 func (r *Replay) checkNewerRows(l *judgedLetter) {
 	if l.Row == nil || len(l.replaces) == 0 || r.request.Overwrite {
 		return
@@ -165,4 +166,36 @@ func (o origin) precedes(other origin) bool {
 		return o.offset < other.offset
 	}
 	return o.produced < other.produced
+}
+
+// leftLetters has, for each connector, the first dead letter that was left because of a newer row.
+type leftLetters map[string]origin
+
+// leave returns the verdict on such a dead letter, and notes it for the remedy.
+func (r *Replay) leave(letter origin, table string) ingest.Verdict {
+	if _, has := r.left[letter.source.Connector]; !has {
+		r.left[letter.source.Connector] = letter
+	}
+	return ingest.Verdict{Stage: "connector", Code: rowIsNewer,
+		Reason: fmt.Sprintf("%s: its row in table %s was written later, so the record could undo a newer one", rowIsNewer, table)}
+}
+
+// remedies says for each connector what to do with those dead letters.
+//
+// It advises no seek, although that would apply the records in their order. A seek also repeats all later records of
+// the partition. They can undo a put, a purge or a record of another partition, and a replay cannot rule that out.
+func (left leftLetters) remedies(view *catalog.Snapshot) (list []string) {
+	for _, name := range slices.Sorted(maps.Keys(left)) {
+		if k, ok := view.Connector(name); ok && view.SumOf(k.Table) != nil {
+			list = append(list, fmt.Sprintf("The sums of table %s lack the dead letters whose rows are newer. To add them, although their "+
+				"other values then replace newer ones, run: nyala dead-letters replay --connector %s --overwrite", k.Table, name))
+			continue
+		}
+		first := left[name]
+		list = append(list, fmt.Sprintf("Some dead letters of connector %[1]s have newer rows. Compare each of them with its row, and "+
+			"replay it alone if it should replace the row. For the first one, that would be: "+
+			"nyala dead-letters replay --connector %[1]s --topic %[2]s --partition %[3]d --offset %[4]d --overwrite",
+			name, first.topic, first.source.Partition, first.offset))
+	}
+	return list
 }

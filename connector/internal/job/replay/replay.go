@@ -224,7 +224,7 @@ func (r *Replay) judgeNext(ctx context.Context, letters *unclaimedLetters) (judg
 		}
 		r.progress.Letters++
 		letter := letters.letter()
-		l := &judgedLetter{origin: origin{topic: letter.Topic, produced: letters.producedAt(), hasKey: letter.Key != nil}}
+		l := &judgedLetter{origin: origin{topic: letter.Topic, produced: letters.producedAt()}}
 		l.source, l.offset = letters.position()
 		if l.Verdict, l.table, err = r.judge(ctx, l.source.Connector, letter); err != nil {
 			return judged, held, err
