@@ -32,13 +32,15 @@ type start struct {
 
 	hasRows        bool // the table exists
 	hasCheckpoints bool // the connector has read one of the topics before, so start_from does not apply
+	// rereadsWithOtherKey is set if it is behind what the table has, as after a rewind, and gets other settings for the key.
+	rereadsWithOtherKey bool
 
 	warnings   []string
 	rejections []configs.Rejection
 }
 
-// checkStarts checks each connector that is new or gets other topics. rebuilt names the table that the same
-// plan rebuilds, if any.
+// checkStarts checks each connector that is new, gets other topics, or gets other keys for records that it has yet
+// to read again. rebuilt names the table that the same plan rebuilds, if any.
 func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot, rebuilt string,
 ) (warnings []string, no []configs.Rejection) {
 	unreachable := map[string]error{} // by Kafka cluster, so that each delays the plan only once
@@ -48,11 +50,15 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 			c.before = current.Connectors[i]
 		}
 		moves := c.before.Name != "" && c.before.Kafka != k.Kafka // it then waits for a seek, which has the same check
-		if moves || sameTopics(c.before, k) {
+		if moves {
 			continue
 		}
 		c.prepare(w, rebuilt)
-		if !c.hasNeighbours() && !c.hasOwnStart() {
+		if known, exists := view.Connector(k.Name); exists && s.Rereads.ChangesKey(c.reading, known) {
+			c.rereadsWithOtherKey = len(c.yetToRepeat()) > 0
+		}
+		startsAnew := !sameTopics(c.before, k) && (c.hasNeighbours() || c.hasOwnStart())
+		if !startsAnew && !c.rereadsWithOtherKey {
 			continue
 		}
 
@@ -62,7 +68,10 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 		if err := unreachable[k.Kafka]; err != nil {
 			c.checkWithoutKafka(err)
 		}
-		warnings, no = append(warnings, c.warnings...), append(no, c.rejections...)
+		if startsAnew { // otherwise the seek or the plan that began to read again has given the warnings
+			warnings = append(warnings, c.warnings...)
+		}
+		no = append(no, c.rejections...)
 	}
 	return warnings, no
 }
@@ -128,7 +137,7 @@ func (c *start) check(ctx context.Context) error {
 		return err
 	}
 	c.checkListedOffsets()
-	if !c.hasNeighbours() {
+	if !c.hasNeighbours() && !c.rereadsWithOtherKey {
 		return nil
 	}
 
@@ -151,7 +160,7 @@ func (c *start) findOffsets(ctx context.Context) error {
 
 	starts := map[ingest.StartCause][]startoffsets.Position{}
 	for _, p := range c.reading.Logs.Partitions {
-		if c.before.Reads(p.Topic) {
+		if c.before.Reads(p.Topic) && !c.rereadsWithOtherKey {
 			continue
 		}
 		if checkpoint, begun := c.System.Catalog.Checkpoint(p.Source); begun { // it has read the topic before
@@ -264,29 +273,6 @@ func (c *start) takesKeyLike(name string) bool {
 		column := columnNamed(table, key)
 		return sourceOfColumn(c.connector, column) != sourceOfColumn(c.next.Connectors[i], column)
 	})
-}
-
-// checkWithoutKafka presumes that the connector reads again what the table's other connectors have read from its new
-// topics.
-func (c *start) checkWithoutKafka(cause error) {
-	k := &c.connector
-	isNewTopic := func(topic string) bool { return k.Reads(topic) && !c.before.Reads(topic) }
-	for _, other := range c.view.ConnectorsOf(k.Table) {
-		if other.Name == k.Name || !slices.ContainsFunc(other.Topics, isNewTopic) || k.StartFrom.At == configs.StartLatest {
-			continue
-		}
-
-		// A connector that keeps running may take another row from each record.
-		stays := slices.ContainsFunc(c.reading.Defined, func(o configs.Connector) bool { return o.Name == other.Name })
-		if stays && !c.takesKeyLike(other.Name) {
-			continue
-		}
-		if no := c.Rereads.Presume(c.reading, other, cause); no != nil {
-			c.report(reread.Outcome{Rejection: no})
-			return
-		}
-	}
-	c.warnUnchecked(cause)
 }
 
 func (c *start) warnUnchecked(err error) {

@@ -192,12 +192,15 @@ func (c *Checker) compareKeys(ctx context.Context, r Reading, read earlierRead, 
 	isRebuilt := r.Table.Rebuilt.At > former.Until
 	until := max(former.Until, r.Table.Rebuilt.At)
 
-	// A row that was written at another time belongs to another record, which other settings give that key.
+	// A row that was written at another time belongs to another record, which other settings give that key. But no
+	// record gets a key of another scale, so such a row has only been updated since.
+	_, isRescaled := c.changedKeyColumn(r, former)
 	slices.SortStableFunc(stored, func(a, b Stored) int { return a.Claim - b.Claim })
 	for _, k := range stored {
 		record := then.records[k.Claim]
 		written := catalog.Micros(k.Written)
-		hasRow := k.Op != batch.Delete && k.Written != 0 && written >= former.Since && written <= until
+		isItsOwn := written >= former.Since && (written <= until || isRescaled)
+		hasRow := k.Op != batch.Delete && k.Written != 0 && isItsOwn
 		replacesIt := slices.ContainsFunc(newKeys[record], func(n Stored) bool {
 			return bytes.Equal(n.Key, k.Key) || (isRebuilt && n.Written != 0)
 		})

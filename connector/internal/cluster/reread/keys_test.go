@@ -166,6 +166,42 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 	})
 }
 
+func TestUnitIsNotCorrectedAfterARewind(t *testing.T) {
+	t.Run("by a seek", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			u.nyala(u.rewind()...)
+			u.apply("on_unknown_field: ignore", "on_unknown_field: dead_letter")
+
+			file := u.edited(inMillis, inOwn)
+			r := remedytest.Follow(u.Cluster, u.rejected("apply", file, "--yes"), "first remove the rows that have the former keys")
+			r.Run("nyala delete", "events", "--where", "at < '1971-01-01'")
+			r.Nyala("apply", file, "--yes")
+			r.Nyala("connector", "resume", "app")
+			r.WantRows("events", "position,at", rightReadings...)
+		})
+	})
+	t.Run("by a rename while Kafka is down", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			u.Wires["n1"].Set(true)
+			u.apply("name: app", "name: renamed", "nyala-app", "nyala-renamed")
+			u.wantText(u.rejected("apply", u.edited(inMillis, inOwn), "--yes"), "may store records of table events twice")
+		})
+	})
+}
+
+func TestSeekRejectsASecondKeyWhoseRowWasUpdated(t *testing.T) {
+	withUser(t, readings, func(u user) {
+		u.send(inSeconds)
+		u.apply(inMillis, inOwn)
+		u.send()
+		u.PostRows("op=merge", `{"position":0,"at":"1970-01-11T22:58:04Z"}`, "status 200")
+		u.WantColumn("events", "position", "0")
+		u.wantText(u.rejected(u.rewind()...), "would store records of table events twice")
+	})
+}
+
 func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
 	rename := []string{"name: app", "name: renamed", "nyala-app", "nyala-renamed"}
 	t.Run("another unit is rejected", func(t *testing.T) {
@@ -190,6 +226,21 @@ func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
 			u.apply(inMillis, inOwn)
 			u.Wires["n1"].Set(true)
 			u.wantText(u.rejected("apply", u.edited(rename...), "--yes"), "may store records of table events twice")
+		})
+	})
+	t.Run("also for other rows of a record", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"a":[{"id":1}],"b":[{"id":2}]}`)
+			u.Wires["n1"].Set(true)
+			u.wantText(u.rejected("apply", u.edited(append(rename, "rows: a", "rows: b")...), "--yes"), "the key column id")
+		}, "table: events}", "table: events, rows: a}")
+	})
+	t.Run("a start after the stored records only warns", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds)
+			u.awaitCommit(1)
+			u.Wires["n1"].Set(true)
+			u.apply(append(rename, inMillis, inOwn, "start_from: earliest", "start_from: [app:0:1]")...)
 		})
 	})
 	t.Run("a setting that keys do not depend on only warns", func(t *testing.T) {
