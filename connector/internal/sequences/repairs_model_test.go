@@ -67,7 +67,7 @@ func drawRepairs(t *rapid.T) *repairs {
 			step.writes = append(step.writes, s.drawWrite(t, true))
 		case "widen and replay":
 			s.width++
-		case "correct the unit and seek", "correct the unit and rename":
+		case "correct the unit and seek", "correct the unit after a seek", "correct the unit and rename":
 			s.wrongUnit = false
 		}
 		if step.writes == nil {
@@ -89,7 +89,7 @@ func (s *repairs) actions() []string {
 		list = append(list, "widen and replay", "widen and replay")
 	}
 	if s.wrongUnit {
-		return append(list, "correct the unit and seek", "correct the unit and rename")
+		return append(list, "correct the unit and seek", "correct the unit after a seek", "correct the unit and rename")
 	}
 	return append(list, "put")
 }

@@ -156,6 +156,10 @@ func (o *operator) act(step repairStep, number int) {
 		apply()
 		o.runLine(fmt.Sprintf("nyala connector pause %s && nyala connector seek %[1]s --to earliest && nyala connector resume %[1]s",
 			o.connector))
+	case "correct the unit after a seek":
+		o.runLine(fmt.Sprintf("nyala connector pause %s && nyala connector seek %[1]s --to earliest", o.connector))
+		apply()
+		o.insist("connector", "resume", o.connector)
 	case "rename and continue":
 		apply("--dry-run")
 		if !o.sees(adviceLetters) && o.sees(adviceContinue) {

@@ -49,12 +49,19 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			c.before = current.Connectors[i]
 		}
+		if i := slices.IndexFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }); i >= 0 {
+			c.reading.Settings = w.Connectors[i].Settings
+		}
+
+		known, exists := view.Connector(k.Name)
+		hasOtherSettings := exists && known.InForce().Settings != c.reading.Settings
 		moves := c.before.Name != "" && c.before.Kafka != k.Kafka // it then waits for a seek, which has the same check
-		if moves {
+		if moves || (sameTopics(c.before, k) && !hasOtherSettings) {
 			continue
 		}
+
 		c.prepare(w, rebuilt)
-		if known, exists := view.Connector(k.Name); exists && s.Rereads.ChangesKey(c.reading, known) {
+		if hasOtherSettings && s.Rereads.ChangesKey(c.reading, known) {
 			c.rereadsWithOtherKey = len(c.yetToRepeat()) > 0
 		}
 		startsAnew := !sameTopics(c.before, k) && (c.hasNeighbours() || c.hasOwnStart())
@@ -76,13 +83,10 @@ func (s *Server) checkStarts(ctx context.Context, current, next *configs.Config,
 	return warnings, no
 }
 
-// prepare sets what the definition says of the reading.
+// prepare sets what else the definition says of the reading.
 func (c *start) prepare(w catalog.Wanted, rebuilt string) {
 	k, r := c.connector, &c.reading
 	r.Connector, r.From = k.Name, map[offsets.Source]int64{}
-	if i := slices.IndexFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }); i >= 0 {
-		r.Settings = w.Connectors[i].Settings
-	}
 
 	// Of two new connectors, only the second is compared with the first, so that only one is rejected.
 	precedes := true
