@@ -107,7 +107,8 @@ func TestRemedyForAFilterThatMeetsAnotherType(t *testing.T) {
 		c.Send(0, each(20, `{"id":%d,"props":{"amount":"120"}}`)...)
 		wantLasting(c, true, "its `where` has skipped 20 of the last 20 records that might match")
 
-		r := remedytest.FollowStatus(c.Cluster, "add a column of the right type for that field, and test the column instead")
+		r := remedytest.FollowStatus(c.Cluster, "add a column of the right type for that field, and test the column instead",
+			"read the topic again with nyala connector seek")
 		r.Nyala("apply", r.Edited("props.amount > 100", "amount > 100",
 			"    primary_key:", "      - {name: amount, type: int64, nullable: true, from: props.amount}\n    primary_key:"))
 		readAgain(r)
