@@ -54,8 +54,7 @@ func (c *start) lowestPosition(topic catalog.KnownTopic, partition int32) int64 
 func (c *start) checkWithoutKafka(cause error) {
 	for _, other := range c.yetToRepeat() {
 		// Another connector that keeps running may take another row from each record.
-		stays := slices.ContainsFunc(c.reading.Defined, func(o configs.Connector) bool { return o.Name == other.Name })
-		if stays && !c.takesKeyLike(other.Name) {
+		if c.reading.Defines(other.Name) && !c.takesKeyLike(other.Name) {
 			continue
 		}
 		if no := c.Rereads.Presume(c.reading, other, cause); no != nil {

@@ -103,7 +103,7 @@ func sameColumns(a, b *schema.Schema) bool {
 func hiddenBy(current *configs.Config, k configs.Connector, topics []string) string {
 	hidden := hiddenFields(k)
 	for _, o := range slices.Concat(current.Connectors, current.Creators) {
-		sameRecords := o.Name == k.Name || slices.ContainsFunc(topics, func(topic string) bool { return o.Reads(topic) })
+		sameRecords := o.Name == k.Name || slices.ContainsFunc(topics, o.Reads)
 		if sameRecords && slices.ContainsFunc(hiddenFields(o), func(path string) bool { return !slices.Contains(hidden, path) }) {
 			return o.Name
 		}

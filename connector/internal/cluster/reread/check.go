@@ -101,7 +101,7 @@ func (c *Checker) Check(ctx context.Context, view *catalog.Snapshot, r Reading) 
 
 	for _, k := range view.ConnectorsOf(r.Table.Name) {
 		name := k.Name
-		if name == r.Connector || r.defines(name) || len(out.Continue) == 0 {
+		if name == r.Connector || r.Defines(name) || len(out.Continue) == 0 {
 			continue
 		}
 		own := "connector = " + where.Quote(name)
@@ -140,7 +140,7 @@ func (c *Checker) readsOfSameTopics(view *catalog.Snapshot, r Reading, out *Outc
 			if k.Name != r.Connector {
 				out.addEarlier(k.Name)
 			}
-			if k.Name == r.Connector || !r.defines(k.Name) {
+			if k.Name == r.Connector || !r.Defines(k.Name) {
 				list = append(list, read)
 			} else if c.isNew(r, p) {
 				beside = append(beside, read)
@@ -152,14 +152,15 @@ func (c *Checker) readsOfSameTopics(view *catalog.Snapshot, r Reading, out *Outc
 		}
 		stored = max(stored, p.First)
 		out.Continue = append(out.Continue, startoffsets.Position{Topic: p.Topic, Partition: p.Source.Partition, Offset: stored})
-		if stored < from && !r.defines(furthest.Name) {
+		if stored < from && !r.Defines(furthest.Name) {
 			out.Skips = furthest.Name
 		}
 	}
 	return list, beside
 }
 
-func (r *Reading) defines(connector string) bool {
+// Defines reports whether a connector of the table will be running.
+func (r *Reading) Defines(connector string) bool {
 	return slices.ContainsFunc(r.Defined, func(k configs.Connector) bool { return k.Name == connector })
 }
 

@@ -4,7 +4,6 @@ package reread
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,16 +38,29 @@ func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierR
 
 		no, err := c.examine(ctx, r, read, earlier)
 		if err != nil {
-			for _, left := range reads[i:] {
-				no = cmp.Or(no, c.Presume(r, left.by, err))
-			}
+			return c.presumeAny(r, reads[i:], err), err
 		}
 		examined++
-		if no != nil || err != nil || examined == sampleReads {
-			return no, err
+		if no != nil || examined == sampleReads {
+			return no, nil
 		}
 	}
 	return nil, nil
+}
+
+// presumeAny calls Presume once for each connector of some reads, which may have thousands of partitions.
+func (c *Checker) presumeAny(r Reading, reads []earlierRead, cause error) *Rejection {
+	asked := map[string]bool{}
+	for _, read := range reads {
+		if asked[read.by.Name] {
+			continue
+		}
+		asked[read.by.Name] = true
+		if no := c.Presume(r, read.by, cause); no != nil {
+			return no
+		}
+	}
+	return nil
 }
 
 // examine compares the keys of a sample of one read under each of its earlier settings.
