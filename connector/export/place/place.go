@@ -60,6 +60,8 @@ type Options struct {
 	Env func(string) (string, bool) // like os.LookupEnv
 	// SharesNames allows several writers to create the same name, with the same content.
 	SharesNames bool
+	// Erases makes Walk and Sweep cover all that a bucket stores under a name, including its old versions.
+	Erases bool
 
 	HDFS    configs.HDFS // unset fields are taken from Env
 	Private bool         // only their owner may read new files in HDFS; for a directory, FS decides that

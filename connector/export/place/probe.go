@@ -28,7 +28,7 @@ func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
 				if o.Err != nil {
 					return o.Err
 				}
-				if o.StorageClass != "GLACIER" && o.StorageClass != "DEEP_ARCHIVE" {
+				if !isArchived(o) {
 					sizes[strings.TrimPrefix(o.Key, s.below(dir))] = o.Size
 				}
 			}
@@ -45,6 +45,10 @@ func Sizes(ctx context.Context, p Place, dir string) (map[string]int64, error) {
 		}
 	}
 	return sizes, err
+}
+
+func isArchived(o minio.ObjectInfo) bool {
+	return o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
 }
 
 // NeedsRestore reports whether a read has failed because the object is in such a storage class.

@@ -77,7 +77,13 @@ type Entry struct {
 	Name       string // relative to the directory of the Walk
 	Size       int64
 	Unfinished bool // it is an upload that has not been committed, and its size is unknown
+	Archived   bool // its storage class must be restored before it is read
+	Old        bool // it is a version of the name that is not the current one; see Options.Erases
 }
+
+// ErrVersionsHidden is wrapped by the error of a Walk in a versioned bucket whose versions cannot be listed.
+// Walk returns the other entries with it.
+var ErrVersionsHidden = errors.New("the bucket is versioned, and its old versions cannot be listed")
 
 // Walk lists the files below a directory. They must be at most depth directories further down.
 func Walk(ctx context.Context, p Place, dir string, depth int) (entries []Entry, err error) {
@@ -101,7 +107,7 @@ func (s *s3) walk(ctx context.Context, dir string) (entries []Entry, _ error) {
 			return nil, o.Err
 		}
 		if !strings.HasSuffix(o.Key, "/") { // S3 consoles create an object for each folder
-			entries = append(entries, Entry{Name: strings.TrimPrefix(o.Key, s.below(dir)), Size: o.Size})
+			entries = append(entries, Entry{Name: strings.TrimPrefix(o.Key, s.below(dir)), Size: o.Size, Archived: isArchived(o)})
 		}
 	}
 	if err := ctx.Err(); err != nil { // the iterator ends without an error
