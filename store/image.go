@@ -108,6 +108,9 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("store: object %q is not pinned", hash)
 }
 
+// Cold lists the pinned objects that are in cold storage.
+func (p *Pin) Cold() []ColdFile { return p.cold }
+
 // ReplacedBytes returns the size of the pinned files that the tablet no longer needs.
 func (p *Pin) ReplacedBytes() (bytes int64) {
 	d := p.source.owner

@@ -32,6 +32,14 @@ type Backup struct {
 	Time    time.Time     `json:"time"` // it has everything that was acknowledged before
 	Tables  []BackupTable `json:"tables"`
 	Bytes   int64         `json:"bytes"` // including the objects that it shares with other backups
+	// Lacks is set if the backup is incomplete. It has the tables that were damaged when it was taken.
+	Lacks []LackedTable `json:"lacks,omitempty"`
+}
+
+// LackedTable is a table that an incomplete backup lacks.
+type LackedTable struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
 }
 
 // BackupTable is a table of a backup or restore.

@@ -209,6 +209,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureColdRanges:      9,
 
 	FeatureSymptoms:        10,
+	FeatureLostRows:        10,
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,

@@ -19,11 +19,9 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/export/place"
 	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/vault"
 	"nyala/store"
-	"nyala/store/vfs"
 )
 
 func (p *program) backupCommand() *cobra.Command {
@@ -39,7 +37,9 @@ func (p *program) backupCreateCommand() *cobra.Command {
 destination lacks are uploaded, so an interrupted backup resumes when you run it again.
 
 The node writes the backup, with its own credentials. Its file must have the destination in
-node.destinations or in backups.`,
+node.destinations or in backups.
+
+If a table is damaged, the backup is stored without it. The command then names it, and fails.`,
 		Example: "  nyala backup create --to s3://vault/tracking\n  nyala backup create --to /mnt/backups",
 		Args:    arguments(),
 	}
@@ -112,7 +112,7 @@ func (p *program) withVault(c *cobra.Command, run func(context.Context, *vault.V
 				return usageError("%s has no settings for %s: omit --config to take them from the environment", name, d.To)
 			}
 		}
-		v, err := vault.Open(d, place.Options{FS: vfs.OS(), Env: p.env})
+		v, err := vault.Open(d, p.places())
 		if err != nil {
 			return err
 		}
@@ -128,7 +128,7 @@ func (p *program) withVault(c *cobra.Command, run func(context.Context, *vault.V
 
 func (p *program) backupListCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "list --from DIR", Short: "List the complete backups, without a cluster",
+		Use: "list --from DIR", Short: "List the backups, without a cluster",
 		Example: "  nyala backup list --from s3://vault/tracking",
 	}
 	asJSON := c.Flags().Bool("json", false, "print the backups as JSON")
@@ -144,6 +144,9 @@ func (p *program) backupListCommand() *cobra.Command {
 			for _, t := range b.Tables {
 				rows, names = rows+t.Rows, append(names, t.Name)
 			}
+			for _, t := range b.Lacks {
+				names = append(names, "INCOMPLETE: lacks "+t.Name)
+			}
 			all = append(all, b)
 			g.add(b.ID, b.Cluster, time.Since(b.Time).Round(time.Second), count(rows), size(b.Bytes), strings.Join(names, ", "))
 		}
@@ -156,9 +159,20 @@ func (p *program) backupListCommand() *cobra.Command {
 
 // verifiedBackup is an element of the output of nyala backup verify --json.
 type verifiedBackup struct {
-	ID     vault.ID `json:"id"`
-	Intact bool     `json:"intact"`
-	Errors []string `json:"errors,omitempty"`
+	ID     vault.ID          `json:"id"`
+	Intact bool              `json:"intact"`
+	Errors []string          `json:"errors,omitempty"`
+	Lacks  []api.LackedTable `json:"lacks,omitempty"`
+
+	lacksText string
+}
+
+func (b verifiedBackup) String() string {
+	lines := slices.Clone(b.Errors)
+	if b.Lacks != nil {
+		lines = append(lines, "incomplete: "+b.lacksText)
+	}
+	return string(b.ID) + ": " + cmp.Or(strings.Join(lines, "\n"+string(b.ID)+": "), "intact")
 }
 
 func (p *program) backupVerifyCommand() *cobra.Command {
@@ -166,6 +180,7 @@ func (p *program) backupVerifyCommand() *cobra.Command {
 		Use:   "verify --from DIR",
 		Short: "Check every hash of the backups, without a cluster",
 		Long: `Reads every object once, and names those that are damaged or missing. The exit status is then 3.
+It also names the tables that an incomplete backup lacks, and exits with 3 if that is the newest one.
 
 Backups share objects. Delete a damaged one, so that the next backup uploads it again.`,
 		Example: "  nyala backup verify --from s3://vault/tracking",
@@ -179,13 +194,13 @@ Backups share objects. Delete a damaged one, so that the next backup uploads it 
 		var all []verifiedBackup
 		checked := map[store.Object]error{}
 		for _, id := range ids {
-			damage, err := p.verifyBackup(ctx, v, id, checked)
+			b, err := p.verifyBackup(ctx, v, id, checked)
 			if err != nil {
 				return err
 			}
-			all = append(all, verifiedBackup{id, damage == nil, damage})
+			all = append(all, b)
 			if !*asJSON {
-				fmt.Fprintf(p.stdout, "%s: %s\n", id, cmp.Or(strings.Join(damage, "\n"+string(id)+": "), "intact"))
+				fmt.Fprintln(p.stdout, b)
 			}
 		}
 		if *asJSON {
@@ -196,17 +211,20 @@ Backups share objects. Delete a damaged one, so that the next backup uploads it 
 		if slices.ContainsFunc(all, func(b verifiedBackup) bool { return !b.Intact }) {
 			return &exitError{exitNotHealthy, errors.New("not all backups are intact: delete the damaged files, and take a new backup")}
 		}
+		if newest := all[len(all)-1]; newest.Lacks != nil {
+			return &exitError{exitNotHealthy, fmt.Errorf("backup %s is incomplete: see nyala status, and take a new backup", newest.ID)}
+		}
 		return nil
 	})
 }
 
 // verifyBackup describes a backup's damage. It adds to checked, and does not read those objects again.
-func (p *program) verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID, checked map[store.Object]error) ([]string, error) {
+func (p *program) verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID, checked map[store.Object]error) (verifiedBackup, error) {
 	m, err := v.Read(ctx, id)
 	if errors.Is(err, vault.ErrDamaged) {
-		return []string{err.Error()}, nil
+		return verifiedBackup{ID: id, Errors: []string{err.Error()}}, nil
 	} else if err != nil {
-		return nil, err
+		return verifiedBackup{}, err
 	}
 	fresh := slices.DeleteFunc(m.Objects(), func(o store.Object) bool { _, done := checked[o]; return done })
 	line := &progressLine{p: p}
@@ -219,7 +237,8 @@ func (p *program) verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID,
 	for _, o := range fresh {
 		checked[o] = bad[o]
 	}
-	return m.Damage(checked), err
+	damage := m.Damage(checked)
+	return verifiedBackup{ID: id, Intact: damage == nil, Errors: damage, Lacks: m.Describe().Lacks, lacksText: m.LacksText()}, err
 }
 
 func (p *page) backups(backups []api.BackupSchedule) {

@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"nyala/connector/export/place"
 	"nyala/internal/release"
+	"nyala/store/vfs"
 )
 
 // The command groups on the top-level help page.
@@ -54,6 +56,17 @@ type Tools struct {
 	// Dial, if set, connects the commands to a cluster that runs in the caller's process, as in tests.
 	// Signals are then left to the caller.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Shared, if set, replaces this machine's file system for the directories of backups and of cold storage,
+	// which such a cluster has in memory.
+	Shared vfs.FS
+}
+
+// places returns the options with which a command opens a destination itself.
+func (p *program) places() place.Options {
+	if p.tools.Shared != nil {
+		return place.Options{FS: p.tools.Shared, Env: p.env}
+	}
+	return place.Options{FS: vfs.OS(), Env: p.env}
 }
 
 // newRoot builds the command tree.

@@ -119,7 +119,11 @@ func run(c *clustertest.Cluster, stdin string, args []string) Result {
 		return conn, err
 	}
 
+	tools := command.Tools{Dial: dial}
+	if c.Shared != nil {
+		tools.Shared = c.Shared
+	}
 	var stdout, stderr strings.Builder
-	status := command.Main(args, strings.NewReader(stdin), &stdout, &stderr, env, command.Tools{Dial: dial})
+	status := command.Main(args, strings.NewReader(stdin), &stdout, &stderr, env, tools)
 	return Result{status, stdout.String(), stderr.String()}
 }

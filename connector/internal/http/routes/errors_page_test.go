@@ -132,6 +132,7 @@ var errorSections = []struct {
 		{"destination_not_allowed", "no", "The destination is not in `node.destinations`."},
 		{"export_not_found", "no", "The definition has no such export."},
 		{"export_failed", "later", "An export could not be written."},
+		{"backup_incomplete", "no", "The backup was stored, but lacks a damaged table."},
 		{"backup_unavailable", "later", "The backup could not be written or read."},
 		{"restore_rejected", "no", "The backup cannot be restored into this cluster. Nothing was restored."},
 		{"restore_not_found", "no", "No restore is running."},

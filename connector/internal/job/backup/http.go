@@ -39,7 +39,7 @@ func (s *Service) ServeCreate(w http.ResponseWriter, r *http.Request) error {
 			done, err = s.Create(ctx, to, p)
 			return err
 		}))
-		if err == nil {
+		if done.Backup != nil {
 			_ = s.noteDone(to, done) // the response has it as a warning
 			s.Runner.Retry(new(specOf(to)).ID())
 		}

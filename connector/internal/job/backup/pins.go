@@ -48,9 +48,10 @@ type pins struct {
 
 // pinned describes a pin on any node.
 type pinned struct {
-	Node   string      `json:"node"`
-	Image  store.Image `json:"image"`
-	Ledger []byte      `json:"ledger"`
+	Node   string           `json:"node"`
+	Image  store.Image      `json:"image"`
+	Ledger []byte           `json:"ledger"`
+	Cold   []store.ColdFile `json:"cold,omitempty"`
 }
 
 // set replaces a pin, or releases it for nil. It renews the other pins of the run.
@@ -139,7 +140,7 @@ func (s *Service) pinHere(ctx context.Context, key pinKey, generation uint64) (o
 		return out, err
 	}
 	s.pins.set(key, pin)
-	return pinned{s.System.Self.Node, pin.Image, pin.Ledger.AppendTo(nil)}, nil
+	return pinned{s.System.Self.Node, pin.Image, pin.Ledger.AppendTo(nil), pin.Cold()}, nil
 }
 
 func keyOf(r *http.Request) pinKey {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/vault"
+	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/store"
 )
@@ -31,10 +33,12 @@ type run struct {
 	name   string // distinguishes its pins
 	lease  *vault.Lease
 	asleep map[catalog.TabletID]catalog.SavedTablet // the sleeping tablets that the vault has
+
+	leftOut sync.Map // by catalog.TableID: the damage of each table that the backup lacks
 }
 
 // Create takes a backup. If the destination is scheduled, it then deletes the expired backups there.
-// A failure of that is a warning.
+// A failure of that is a warning. A backup that lacks a damaged table is stored, but is an error.
 func (s *Service) Create(ctx context.Context, to string, p *job.Progress) (done api.BackupEvent, _ error) {
 	v, err := Open(s.Host, to)
 	if err != nil {
@@ -69,7 +73,17 @@ func (s *Service) Create(ctx context.Context, to string, p *job.Progress) (done 
 	if err := b.expire(ctx, to, m); err != nil {
 		done.Warnings = []string{"expired backups were not deleted: " + err.Error()}
 	}
-	return done, nil
+	s.note(to, func(l *listing) { l.found(m) })
+	return done, incomplete(m)
+}
+
+// incomplete returns an error unless a backup has all tables.
+func incomplete(m *vault.Manifest) error {
+	if len(m.Lacks) == 0 {
+		return nil
+	}
+	return web.Errorf(http.StatusConflict, "backup_incomplete", "backup %s is incomplete: %s. It has all other tables. "+
+		"See nyala status for the damage, and take another backup when that is repaired", m.ID, m.LacksText())
 }
 
 func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
@@ -111,6 +125,7 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 		return nil, err
 	}
 	b.reached("backup.uploaded")
+	b.removeLeftOut(m)
 	return m, b.lease.Complete(ctx, m)
 }
 
@@ -149,10 +164,11 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 
 // readLast finds the sleeping tablets of the previous backup, which then need not even be opened.
 func (b *run) readLast(ctx context.Context, cluster catalog.Cluster) error {
-	last, err := b.newest(ctx, b.lease.Vault)
-	if err != nil || last == "" {
+	ids, err := b.ownIDs(ctx, b.lease.Vault)
+	if err != nil || len(ids) == 0 {
 		return err
 	}
+	last := ids[len(ids)-1]
 	wait.Sleep(ctx, last.Time().Add(time.Second).Sub(b.Clocks.Now())) // for a later id
 	m, err := b.lease.Read(ctx, last)
 	if err != nil || m.Cluster != cluster {
@@ -196,6 +212,9 @@ func (b *run) upload(ctx context.Context, p *part) error {
 	defer b.release(ctx, p.Node, p.ID)
 	key := pinKey{b.name, p.ID}
 	for _, o := range p.Image.Objects() {
+		if b.isLeftOut(p) {
+			return nil
+		}
 		n, err := b.lease.Add(ctx, o, func(ctx context.Context) (io.ReadCloser, error) {
 			if p.Node == b.System.Self.Node {
 				return b.pins.open(key, o.Hash)
@@ -206,6 +225,9 @@ func (b *run) upload(ctx context.Context, p *part) error {
 			b.damaged.Store(p.ID, true)
 		}
 		if err != nil {
+			if b.leaveOut(p, b.uploadDamage(ctx, p, o, err)) {
+				return nil
+			}
 			return fmt.Errorf("tablet %d on %s: %w", p.ID, p.Node, err)
 		}
 		b.Copied(n)

@@ -3,9 +3,11 @@ package backup
 // Service, which runs the scheduled backups.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,10 +43,21 @@ type Service struct {
 
 // listing is what this node has last seen at a scheduled destination.
 type listing struct {
-	last     vault.ID  // "" if there is none
+	newest   vault.ID  // "" if there is none
+	lacks    error     // why that one is incomplete, or nil
+	last     vault.ID  // the newest complete one, or ""
 	at       time.Time // by the monotonic clock
 	interval time.Time // the start of the schedule's interval then
 	expiry   error     // why the last backup did not delete the expired ones
+}
+
+// found records the newest backup.
+func (l *listing) found(m *vault.Manifest) {
+	l.newest = m.ID
+	l.lacks = incomplete(m)
+	if l.lacks == nil {
+		l.last = m.ID
+	}
 }
 
 // New returns a Service.
@@ -129,14 +142,15 @@ func (s *Service) step(ctx context.Context, b configs.Backup, p *job.Progress) e
 		return err
 	}
 	defer v.Close()
-	last, err := s.newest(ctx, v)
+	ids, err := s.ownIDs(ctx, v)
 	if err != nil {
 		return err
 	}
+	s.findComplete(ctx, v, b.To, ids)
 	interval := s.Clocks.Now().Truncate(b.Every)
-	seen := s.note(b.To, func(l *listing) { l.last, l.at, l.interval = last, time.Now(), interval })
-	if last != "" && !last.Time().Before(interval.Truncate(time.Second)) {
-		return seen.expiry
+	seen := s.note(b.To, func(l *listing) { l.at, l.interval = time.Now(), interval })
+	if seen.newest != "" && !seen.newest.Time().Before(interval.Truncate(time.Second)) {
+		return cmp.Or(seen.lacks, seen.expiry)
 	}
 	done, err := s.Create(ctx, b.To, p)
 	if err != nil {
@@ -145,23 +159,44 @@ func (s *Service) step(ctx context.Context, b configs.Backup, p *job.Progress) e
 	return s.noteDone(b.To, done)
 }
 
-// noteDone shows a complete backup in the status, and returns the error of its expiry. That stays
-// until the next backup.
+// findComplete notes the newest of a destination's backups, and the newest complete one. It reads
+// manifests only if those have changed.
+func (s *Service) findComplete(ctx context.Context, v *vault.Vault, to string, ids []vault.ID) {
+	seen := s.note(to, func(*listing) {})
+	if len(ids) > 0 && ids[len(ids)-1] == seen.newest && (seen.last == "" || slices.Contains(ids, seen.last)) {
+		return
+	}
+
+	var now listing
+	for _, id := range slices.Backward(ids) {
+		var lacks error
+		if m, err := v.Read(ctx, id); err == nil { // the next expiry reports an unreadable one
+			lacks = incomplete(m)
+		}
+		if now.newest == "" {
+			now.newest, now.lacks = id, lacks
+		}
+		if lacks == nil {
+			now.last = id
+			break
+		}
+	}
+	s.note(to, func(l *listing) { l.newest, l.lacks, l.last = now.newest, now.lacks, now.last })
+}
+
+// noteDone returns the error of a complete backup's expiry. That stays in the status until the next backup.
 func (s *Service) noteDone(to string, done api.BackupEvent) (err error) {
 	if done.Warnings != nil {
 		err = errors.New(done.Warnings[0])
 	}
-	s.note(to, func(l *listing) { l.last, l.expiry = vault.ID(done.Backup.ID), err })
+	s.note(to, func(l *listing) { l.expiry = err })
 	return err
 }
 
-// newest returns this cluster's newest backup, or "".
-func (s *Service) newest(ctx context.Context, v *vault.Vault) (last vault.ID, _ error) {
+// ownIDs lists this cluster's backups, oldest first.
+func (s *Service) ownIDs(ctx context.Context, v *vault.Vault) ([]vault.ID, error) {
 	ids, err := v.IDs(ctx)
-	for _, id := range ids {
-		if id.Of(s.System.Catalog.Snapshot().Cluster) && id.Time().Sub(s.Clocks.Now()) < futureMax {
-			last = id
-		}
-	}
-	return last, err
+	return slices.DeleteFunc(ids, func(id vault.ID) bool {
+		return !id.Of(s.System.Catalog.Snapshot().Cluster) || id.Time().Sub(s.Clocks.Now()) >= futureMax
+	}), err
 }

@@ -44,7 +44,7 @@ type snapshot struct {
 	tablets    []*part
 }
 
-// part is one tablet of a snapshot. Its Node is "" if the vault has it already.
+// part is one tablet of a snapshot. Its Node is "" if the vault has it already, or if its table is left out.
 type part struct {
 	*catalog.Tablet
 	pinned
@@ -97,8 +97,12 @@ func (b *run) trySnapshot(ctx context.Context) (*snapshot, error) {
 	b.reached("backup.listed")
 	for _, parts := range phases(c.view) {
 		err := each(ctx, parts, pinsAtOnce, func(ctx context.Context, p *part) (err error) {
-			if !b.reuse(p) {
-				p.pinned, err = b.pin(ctx, c.view, p.Tablet)
+			if b.reuse(p) || b.isLeftOut(p) {
+				return nil
+			}
+			p.pinned, err = b.pin(ctx, c.view, p.Tablet)
+			if err != nil && b.leaveOut(p, b.pinDamage(p)) {
+				return nil
 			}
 			return err
 		})

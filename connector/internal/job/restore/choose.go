@@ -12,8 +12,9 @@ import (
 	"nyala/connector/internal/job/vault"
 )
 
-// choose returns the backup that a request means.
-func choose(ctx context.Context, v *vault.Vault, q api.RestoreRequest, view *catalog.Snapshot) (vault.ID, error) {
+// choose returns the backup that a request means. It warns if a newer one lacks the requested table.
+func (p *plan) choose(ctx context.Context, v *vault.Vault, view *catalog.Snapshot) (vault.ID, error) {
+	q := p.request
 	if q.Backup != "" {
 		return vault.ID(q.Backup), nil
 	}
@@ -27,7 +28,16 @@ func choose(ctx context.Context, v *vault.Vault, q api.RestoreRequest, view *cat
 	if len(all)+len(unread) == 0 {
 		return "", rejected("the node finds no complete backup in %s", v.URI(""))
 	}
-	return newestOf(all, unread, q, view)
+	chosen, err := newestOf(all, unread, q, view)
+	if err != nil {
+		return "", err
+	}
+	newest := all[len(all)-1]
+	if newest.ID != chosen && len(newest.Lacks) > 0 {
+		p.warn("backup %s is the last one with table %s. The newest backup, %s, is incomplete: %s", chosen, q.Table, newest.ID,
+			newest.LacksText())
+	}
+	return chosen, nil
 }
 
 // newestOf returns the newest backup, or the newest that has the requested table. It does not guess

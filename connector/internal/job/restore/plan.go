@@ -42,6 +42,9 @@ func (p *plan) narrow(view *catalog.Snapshot) error {
 	}
 	name := p.request.Table
 	found := findTable(p.Manifest, name, view)
+	if err := p.checkComplete(found); err != nil {
+		return err
+	}
 	if len(has) == 0 {
 		return rejected("backup %s has no tables: see nyala backup list, and pass --backup ID", p.ID)
 	} else if name == "" {
@@ -50,6 +53,7 @@ func (p *plan) narrow(view *catalog.Snapshot) error {
 		return rejected("backup %s has no table %q, but %s: nyala backup list shows the others", p.ID, name, strings.Join(has, ", "))
 	}
 	only := found.Name
+	p.Lacks = nil
 	if now, ok := view.Table(name); ok && view.Cluster.ID == p.Cluster.ID && !succeeds(now, found) {
 		p.warn("backup %s has an earlier table named %s, not the present one", p.ID, name)
 	} else if only != name {
@@ -60,6 +64,25 @@ func (p *plan) narrow(view *catalog.Snapshot) error {
 	p.Tablets = slices.DeleteFunc(p.Tablets, func(tablet catalog.SavedTablet) bool {
 		return !slices.ContainsFunc(p.Tables, func(t catalog.Table) bool { return t.ID == tablet.Table })
 	})
+	return nil
+}
+
+// checkComplete keeps an incomplete backup from passing for a complete one. found is the requested table,
+// or nil.
+func (p *plan) checkComplete(found *catalog.Table) error {
+	switch {
+	case len(p.Lacks) == 0, found != nil:
+		return nil
+	case p.request.Table != "":
+		return rejected("backup %s has no table %q, and is incomplete: %s", p.ID, p.request.Table, p.LacksText())
+	case p.request.Backup == "":
+		return rejected("the newest backup is incomplete: %s. To restore its other tables, run nyala restore --from %s --backup %s",
+			p.LacksText(), p.request.From, p.ID)
+	}
+	for _, t := range p.Lacks {
+		p.warn("table %s is not restored, because backup %s lacks it: %s. To restore it from an older backup, if there is one, "+
+			"run nyala restore --from %s --table %[1]s", t.Name, p.ID, t.Damage, p.request.From)
+	}
 	return nil
 }
 

@@ -89,11 +89,11 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if err != nil {
 		return nil, err
 	}
-	id, err := choose(ctx, v, q, view)
+	p := &plan{request: q, names: map[string]string{}}
+	id, err := p.choose(ctx, v, view)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{request: q, names: map[string]string{}}
 	if p.Manifest, err = v.Read(ctx, id); err == nil {
 		p.definition, err = configs.ParseStoredDefinition(p.Definition)
 	}

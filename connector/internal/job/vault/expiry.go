@@ -15,6 +15,9 @@ import (
 // A cluster expires its own backups. It also expires those of a cluster that it has replaced: it was
 // restored from that one, which has since missed its own schedule for as long as it kept backups.
 // The newest backup of each cluster stays. Names decide nothing, because test copies share them.
+//
+// An incomplete backup does not replace the last one with the table that it lacks. That one stays for as
+// long as the incomplete one does.
 type Expiry struct {
 	To           string        // the destination
 	Keep         time.Duration // 0 expires nothing
@@ -26,12 +29,19 @@ type Expiry struct {
 
 // Select returns the expired backups. all is as from Vault.Summaries.
 func (e Expiry) Select(all []*Manifest) (expired []ID) {
-	keeps := map[string]time.Duration{} // by cluster, once its newest backup was passed
+	keeps := map[string]time.Duration{}  // by cluster, once its newest backup was passed
+	lacked := map[string][]LackedTable{} // by cluster: what the backups that stay lack, until an older one has it
 	for _, m := range slices.Backward(all) {
 		keep, hasNewer := keeps[m.Cluster.ID]
+		standsIn := slices.ContainsFunc(lacked[m.Cluster.ID], m.has)
+		lacked[m.Cluster.ID] = slices.DeleteFunc(lacked[m.Cluster.ID], m.has)
+		isOld := hasNewer && keep > 0 && e.isOlder(m, keep)
 		if !hasNewer {
 			keeps[m.Cluster.ID] = e.keepOf(m)
-		} else if keep > 0 && m.ID != e.InUse && e.isOlder(m, keep) {
+		}
+		if !isOld {
+			lacked[m.Cluster.ID] = append(lacked[m.Cluster.ID], m.Lacks...)
+		} else if m.ID != e.InUse && !standsIn {
 			expired = append(expired, m.ID)
 		}
 	}

@@ -18,6 +18,16 @@ func TestExpirySelects(t *testing.T) {
 		return &Manifest{ID: NewID(cluster, time.UnixMicro(int64(day(dated)))), Cluster: cluster, At: day(stamped),
 			Definition: "backups: [{to: /vault, every: 1d, keep: 20d}]"}
 	}
+	with := func(day int) *Manifest {
+		m := of(own, day, day)
+		m.Tables = []catalog.Table{{ID: 7}}
+		return m
+	}
+	without := func(day int) *Manifest {
+		m := with(day)
+		m.LeaveOut(&catalog.Table{ID: 7}, "it is damaged")
+		return m
+	}
 	for name, c := range map[string]struct {
 		all       []*Manifest // the last one is new
 		retention int
@@ -25,6 +35,9 @@ func TestExpirySelects(t *testing.T) {
 		want      []int
 	}{
 		"by age":                 {[]*Manifest{of(own, 1, 1), of(own, 5, 5), of(own, 15, 15)}, 15, nil, []int{0}},
+		"a damaged table":        {[]*Manifest{with(1), with(2), without(3), without(30)}, 30, nil, []int{2, 0}},
+		"it was dropped since":   {[]*Manifest{with(1), with(2), without(25), of(own, 30, 30)}, 30, nil, []int{0}},
+		"long ago":               {[]*Manifest{with(1), without(2), of(own, 30, 30)}, 30, nil, []int{1, 0}},
 		"a clock jumps":          {[]*Manifest{of(own, 1, 1), of(own, 400, 2)}, 2, nil, nil},
 		"timestamps follow it":   {[]*Manifest{of(own, 1, 1), of(own, 400, 400)}, 2, nil, nil},
 		"dated in the past":      {[]*Manifest{of(own, -400, 1), of(own, 2, 2)}, 2, nil, nil},
@@ -45,7 +58,7 @@ func TestExpirySelects(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
 		e.InUse = c.all[0].ID
-		if got := e.Select(c.all); got != nil {
+		if got := e.Select(c.all); !slices.Equal(got, want[:max(len(want)-1, 0)]) {
 			t.Errorf("%s: got %v during a restore of the oldest", name, got)
 		}
 	}

@@ -62,6 +62,8 @@ type Manifest struct {
 	At         catalog.Micros  `json:"at"`         // the catalog's clock before the backup's snapshot
 	Definition string          `json:"definition"` // as from configs.Config.StoredDefinition
 	catalog.SavedState
+	// Lacks is set in an incomplete backup, from data format 10 on. Earlier releases reject such a backup.
+	Lacks []LackedTable `json:"lacks,omitempty"`
 }
 
 // Taken returns when the backup was taken, by the earlier of its two clocks.
@@ -100,6 +102,9 @@ func (m *Manifest) Describe() api.Backup {
 		if !t.IsSystem() {
 			out.Tables = append(out.Tables, sum)
 		}
+	}
+	for _, t := range m.Lacks {
+		out.Lacks = append(out.Lacks, api.LackedTable{Name: t.Name, Reason: t.Damage})
 	}
 	return out
 }

@@ -54,12 +54,23 @@ func (v *Vault) objectSizes(ctx context.Context) (map[string]int64, error) {
 // Add writes an object unless the vault can reuse it, and returns the bytes written. It rejects
 // damaged content, which all later backups would share.
 func (l *Lease) Add(ctx context.Context, o store.Object, open func(context.Context) (io.ReadCloser, error)) (int64, error) {
-	if _, has := l.stored.LoadOrStore(o.Hash, true); has {
+	// Two tablets may have the same object. If the copy of the first is damaged, that of the second is needed.
+	lock, _ := l.adding.LoadOrStore(o.Hash, make(chan struct{}, 1))
+	turn := lock.(chan struct{})
+	turn <- struct{}{}
+	defer func() { <-turn }()
+
+	if l.Has(ctx, []store.Object{o}) {
 		return 0, nil
 	}
-	if l.isReusable(ctx, o) {
-		return 0, nil
+	written, err := l.write(ctx, o, open)
+	if err == nil {
+		l.stored.Store(o.Hash, true)
 	}
+	return written, err
+}
+
+func (l *Lease) write(ctx context.Context, o store.Object, open func(context.Context) (io.ReadCloser, error)) (int64, error) {
 	if err := l.check(); err != nil {
 		return 0, err
 	}
