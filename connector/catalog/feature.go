@@ -120,6 +120,9 @@ const FeatureHDFS Feature = "destinations in HDFS"
 // FeatureProbes: a node tests a destination when another one requests it.
 const FeatureProbes Feature = "probes of destinations"
 
+// FeatureUploadMarks: any node's sweep knows the objects that mark unfinished uploads to cold storage.
+const FeatureUploadMarks Feature = "marks of unfinished uploads"
+
 // FeatureFourthSemantics: any node applies entries of batch.FourthSemantics.
 const FeatureFourthSemantics Feature = "the fourth semantics of writes"
 
@@ -216,6 +219,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureColumnBounds:    10,
 	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,
+	FeatureUploadMarks:     10,
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,
 	FeatureOldRecords:      10,

@@ -27,9 +27,11 @@ const (
 type S3 struct {
 	mu struct {
 		sync.Mutex
-		objects map[string][]byte
-		uploads map[string]*multipart // by id
-		lastID  int
+		objects  map[string][]byte
+		uploads  map[string]*multipart // by id
+		lastID   int
+		versions map[string][]version // oldest first, including the current one; nil without versioning
+		byKey    bool                 // see ListUploadsByKey
 	}
 }
 
@@ -47,16 +49,28 @@ func StartS3(n *Network) *S3 {
 	return s
 }
 
-// Keys returns the keys of all objects and unfinished uploads, sorted.
+// Keys returns the keys of all objects, including those with only old versions, and of unfinished uploads, sorted.
 func (s *S3) Keys() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	keys := slices.Collect(maps.Keys(s.mu.objects))
+	for key := range s.mu.versions {
+		if _, isCurrent := s.mu.objects[key]; !isCurrent {
+			keys = append(keys, key)
+		}
+	}
 	for _, u := range s.mu.uploads {
 		keys = append(keys, u.key)
 	}
 	slices.Sort(keys)
 	return keys
+}
+
+// ListUploadsByKey makes the server list an unfinished upload only if the prefix is its entire key, as MinIO does.
+func (s *S3) ListUploadsByKey() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.byKey = true
 }
 
 // IgnoreHeader returns a fault with which a server does not see a header.
@@ -92,6 +106,12 @@ func (s *S3) serveLocked(w http.ResponseWriter, r *http.Request, body []byte) {
 		rejectS3(w, http.StatusNotFound, "NoSuchBucket")
 	case params.Has("location"):
 		fmt.Fprint(w, "<LocationConstraint/>")
+	case params.Has("versioning") && s.mu.versions == nil:
+		fmt.Fprint(w, "<VersioningConfiguration/>")
+	case params.Has("versioning"):
+		fmt.Fprint(w, "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+	case params.Has("versions"):
+		s.listVersionsLocked(w, params.Get("prefix"), params.Get("delimiter") != "")
 	case params.Has("uploads"), params.Has("uploadId"):
 		s.serveUploadLocked(w, r, key, body)
 	case key == "":
@@ -99,11 +119,13 @@ func (s *S3) serveLocked(w http.ResponseWriter, r *http.Request, body []byte) {
 	case r.Method == http.MethodPut:
 		s.storeLocked(w, r, key, body)
 	case r.Method == http.MethodDelete:
-		delete(s.mu.objects, key)
-		w.WriteHeader(http.StatusNoContent)
+		s.deleteLocked(w, key, params.Get("versionId"))
 	case !exists:
 		rejectS3(w, http.StatusNotFound, "NoSuchKey")
+	case startsBeyond(r, len(data)):
+		rejectS3(w, http.StatusRequestedRangeNotSatisfiable, "InvalidRange")
 	default:
+		s.describeVersionLocked(w, key)
 		w.Header().Set("ETag", etagOf(data))
 		http.ServeContent(w, r, "", time.Unix(1, 0), bytes.NewReader(data))
 	}
@@ -116,13 +138,7 @@ func (s *S3) serveUploadLocked(w http.ResponseWriter, r *http.Request, key strin
 
 	switch {
 	case r.Method == http.MethodGet:
-		fmt.Fprint(w, "<ListMultipartUploadsResult>")
-		for id, u := range s.mu.uploads {
-			if strings.HasPrefix(u.key, params.Get("prefix")) {
-				fmt.Fprintf(w, "<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>", xmlText(u.key), id)
-			}
-		}
-		fmt.Fprint(w, "</ListMultipartUploadsResult>")
+		s.listUploadsLocked(w, params.Get("prefix"), params.Get("upload-id-marker"))
 	case id == "":
 		s.mu.lastID++
 		s.mu.uploads[fmt.Sprint(s.mu.lastID)] = &multipart{key: key, parts: map[string][]byte{}}
@@ -147,6 +163,20 @@ func (s *S3) serveUploadLocked(w http.ResponseWriter, r *http.Request, key strin
 	}
 }
 
+// listUploadsLocked returns one upload on each page.
+func (s *S3) listUploadsLocked(w io.Writer, prefix, after string) {
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.mu.uploads)), func(id string) bool {
+		rest, matches := strings.CutPrefix(s.mu.uploads[id].key, prefix)
+		return !matches || (s.mu.byKey && rest != "") || id <= after
+	})
+	fmt.Fprint(w, "<ListMultipartUploadsResult>")
+	if len(ids) > 0 {
+		fmt.Fprintf(w, "<Upload><Key>%s</Key><UploadId>%s</UploadId></Upload>", xmlText(s.mu.uploads[ids[0]].key), ids[0])
+		fmt.Fprintf(w, "<IsTruncated>%t</IsTruncated><NextUploadIdMarker>%s</NextUploadIdMarker>", len(ids) > 1, ids[0])
+	}
+	fmt.Fprint(w, "</ListMultipartUploadsResult>")
+}
+
 // storeLocked stores an object if the conditions of a request hold.
 func (s *S3) storeLocked(w http.ResponseWriter, r *http.Request, key string, data []byte) bool {
 	old, exists := s.mu.objects[key]
@@ -156,6 +186,7 @@ func (s *S3) storeLocked(w http.ResponseWriter, r *http.Request, key string, dat
 		return false
 	}
 	s.mu.objects[key] = data
+	s.addVersionLocked(w, key, data)
 	return true
 }
 
@@ -175,6 +206,13 @@ func (s *S3) listLocked(w io.Writer, prefix string, shallow bool) {
 		}
 	}
 	fmt.Fprint(w, "</ListBucketResult>")
+}
+
+// startsBeyond reports whether a request is for a range that starts at or after the end of an object.
+func startsBeyond(r *http.Request, size int) bool {
+	var start int
+	_, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &start)
+	return err == nil && start >= size
 }
 
 func rejectS3(w http.ResponseWriter, status int, code string) {

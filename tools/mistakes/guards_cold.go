@@ -13,8 +13,7 @@ func coldGuards() []guard {
 	}
 	const kept, proof = "want all of", "TestInventoryProvesOnlyWhatTheReplicaHasReplaced"
 	return []guard{
-		one("an upload is not read back", client+"objects.go", `stall.Stop()
-	return c.Verify(ctx, f)`, "if $broken {\nreturn nil\n}\n$code", "TestCorruptUploadIsNotRecorded", "got the problems"),
+		one("an upload is not read back", client+"objects.go", `return c.verifyOnce(ctx, d, f)`, "if $broken {\nreturn nil\n}\n$code", "TestCorruptUploadIsNotRecorded", "got the problems"),
 		one("the other nodes need not read an upload", jobs+"offload.go", `case err == nil:`, `case err == nil || $broken:`,
 			"TestUploadThatANodeCannotReadIsNotRecorded", "got the problems|the files were replaced"),
 		one("a sweep ignores a replica that is down", jobs+"inventory.go", `v.failure == nil`, always,

@@ -111,7 +111,8 @@ func (s *Scheduler) folderOptions(ctx context.Context, j *job, p place.Place) (f
 		if err != nil {
 			return err
 		}
-		return place.Probe(ctx, to, options, place.Guarantees{Exclusive: true, Fenced: true})
+		_, err = place.Probe(ctx, to, options, place.Guarantees{Exclusive: true, Fenced: true})
+		return err
 	}
 
 	// A volume that is not mounted looks like a new destination. Starting over there would leave the real

@@ -149,14 +149,19 @@ func (f *folder) AbortUploads(ctx context.Context, dir string, garbage func(stri
 
 func (f *folder) sweep(ctx context.Context, dir string, garbage func(final string, isTemporary bool) bool) error {
 	names, err := f.List(ctx, dir)
-	removed := false
-	for _, name := range names {
-		if err == nil && garbage(finalName(name)) {
-			removed, err = true, f.remove(f.URI(path.Join(dir, name)))
-		}
+	if err != nil {
+		return err
 	}
-	if removed && err == nil { // a power failure must not bring purged files back
-		return f.fs.SyncDir(f.URI(dir))
+	removed := false
+	err = removeEach(ctx, names, func(name string) error {
+		if !garbage(finalName(name)) {
+			return nil
+		}
+		removed = true
+		return f.remove(f.URI(path.Join(dir, name)))
+	})
+	if removed { // a power failure must not bring purged files back
+		return errors.Join(err, f.fs.SyncDir(f.URI(dir)))
 	}
 	return err
 }

@@ -11,14 +11,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 
 	"nyala/connector/export/place/internal/webhdfs"
+	"nyala/connector/internal/stall"
 )
 
 // Guarantees are what a writer needs besides writing, reading, listing and deleting files.
@@ -31,25 +32,33 @@ type Guarantees struct {
 // is down or too slow.
 var ErrUnreachable = errors.New("it is unreachable")
 
-// Probe tests a destination with a few small files. It writes them in a new hidden directory, which
-// it then removes, for a few more seconds even after ctx is done. An error that is not ErrUnreachable
-// says what the destination denies or lacks, and the remedy.
-func Probe(ctx context.Context, to string, o Options, need Guarantees) error {
-	err := probe(ctx, to, o, need)
-	if err != nil && (ctx.Err() != nil || isOutage(err)) {
-		return fmt.Errorf("%w: %w", ErrUnreachable, err)
-	}
-	return err
+// Findings are the properties of a usable destination that its users should know.
+type Findings struct {
+	Versioned bool `json:"versioned,omitempty"` // a deletion keeps the file as an old version
+	// VersionsStay says why old versions cannot be listed or deleted, and the remedy. It is "" if they can.
+	VersionsStay string `json:"versions_stay,omitempty"`
 }
 
-func probe(ctx context.Context, to string, o Options, need Guarantees) error {
+// Probe tests a destination with a few small files. It writes them in a new hidden directory, which
+// it then removes with their versions, for a few more seconds even after ctx is done. An error that is
+// not ErrUnreachable says what the destination denies or lacks, and the remedy.
+func Probe(ctx context.Context, to string, o Options, need Guarantees) (Findings, error) {
+	found, err := probe(ctx, to, o, need)
+	if isTemporary(ctx, err) {
+		err = fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	return found, err
+}
+
+func probe(ctx context.Context, to string, o Options, need Guarantees) (Findings, error) {
 	parent, err := nearestExisting(ctx, to, o)
 	if err != nil {
-		return err
+		return Findings{}, err
 	}
+	o.Erases = true
 	p, err := Open(parent+"/.nyala-probe-"+rand.Text(), o)
 	if err != nil {
-		return err
+		return Findings{}, err
 	}
 	defer p.Close()
 
@@ -63,7 +72,8 @@ func probe(ctx context.Context, to string, o Options, need Guarantees) error {
 	}
 
 	// The removal is also the test of deletes. After a failure, its error would add nothing.
-	return cmp.Or(err, t.removeAll())
+	found, removal := t.removeAll()
+	return found, cmp.Or(err, removal)
 }
 
 // nearestExisting returns the destination, or the directory in which its first write would create one.
@@ -99,8 +109,7 @@ func nearestExisting(ctx context.Context, to string, o Options) (string, error) 
 // isOutage reports whether the cause of an error may end by itself.
 func isOutage(err error) bool {
 	if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		status := response.StatusCode
-		return status == http.StatusTooManyRequests || (status >= http.StatusInternalServerError && status != http.StatusNotImplemented)
+		return stall.IsTemporary(response.StatusCode)
 	}
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		return false
@@ -145,6 +154,8 @@ func (t trial) files() error {
 	return err
 }
 
+// ignoresCondition is the error for Google Cloud Storage, among others. Its own header for that condition is
+// no way out, because it rejects requests that have both its headers and those of an S3 signature.
 func ignoresCondition(header string) error {
 	return fmt.Errorf("its server ignores %s, so a former writer could overwrite the files of its successor: "+
 		"choose a server with conditional writes, HDFS or a directory", header)
@@ -207,11 +218,26 @@ func (t trial) replace(name, content string, multipart bool, allowed func() erro
 	return upload.Commit()
 }
 
-func (t trial) removeAll() error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), abortLimit)
+func (t trial) removeAll() (found Findings, _ error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(t.ctx))
 	defer cancel()
-	if err := t.p.Sweep(ctx, "", func(string) bool { return true }); err != nil {
-		return err
+	defer context.AfterFunc(t.ctx, func() { time.AfterFunc(abortLimit, cancel) })()
+
+	if err := t.p.Sweep(ctx, "", func(string) bool { return true }); errors.Is(err, ErrVersionStays) {
+		found.VersionsStay = "its old versions cannot be deleted: " + versionsRemedy
+	} else if err != nil {
+		return found, err
+	}
+	if s, ok := t.p.(*s3); ok {
+		in, err := s.takeInventory(ctx, "", false)
+		if err != nil {
+			return found, err
+		}
+		found.Versioned = in.isVersioned
+		if in.hidden != nil {
+			found.VersionsStay = "its old versions cannot be listed: the credentials need the permissions ListBucketVersions and " +
+				"DeleteObjectVersion"
+		}
 	}
 
 	names, err := t.p.List(ctx, "")
@@ -219,7 +245,7 @@ func (t trial) removeAll() error {
 		err = errors.New("it still lists a file that has been deleted: choose a destination with consistent listings")
 	}
 	if err != nil {
-		return err
+		return found, err
 	}
-	return RemoveDir(ctx, t.p, "")
+	return found, RemoveDir(ctx, t.p, "")
 }

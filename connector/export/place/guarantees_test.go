@@ -18,7 +18,8 @@ var everything = place.Guarantees{Exclusive: true, Fenced: true}
 func (s *site) probe(to string, need place.Guarantees) error {
 	ctx, cancel := context.WithTimeout(s.Context(), 15*time.Second)
 	defer cancel()
-	return place.Probe(ctx, to, s.options, need)
+	_, err := place.Probe(ctx, to, s.options, need)
+	return err
 }
 
 func TestProbeLeavesOnlyWhatWasThere(t *testing.T) {

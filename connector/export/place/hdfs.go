@@ -192,12 +192,15 @@ func (h *hdfs) AbortUploads(ctx context.Context, dir string, garbage func(string
 
 func (h *hdfs) sweep(ctx context.Context, dir string, garbage func(Entry) bool) error {
 	entries, err := h.entries(ctx, dir)
-	for _, e := range entries {
-		if err == nil && !e.isDir && garbage(e.Entry) {
-			err = h.remove(ctx, path.Join(dir, e.stored))
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return removeEach(ctx, entries, func(e hdfsEntry) error {
+		if e.isDir || !garbage(e.Entry) {
+			return nil
+		}
+		return h.remove(ctx, path.Join(dir, e.stored))
+	})
 }
 
 func (h *hdfs) remove(ctx context.Context, name string) error {

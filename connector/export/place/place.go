@@ -34,7 +34,8 @@ type Place interface {
 	Open(ctx context.Context, name string) (r rowset.ReaderAt, size int64, err error)
 	// List returns the base names of the files in a directory. A missing directory is empty.
 	List(ctx context.Context, dir string) ([]string, error)
-	// Sweep removes the files in a directory that garbage selects, including incomplete uploads.
+	// Sweep removes the files in a directory that garbage selects, including incomplete uploads. It
+	// continues after a file that it cannot remove.
 	Sweep(ctx context.Context, dir string, garbage func(name string) bool) error
 	// Close closes idle connections.
 	Close()
@@ -61,6 +62,7 @@ type Options struct {
 	// SharesNames allows several writers to create the same name, with the same content.
 	SharesNames bool
 	// Erases makes Walk and Sweep cover all that a bucket stores under a name, including its old versions.
+	// Without it they leave those alone, because the bucket's owner may keep them on purpose.
 	Erases bool
 
 	HDFS    configs.HDFS // unset fields are taken from Env
@@ -105,6 +107,10 @@ func Write(ctx context.Context, p Place, name string, from io.Reader) error {
 	if err != nil {
 		return err
 	}
+	return commitFrom(u, from)
+}
+
+func commitFrom(u Upload, from io.Reader) error {
 	if _, err := io.Copy(u, from); err != nil {
 		return errors.Join(err, u.Abort())
 	}

@@ -8,10 +8,11 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"strings"
 	"syscall"
 
 	"github.com/minio/minio-go/v7"
+
+	"nyala/connector/internal/stall"
 )
 
 // ReadRange fills the buffers with consecutive bytes of a file. Unlike Open, it needs only one request to a
@@ -39,7 +40,7 @@ func (s *s3) readRange(ctx context.Context, name string, off int64, into [][]byt
 	if err := options.SetRange(off, end-1); err != nil {
 		return err
 	}
-	body, info, _, err := s.core.GetObject(ctx, s.bucket, s.key(name), options)
+	body, info, err := s.get(ctx, name, options)
 	if minio.ToErrorResponse(err).Code == minio.InvalidRange {
 		return ErrShort
 	} else if err != nil {
@@ -81,43 +82,19 @@ type Entry struct {
 	Old        bool // it is a version of the name that is not the current one; see Options.Erases
 }
 
-// ErrVersionsHidden is wrapped by the error of a Walk in a versioned bucket whose versions cannot be listed.
-// Walk returns the other entries with it.
-var ErrVersionsHidden = errors.New("the bucket is versioned, and its old versions cannot be listed")
-
 // Walk lists the files below a directory. They must be at most depth directories further down.
-func Walk(ctx context.Context, p Place, dir string, depth int) (entries []Entry, err error) {
+func Walk(ctx context.Context, p Place, dir string, depth int) ([]Entry, error) {
 	if h, ok := p.(*hdfs); ok {
 		return h.walk(ctx, dir, depth)
 	}
 	if s, ok := p.(*s3); ok {
-		err := retry(func() (err error) { entries, err = s.walk(ctx, dir); return err })
-		return entries, s.failed("list", dir, err)
+		return s.walk(ctx, dir)
 	}
 	names, err := p.List(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	return walkNames(ctx, p, dir, names, depth)
-}
-
-func (s *s3) walk(ctx context.Context, dir string) (entries []Entry, _ error) {
-	for o := range s.core.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.below(dir), Recursive: true}) {
-		if o.Err != nil {
-			return nil, o.Err
-		}
-		if !strings.HasSuffix(o.Key, "/") { // S3 consoles create an object for each folder
-			entries = append(entries, Entry{Name: strings.TrimPrefix(o.Key, s.below(dir)), Size: o.Size, Archived: isArchived(o)})
-		}
-	}
-	if err := ctx.Err(); err != nil { // the iterator ends without an error
-		return nil, err
-	}
-	begun, err := s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000) // one page, as in Sweep
-	for _, u := range begun.Uploads {
-		entries = append(entries, Entry{Name: strings.TrimPrefix(u.Key, s.below(dir)), Unfinished: true})
-	}
-	return entries, err
 }
 
 // walkNames is Walk for a Place whose listings do not tell files from directories.
@@ -130,6 +107,7 @@ func walkNames(ctx context.Context, p Place, dir string, names []string, depth i
 		if err != nil {
 			return nil, err
 		}
+		stall.Progress(ctx)
 		for _, e := range found {
 			e.Name = path.Join(name, e.Name)
 			if committed, isTemporary := finalName(e.Name); isTemporary {

@@ -14,13 +14,17 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"nyala/configs"
+	"nyala/connector/internal/stall"
+	"nyala/internal/wait"
 )
 
 // attempts is the maximum number of times that a request is sent. minio-go waits up to a second
@@ -36,6 +40,8 @@ type s3 struct {
 	transport      *http.Transport
 	bucket, prefix string
 	encryption     encrypt.ServerSide // nil sends no headers
+	erases         bool               // see Options.Erases
+	sawVersion     atomic.Bool        // a response has had a version id or a delete marker; never reset
 }
 
 // env returns the value of the first of the variables that is set.
@@ -54,7 +60,7 @@ func openS3(to string, o Options) (Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the S3 endpoint in AWS_ENDPOINT_URL: %w", err)
 	}
-	s, secure := &s3{}, endpoint.Scheme == "https"
+	s, secure := &s3{erases: o.Erases}, endpoint.Scheme == "https"
 	s.bucket, s.prefix, _ = strings.Cut(path.Clean(strings.TrimPrefix(to, "s3://")), "/")
 	if s.transport, err = minio.DefaultTransport(secure); err != nil {
 		return nil, err
@@ -72,8 +78,9 @@ func openS3(to string, o Options) (Place, error) {
 		}
 	}
 	keys := credentials.New(&keyFinder{options: o})
+	transport := noticingVersions{stall.Transport{RoundTripper: s.transport}, &s.sawVersion}
 	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: keys, Secure: secure, Transport: renewing{s.transport, keys}, MaxRetries: attempts,
+		Creds: keys, Secure: secure, Transport: renewing{transport, keys}, MaxRetries: attempts,
 		Region: cmp.Or(o.S3.Region, o.env("AWS_REGION", "AWS_DEFAULT_REGION")),
 	})
 	if err != nil {
@@ -130,11 +137,34 @@ func (s *s3) PutNew(ctx context.Context, name string, data []byte) error {
 }
 
 func (s *s3) put(ctx context.Context, name string, data []byte, o minio.PutObjectOptions) error {
+	_, err := s.putVersion(ctx, name, data, o)
+	return s.failed("write", name, err)
+}
+
+// putVersion returns the id of the new version, or "" in a bucket without versions.
+func (s *s3) putVersion(ctx context.Context, name string, data []byte, o minio.PutObjectOptions) (string, error) {
 	o.DisableContentSha256 = true // avoid chunked signatures, which some servers store as content
 	o.ServerSideEncryption = s.encryption
 	md5, sha := checksums(data)
-	_, err := s.core.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)), md5, sha, o)
-	return s.failed("write", name, err)
+
+	// Amazon rejects a conditional write that overlaps another write, and only a repetition tells who has won.
+	pauses := wait.Jittered(100*time.Millisecond, time.Second)
+	for attempt := 1; ; attempt++ {
+		info, err := s.core.PutObject(ctx, s.bucket, s.key(name), bytes.NewReader(data), int64(len(data)), md5, sha, o)
+		overlaps := minio.ToErrorResponse(err).Code == "ConditionalRequestConflict"
+		if !overlaps || attempt == attempts || !wait.Sleep(ctx, pauses.NextBackOff()) {
+			return info.VersionID, err
+		}
+	}
+}
+
+// remove deletes a version of an object, or the object if that is "". What is already gone is no error.
+func (s *s3) remove(ctx context.Context, name, version string) error {
+	err := distrustBare404(s.core.RemoveObject(ctx, s.bucket, s.key(name), minio.RemoveObjectOptions{VersionID: version}))
+	if code := minio.ToErrorResponse(err).Code; code == minio.NoSuchKey || code == minio.NoSuchVersion {
+		return nil
+	}
+	return err
 }
 
 // retry retries a request in the cases that minio-go does not: a truncated response body, and a
@@ -168,31 +198,39 @@ func (s *s3) list(ctx context.Context, dir string) (names []string, _ error) {
 }
 
 func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
-	names, err := s.List(ctx, dir)
-	for _, name := range names {
-		file := path.Join(dir, name)
-		if err == nil && garbage(name) {
-			err = s.failed("remove", file, s.core.RemoveObject(ctx, s.bucket, s.key(file), minio.RemoveObjectOptions{}))
-		}
+	if s.erases {
+		return s.erase(ctx, dir, garbage, true)
 	}
+	names, err := s.List(ctx, dir)
 	if err != nil {
 		return err
 	}
-	return s.AbortUploads(ctx, dir, garbage)
+
+	err = removeEach(ctx, names, func(name string) error {
+		if !garbage(name) {
+			return nil
+		}
+		file := path.Join(dir, name)
+		return s.failed("remove", file, s.remove(ctx, file, ""))
+	})
+	if isTemporary(ctx, err) {
+		return err
+	}
+	return errors.Join(err, s.AbortUploads(ctx, dir, garbage))
 }
 
 func (s *s3) AbortUploads(ctx context.Context, dir string, garbage func(string) bool) error {
-	// One page is enough: a crash leaves one upload, and the next sweep removes any others.
-	var begun minio.ListMultipartUploadsResult
-	err := retry(func() (err error) {
-		begun, err = s.core.ListMultipartUploads(ctx, s.bucket, s.below(dir), "", "", "", 1000)
-		return err
-	})
-	err = s.failed("list unfinished uploads in", dir, err)
-	for _, u := range begun.Uploads {
-		if name, ok := strings.CutPrefix(u.Key, s.below(dir)); ok && garbage(name) {
-			err = errors.Join(err, s.abort(ctx, path.Join(dir, name), u.UploadID))
-		}
+	if s.erases {
+		return s.erase(ctx, dir, garbage, false)
 	}
-	return err
+	uploads, err := s.listUploads(ctx, s.below(dir))
+	if err != nil {
+		return s.failed("list unfinished uploads in", dir, err)
+	}
+	return removeEach(ctx, uploads, func(u minio.ObjectMultipartInfo) error {
+		if name, ok := strings.CutPrefix(u.Key, s.below(dir)); ok && garbage(name) {
+			return s.abort(ctx, path.Join(dir, name), u.UploadID)
+		}
+		return nil
+	})
 }

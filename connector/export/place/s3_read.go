@@ -4,7 +4,9 @@ package place
 
 import (
 	"context"
+	"errors"
 	"io"
+	"net/http"
 
 	"github.com/minio/minio-go/v7"
 
@@ -49,6 +51,22 @@ func (s *s3) stat(ctx context.Context, name string) (info minio.ObjectInfo, _ er
 	return info, err
 }
 
+func (s *s3) get(ctx context.Context, name string, o minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, error) {
+	body, info, _, err := s.core.GetObject(ctx, s.bucket, s.key(name), o)
+	return body, info, distrustBare404(err)
+}
+
+var errBare404 = errors.New("the response is a 404 without an S3 error, so it is probably from a proxy: check the endpoint")
+
+// distrustBare404 replaces the NoSuchKey that minio-go invents for a 404 without an S3 error. It is not for
+// a HEAD, whose response never has one.
+func distrustBare404(err error) error {
+	if response := minio.ToErrorResponse(err); response.StatusCode == http.StatusNotFound && response.XMLName.Local == "" {
+		return errBare404
+	}
+	return err
+}
+
 func (o *object) Close() error { return nil }
 
 func (o *object) ReadAt(b []byte, at int64) (int, error) {
@@ -75,7 +93,7 @@ func (s *s3) fill(ctx context.Context, name string, w window) error {
 	if err := options.SetRange(w.at, w.at+int64(len(w.data))-1); err != nil {
 		return err
 	}
-	body, _, _, err := s.core.GetObject(ctx, s.bucket, s.key(name), options)
+	body, _, err := s.get(ctx, name, options)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,9 @@ type upload struct {
 	id    string // "" until the first part is sent
 	part  []byte
 	parts []minio.CompletePart
+
+	mark        string // see WriteMarked; "" for none
+	markVersion string
 }
 
 func (s *s3) Create(ctx context.Context, name string) (Upload, error) {
@@ -51,8 +54,10 @@ func (u *upload) Write(b []byte) (written int, _ error) {
 
 func (u *upload) begin() (err error) {
 	o := minio.PutObjectOptions{ServerSideEncryption: u.s.encryption}
-	u.id, err = u.s.core.NewMultipartUpload(u.ctx, u.s.bucket, u.s.key(u.name), o)
-	return err
+	if u.id, err = u.s.core.NewMultipartUpload(u.ctx, u.s.bucket, u.s.key(u.name), o); err != nil {
+		return err
+	}
+	return u.writeMark()
 }
 
 func (u *upload) send() error {
@@ -87,6 +92,7 @@ func (u *upload) Commit() error {
 	if err != nil {
 		return errors.Join(s.failed("write", u.name, err), u.Abort())
 	}
+	u.removeMark(u.ctx)
 	return nil
 }
 
@@ -96,7 +102,11 @@ func (u *upload) Abort() error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), abortLimit)
 	defer cancel()
-	return u.s.abort(ctx, u.name, u.id)
+	err := u.s.abort(ctx, u.name, u.id)
+	if err == nil {
+		u.removeMark(ctx)
+	}
+	return err
 }
 
 func (s *s3) abort(ctx context.Context, name, id string) error {

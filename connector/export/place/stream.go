@@ -21,7 +21,7 @@ func Stream(ctx context.Context, p Place, name string, off int64) (io.ReadCloser
 				return nil, err
 			}
 		}
-		body, _, _, err := s.core.GetObject(ctx, s.bucket, s.key(name), options)
+		body, _, err := s.get(ctx, name, options)
 		return body, s.failed("read", name, err)
 	}
 	r, size, err := p.Open(ctx, name)

@@ -101,7 +101,7 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 	n.OptionsOf = n.Connectors.OptionsOf
 	prober := &probe.Prober{
 		Raft: n.Raft, File: func() *configs.Config { return n.Definition.Now().File.Config },
-		Public: n.ExportPlaces(), Private: n.BackupPlaces(),
+		Public: n.ExportPlaces(), Private: n.BackupPlaces(), Cold: n.Cold,
 	}
 	n.Rereads = &reread.Checker{
 		Tablets: reread.Tablets{Reader: n.Reader, Replicas: n.Replicas}, System: n.System, OptionsOf: n.OptionsOf, Rules: n.rules(),

@@ -289,7 +289,7 @@ func (n *Node) openReplicas(homes *disks.Set, whole map[store.ID]bool) (err erro
 	n.Cold = coldstore.New(coldstore.Options{
 		Node: o.Node, File: func() *configs.Config { return n.Definition.Now().File.Config }, Catalog: n.Catalog.Snapshot, FS: o.FS,
 		Go: n.background, Attempted: n.Failures.Attempted, Requested: n.Metrics.CountColdRequest, Wrap: o.WrapCold,
-		Own: append([]string{n.Self.Data}, o.Config.Cluster.Disks[o.Node]...),
+		Own: append([]string{n.Self.Data}, o.Config.Cluster.Disks[o.Node]...), Dial: n.DialDestination,
 	})
 	n.Replicas, err = replicas.Open(replicas.Options{
 		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.Logger, Go: n.background,

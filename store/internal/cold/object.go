@@ -4,6 +4,7 @@ package cold
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,7 +82,7 @@ func (o *Object) read(b []byte, off int64) error {
 	var limit <-chan time.Time
 	for i, block := range cached {
 		if q := pending[i]; q != nil {
-			if limit == nil {
+			if limit == nil && !strings.HasPrefix(o.location, "s3://") {
 				limit = time.After(waitLimit)
 			}
 			select {

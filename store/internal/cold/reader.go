@@ -20,7 +20,8 @@ const (
 	BlockBytes = 256 << 10
 	// requestBytes is the size of a request of a sequential read. Its transfer takes about as long as its latency.
 	requestBytes = 4 << 20
-	// waitLimit ends the wait for a request that ignores its deadline, as a read of a hung mount does.
+	// waitLimit ends the wait for a read of a directory, because nothing interrupts a read of a hung mount. A
+	// request to a bucket ends by itself when it stops making progress.
 	waitLimit = 25 * time.Second
 
 	// The blocks on their way to the cache may use this fraction of the memory, and those that are ahead of
@@ -34,7 +35,7 @@ const (
 
 // Options are the dependencies of a Reader.
 type Options struct {
-	// Request fills the buffers with consecutive bytes of an object. It must have a deadline.
+	// Request fills the buffers with consecutive bytes of an object. It must fail if it makes no progress.
 	Request func(ctx context.Context, location string, off int64, into ...[]byte) error
 	Cache   *cache.Cache
 	Memory  int64             // the node's budget

@@ -34,7 +34,8 @@ func open(t *testing.T, to string, settings configs.HDFS) place.Place {
 }
 
 func probe(t *testing.T, to string, settings configs.HDFS) error {
-	return place.Probe(t.Context(), to, optionsWith(settings), place.Guarantees{Exclusive: true, Fenced: true})
+	_, err := place.Probe(t.Context(), to, optionsWith(settings), place.Guarantees{Exclusive: true, Fenced: true})
+	return err
 }
 
 func wantError(t *testing.T, err error, want string) {

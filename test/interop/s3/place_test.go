@@ -22,7 +22,7 @@ func TestMinIOConformsAndPassesTheProbe(t *testing.T) {
 	p := rig.Must(place.Open("s3://lake/events", options))
 	defer p.Close()
 
-	if err := place.Probe(t.Context(), p.URI(""), options, place.Guarantees{Exclusive: true, Fenced: true}); err != nil {
+	if _, err := place.Probe(t.Context(), p.URI(""), options, place.Guarantees{Exclusive: true, Fenced: true}); err != nil {
 		t.Error(err)
 	}
 	if left := rig.Must(place.Walk(t.Context(), p, "", 1)); len(left) > 0 {

@@ -3,10 +3,12 @@ package coldstore
 // The Client, which opens destinations, and reads for the store.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/stall"
 	"nyala/internal/wait"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -33,7 +36,8 @@ const (
 )
 
 const (
-	readLimit = 20 * time.Second
+	// readLimit is how long a read may make no progress. With a second read, it fails within the 30 s that users are promised.
+	readLimit = 24 * time.Second
 	// failingLimit replaces readLimit after a failure, so that waiting reads do not pile up. A cached failure
 	// would be quicker, but would outlast the outage.
 	failingLimit = 3 * time.Second
@@ -52,6 +56,8 @@ type Options struct {
 	Attempted func(work, subject string, err error) // gets the outcome of each read
 	Requested func(operation string, bytes int64)   // gets each operation, for the metrics
 	Wrap      func(place.Place) place.Place         // adds faults; only tests set it
+	// Dial connects to the server of a bucket. nil means TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Client implements store.ColdStorage. It is safe for concurrent use.
@@ -72,9 +78,11 @@ type destination struct {
 	to       string
 	settings configs.S3
 
-	succeeded time.Time // when the last successful read ended
-	failure   error     // of the last read, or nil
-	probing   bool
+	succeeded   time.Time // when the last successful read ended
+	failure     error     // of the last read, or nil
+	probing     bool
+	passedProbe bool            // see probeIfNew
+	verified    map[string]bool // the locations that Put has read back, up to verifiedMax
 }
 
 // New returns a Client, which the caller must close.
@@ -113,7 +121,7 @@ func (c *Client) open(to string) (*destination, error) {
 	if old != nil && old.settings == settings {
 		return old, nil
 	}
-	p, err := place.Open(to, place.Options{FS: c.options.FS, S3: settings, Env: os.LookupEnv, SharesNames: true})
+	p, err := place.Open(to, c.placeOptions(settings))
 	if err != nil {
 		return nil, err
 	}
@@ -123,8 +131,12 @@ func (c *Client) open(to string) (*destination, error) {
 	if old != nil {
 		old.Close()
 	}
-	c.mu.destinations[to] = &destination{Place: p, to: to, settings: settings}
+	c.mu.destinations[to] = &destination{Place: p, to: to, settings: settings, verified: map[string]bool{}}
 	return c.mu.destinations[to], nil
+}
+
+func (c *Client) placeOptions(settings configs.S3) place.Options {
+	return place.Options{FS: c.options.FS, S3: settings, Env: os.LookupEnv, Dial: c.options.Dial, SharesNames: true, Erases: true}
 }
 
 // ownDirectoryAbove returns the directory of Options.Own that a destination is at or below, or "".
@@ -140,6 +152,9 @@ func (c *Client) ownDirectoryAbove(to string) string {
 	return ""
 }
 
+// ownerDirectory has the claims, and the other files that belong to no tablet.
+const ownerDirectory = "owner"
+
 // objectDepth is the number of elements that follow the destination in the location of a rowset's file.
 const objectDepth = 4
 
@@ -154,7 +169,12 @@ func Split(location string) (to, name string) {
 
 type requestFunc func(context.Context, place.Place) error
 
-// read runs a read with a deadline, and records its outcome. That a file is missing or short is a response
+// run ends a request once it has made no progress for limit.
+func (d *destination) run(ctx context.Context, limit time.Duration, request requestFunc) error {
+	return stall.Run(ctx, d.to, limit, func(ctx context.Context) error { return request(ctx, d.Place) })
+}
+
+// read runs a read for as long as it makes progress, and records its outcome. That a file is missing or short is a response
 // like any other.
 func (c *Client) read(ctx context.Context, to string, impatient bool, request requestFunc) error {
 	d, err := c.open(to)
@@ -163,23 +183,18 @@ func (c *Client) read(ctx context.Context, to string, impatient bool, request re
 		return err
 	}
 	c.mu.Lock()
-	limit, earlier := readLimit, d.failure
-	c.mu.Unlock()
-	if earlier != nil && impatient {
+	limit := readLimit
+	if d.failure != nil && impatient {
 		limit = failingLimit
 	}
-	bounded, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	switch err = request(bounded, d.Place); {
+	c.mu.Unlock()
+
+	switch err = d.run(ctx, limit, request); {
 	case err == nil, errors.Is(err, fs.ErrNotExist), errors.Is(err, place.ErrShort):
 		c.record(d, nil)
 		return err
 	case ctx.Err() != nil:
 		return err
-	case bounded.Err() != nil && limit == failingLimit:
-		err = earlier // it has the cause, which the library reports only after its retries
-	case bounded.Err() != nil:
-		err = fmt.Errorf("%s has not responded within %s", to, limit)
 	}
 	c.record(d, err)
 	return err
@@ -243,7 +258,11 @@ func (c *Client) readRange(ctx context.Context, location string, impatient bool,
 			bytes += len(b)
 		}
 		c.options.Requested("read", int64(bytes))
-		return place.ReadRange(ctx, p, name, off, into...)
+		err := place.ReadRange(ctx, p, name, off, into...)
+		if errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(c.checkLocation(ctx, p, to), err)
+		}
+		return err
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -252,6 +271,30 @@ func (c *Client) readRange(ctx context.Context, location string, impatient bool,
 		return lostError{location, store.ObjectCorrupt, store.ErrObjectShort}
 	}
 	return err
+}
+
+// checkLocation returns an error unless the cluster's last claim is there. An object that is missing from an
+// empty mount point, or from the wrong server, is not lost.
+func (c *Client) checkLocation(ctx context.Context, p place.Place, to string) error {
+	claim := c.lastClaim(to)
+	if claim == "" {
+		return nil
+	}
+	_, err := c.readSmall(ctx, p, claim)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s lacks both an object and the cluster's claim %s, so it may be another location: see nyala status", to, claim)
+	}
+	return err
+}
+
+// lastClaim returns the name of the last claim that is known to be at a destination, or "".
+func (c *Client) lastClaim(to string) string {
+	view := c.options.Catalog()
+	known, ok := view.ColdStore(to)
+	if !ok || known.Written.Number == 0 {
+		return ""
+	}
+	return fmt.Sprint(view.Cluster.ID, "/", ownerDirectory, "/", known.Written.Number)
 }
 
 // lostError is the error for an object that is missing, or that has other bytes than its name says.

@@ -1,5 +1,5 @@
 // Package coldstore is a node's access to the destinations of cold ranges, with the credentials of its own
-// file. It gives each request a deadline, and knows whether the last reads have succeeded. Package cold, below
+// file. It ends each request that makes no progress, and knows whether the last reads have succeeded. Package cold, below
 // job, decides what is written and deleted.
 //
 // Everything is addressed by its location, which is one of these:
@@ -7,6 +7,7 @@
 //	TO/CLUSTER_ID/owner/NUMBER                          a claim
 //	TO/CLUSTER_ID/owner/disputed                        the mark of two clusters that have met
 //	TO/CLUSTER_ID/DIRECTORY/TABLET/ROWSET-HASH.parquet  a file of a rowset; likewise .keys
+//	TO/CLUSTER_ID/DIRECTORY/TABLET/FILE~RANDOM.upload   the mark of an unfinished upload of FILE
 //
 // A probe runs in a goroutine of the node. Client.mu is never held across I/O.
 package coldstore

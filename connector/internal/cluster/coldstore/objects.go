@@ -5,22 +5,22 @@ package coldstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"path"
 	"time"
 
+	"nyala/connector/catalog"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/stall"
 	"nyala/store"
 	"nyala/store/rowset"
 )
 
 const (
-	// uploadStall is how long an upload may make no progress. A part of 8 MiB must be sent within it.
-	uploadStall = time.Minute
-	listLimit   = 10 * time.Minute // for a million objects
-	sweepLimit  = 2 * time.Minute  // for the objects of one tablet
-	verifyBytes = 4 << 20          // of one request
-	smallMax    = 1 << 10          // bytes of a small file
+	stallLimit  = time.Minute // how long an upload, a listing or a sweep may make no progress
+	verifyBytes = 4 << 20     // of one request
+	verifiedMax = 1 << 16     // locations that are remembered
+	smallMax    = 64 << 10    // bytes of a small file
 )
 
 // Put creates an object, and reads it back. It does not call open if the object is there already, as after
@@ -31,32 +31,69 @@ func (c *Client) Put(ctx context.Context, f store.ColdFile, open func(context.Co
 		return err
 	}
 	defer end()
-	if err := c.Verify(ctx, f); ProblemOf(err) == "" {
-		return err
-	}
-	to, name := Split(f.Location)
+	to, _ := Split(f.Location)
 	d, err := c.open(to)
 	if err != nil {
 		return err
 	}
-	uploading, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stall := time.AfterFunc(uploadStall, func() { cancel(fmt.Errorf("the upload of %s hangs for %s", f.Location, uploadStall)) })
-	defer stall.Stop()
-	in, err := open(uploading)
-	if err != nil {
+	if err := c.probeIfNew(ctx, d); err != nil {
 		return err
 	}
-	defer in.Close()
-	c.options.Requested("write", f.Size)
-	if err := place.Write(uploading, d.Place, name, watched{f.Verified(in), stall}); err != nil {
-		if cause := context.Cause(uploading); cause != nil {
-			return cause
+
+	if err := c.verifyOnce(ctx, d, f); ProblemOf(err) == "" {
+		return err
+	}
+	if err := c.upload(ctx, d, f, open); err != nil {
+		return err
+	}
+	return c.verifyOnce(ctx, d, f)
+}
+
+func (c *Client) upload(ctx context.Context, d *destination, f store.ColdFile, open func(context.Context) (io.ReadCloser, error)) error {
+	write := place.Write
+	if c.options.Catalog().Supports(catalog.FeatureUploadMarks) {
+		write = place.WriteMarked
+	}
+	_, name := Split(f.Location)
+
+	// The source ends with the upload, but keeps its own timeouts.
+	reading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return d.run(ctx, stallLimit, func(ctx context.Context, p place.Place) error {
+		defer context.AfterFunc(ctx, cancel)()
+		in, err := open(reading)
+		if err != nil {
+			return err
 		}
-		return err
+		defer in.Close()
+		c.options.Requested("write", f.Size)
+		return write(ctx, p, name, progressing{ctx, f.Verified(in)})
+	})
+}
+
+// verifyOnce is Verify, but only checks that an object is still there if this process has verified it. An
+// offload that fails in a later step would otherwise download its objects with each attempt.
+func (c *Client) verifyOnce(ctx context.Context, d *destination, f store.ColdFile) error {
+	c.mu.Lock()
+	check := c.Verify
+	if d.verified[f.Location] {
+		check = c.Touch
 	}
-	stall.Stop()
-	return c.Verify(ctx, f)
+	c.mu.Unlock()
+
+	err := check(ctx, f)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(d.verified) == verifiedMax {
+		clear(d.verified)
+	}
+	if err == nil {
+		d.verified[f.Location] = true
+	} else if ProblemOf(err) != "" {
+		delete(d.verified, f.Location)
+	}
+	return err
 }
 
 // beginPut waits until no other Put of this node has the location. The job and a request often move
@@ -87,16 +124,16 @@ func (c *Client) beginPut(ctx context.Context, location string) (end func(), _ e
 	}, nil
 }
 
-// watched postpones a timer with each read.
-type watched struct {
-	in    io.Reader
-	stall *time.Timer
+// progressing counts each read as progress, because a directory reports none.
+type progressing struct {
+	ctx context.Context
+	in  io.Reader
 }
 
 // Read implements io.Reader.
-func (w watched) Read(b []byte) (int, error) {
-	w.stall.Reset(uploadStall)
-	return w.in.Read(b)
+func (p progressing) Read(b []byte) (int, error) {
+	stall.Progress(p.ctx)
+	return p.in.Read(b)
 }
 
 // Verify reads an entire object, and compares it with its hash.
@@ -122,40 +159,58 @@ func (c *Client) Touch(ctx context.Context, f store.ColdFile) error {
 
 // ReadSmall returns the start of a file. The error for a missing one wraps fs.ErrNotExist.
 func (c *Client) ReadSmall(ctx context.Context, to, name string) (content []byte, _ error) {
-	err := c.read(ctx, to, false, func(ctx context.Context, p place.Place) error {
-		c.options.Requested("claim", 0)
-		in, err := place.Stream(ctx, p, name, 0)
-		if err != nil {
-			return err
-		}
-		content, err = io.ReadAll(io.LimitReader(in, smallMax))
-		return errors.Join(err, in.Close())
+	err := c.read(ctx, to, false, func(ctx context.Context, p place.Place) (err error) {
+		content, err = c.readSmall(ctx, p, name)
+		return err
 	})
 	return content, err
 }
 
+func (c *Client) readSmall(ctx context.Context, p place.Place, name string) ([]byte, error) {
+	c.options.Requested("claim", 0)
+	in, err := place.Stream(ctx, p, name, 0)
+	if err != nil {
+		return nil, err
+	}
+	content, err := io.ReadAll(io.LimitReader(in, smallMax))
+	return content, errors.Join(err, in.Close())
+}
+
 // PutNew creates a small file. The error wraps fs.ErrExist if there is one.
 func (c *Client) PutNew(ctx context.Context, to, name string, content []byte) error {
+	d, err := c.open(to)
+	if err != nil {
+		return err
+	}
+	if err := c.probeIfNew(ctx, d); err != nil {
+		return err
+	}
 	return c.request(ctx, to, "claim", readLimit, func(ctx context.Context, p place.Place) error { return p.PutNew(ctx, name, content) })
 }
 
-// Walk lists the files below a directory, which is depth levels above those of rowsets.
+// Walk lists the files below a directory, which is depth levels above those of rowsets. It includes old
+// versions and unfinished uploads. An error that wraps place.ErrVersionsHidden comes with all other entries.
 func (c *Client) Walk(ctx context.Context, to, dir string, depth int) (entries []place.Entry, _ error) {
-	err := c.request(ctx, to, "list", listLimit, func(ctx context.Context, p place.Place) (err error) {
+	err := c.request(ctx, to, "list", stallLimit, func(ctx context.Context, p place.Place) (err error) {
 		entries, err = place.Walk(ctx, p, dir, depth)
 		return err
 	})
 	return entries, err
 }
 
-// Sweep deletes the files of a directory that garbage selects, and aborts their unfinished uploads.
+// Sweep deletes the files of a directory that garbage selects, with their old versions and unfinished uploads.
+// It continues after a failure. If only old versions remain, its error wraps place.ErrVersionStays.
 func (c *Client) Sweep(ctx context.Context, to, dir string, garbage func(name string) bool) error {
-	return c.request(ctx, to, "delete", sweepLimit, func(ctx context.Context, p place.Place) error { return p.Sweep(ctx, dir, garbage) })
+	err := c.request(ctx, to, "delete", stallLimit, func(ctx context.Context, p place.Place) error { return p.Sweep(ctx, dir, garbage) })
+	if errors.Is(err, place.ErrVersionStays) && path.Base(dir) == ownerDirectory { // those files have no rows
+		return nil
+	}
+	return err
 }
 
 // AbortUploads removes the unfinished uploads in a directory that garbage selects, and no object.
 func (c *Client) AbortUploads(ctx context.Context, to, dir string, garbage func(name string) bool) error {
-	return c.request(ctx, to, "delete", sweepLimit, func(ctx context.Context, p place.Place) error {
+	return c.request(ctx, to, "delete", stallLimit, func(ctx context.Context, p place.Place) error {
 		return p.(place.Aborter).AbortUploads(ctx, dir, garbage)
 	})
 }
@@ -165,8 +220,6 @@ func (c *Client) request(ctx context.Context, to, operation string, limit time.D
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
 	c.options.Requested(operation, 0)
-	return do(ctx, d.Place)
+	return d.run(ctx, limit, do)
 }

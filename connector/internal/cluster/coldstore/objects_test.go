@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/catalog"
 	"nyala/store"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -26,8 +27,9 @@ func TestConcurrentPutsUploadAnObjectOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := New(Options{
-					File: func() *configs.Config { return &configs.Config{Destinations: []configs.Destination{{To: "/cold"}}} },
-					FS:   vfs.NewMem(), Attempted: func(string, string, error) {}, Requested: func(string, int64) {},
+					File:    func() *configs.Config { return &configs.Config{Destinations: []configs.Destination{{To: "/cold"}}} },
+					Catalog: func() *catalog.Snapshot { return &catalog.Snapshot{} },
+					FS:      vfs.NewMem(), Attempted: func(string, string, error) {}, Requested: func(string, int64) {},
 				})
 				defer c.Close()
 				var opened, failed atomic.Int32

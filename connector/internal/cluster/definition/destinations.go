@@ -21,11 +21,11 @@ const (
 	probesLimit  = 45 * time.Second // for all destinations of a change; the rest get a warning
 )
 
-// newDestination is a location to which no export or backup of its kind writes yet.
+// newDestination is a location to which no export, backup or table of its kind writes yet.
 type newDestination struct {
 	probe.Request
-	section string // of the definition
-	node    string // that writes it; "" means any
+	path    []string // of its key in the definition
+	node    string   // that writes it; "" means any
 	outcome probe.Outcome
 }
 
@@ -36,16 +36,39 @@ func newDestinations(current, next *configs.Config) (added []*newDestination) {
 			continue
 		}
 		need := place.Guarantees{Exclusive: true, Fenced: e.Format == configs.FormatParquet}
-		added = append(added, &newDestination{Request: probe.Request{Location: e.Location(), Need: need}, section: "exports", node: e.Node})
+		added = append(added, &newDestination{
+			Request: probe.Request{Location: e.Location(), Need: need}, path: []string{"exports", e.Location(), "to"}, node: e.Node,
+		})
 	}
 
 	// A backup uses no conditional writes, so it also works with servers that have none.
 	for _, b := range next.Backups {
 		if !slices.ContainsFunc(current.Backups, func(o configs.Backup) bool { return o.To == b.To }) {
-			added = append(added, &newDestination{Request: probe.Request{Location: b.To, Private: true}, section: "backups", node: b.Node})
+			added = append(added, &newDestination{
+				Request: probe.Request{Location: b.To, Private: true}, path: []string{"backups", b.To, "to"}, node: b.Node,
+			})
+		}
+	}
+
+	known := map[string]bool{"": true}
+	for _, t := range current.Tables {
+		known[coldTo(t)] = true
+	}
+	for _, t := range next.Tables {
+		if to := coldTo(t); !known[to] {
+			known[to] = true
+			added = append(added, &newDestination{Request: probe.Request{Location: to, Cold: true}, path: coldPath(t.Name, "to")})
 		}
 	}
 	return added
+}
+
+// coldTo returns the destination of a table's cold ranges, or "".
+func coldTo(t configs.Table) string {
+	if t.Range == nil {
+		return ""
+	}
+	return t.Range.Cold.To
 }
 
 // probeDestinations rejects the new destinations that deny access or lack a guarantee. It only warns of
@@ -63,15 +86,12 @@ func (s *Server) probeDestinations(ctx context.Context, current, next *configs.C
 	for _, d := range added {
 		if d.outcome.Unfit != nil {
 			hint := "correct that, and apply again"
-			if d.node == "" && d.outcome.Passed != nil {
+			if !d.Cold && d.node == "" && d.outcome.Passed != nil {
 				hint += ", or add node: " + d.outcome.Passed[0]
 			}
-			no = append(no, reject([]string{d.section, d.Location, "to"}, hint, "%s cannot be used %v", d.Location, d.outcome.Unfit))
+			no = append(no, reject(d.path, hint, "%s cannot be used %v", d.Location, d.outcome.Unfit))
 		}
-		if d.outcome.Unknown != nil {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s could not be tested %v; check nyala status after its first run",
-				d.Location, d.outcome.Unknown))
-		}
+		plan.Warnings = append(plan.Warnings, d.outcome.Warnings(d.Request)...)
 		if d.outcome.Passed != nil {
 			plan.Tested = append(plan.Tested, fmt.Sprintf("%s works on %s", d.Location, strings.Join(d.outcome.Passed, ", ")))
 		}

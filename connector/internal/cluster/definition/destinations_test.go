@@ -26,6 +26,11 @@ const (
 
 // withDestinations runs a test on a cluster that may write to HDFS, a bucket and /out.
 func withDestinations(t *testing.T, nodes int, formats map[string]int, test func(*clustertest.Cluster, *placetest.Network)) {
+	withBucket(t, nodes, formats, func(c *clustertest.Cluster, network *placetest.Network, _ *placetest.S3) { test(c, network) })
+}
+
+// withBucket is withDestinations for a test that also needs the bucket.
+func withBucket(t *testing.T, nodes int, formats map[string]int, test func(*clustertest.Cluster, *placetest.Network, *placetest.S3)) {
 	keys := filepath.Join(t.TempDir(), "keys")
 	if err := os.WriteFile(keys, []byte("[default]\naws_access_key_id = id\naws_secret_access_key = secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -41,7 +46,7 @@ func withDestinations(t *testing.T, nodes int, formats map[string]int, test func
 	synctest.Test(t, func(t *testing.T) {
 		network := placetest.NewNetwork(t)
 		placetest.StartHDFS(network)
-		placetest.StartS3(network)
+		bucket := placetest.StartS3(network)
 		replicas := 1
 		if nodes >= 3 {
 			replicas = 3
@@ -51,7 +56,7 @@ func withDestinations(t *testing.T, nodes int, formats map[string]int, test func
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitRevision(1)
-		test(c, network)
+		test(c, network, bucket)
 	})
 }
 
@@ -175,6 +180,52 @@ func TestFoldersProbeADestinationThatApplyCouldNotReach(t *testing.T) {
 		network.SetFaults(always(placetest.IgnoreHeader("If-Match")))
 		c.AwaitThat("the export fails", func() bool {
 			return strings.Contains(c.Nodes["n1"].Cluster.Status(c.T.Context()).Exports[0].Reason, "ignores If-Match")
+		})
+	})
+}
+
+func TestColdDestinationsAreProbed(t *testing.T) {
+	const cold = inBucket + "/cold"
+	const table = "tables: [{name: aged, columns: [{name: at, type: timestamp}], primary_key: [at], " +
+		"range: {column: at, every: 1d, cold: {after: 1d, to: '" + cold + "'}}}]"
+	denied := placetest.Respond(http.StatusForbidden, "<Error><Code>AccessDenied</Code></Error>")
+	withBucket(t, 2, nil, func(c *clustertest.Cluster, network *placetest.Network, bucket *placetest.S3) {
+		deny := func(where string) {
+			network.SetFaults(func(r *http.Request) placetest.Fault {
+				if strings.Contains(r.Method+" "+r.URL.String(), where) {
+					return denied
+				}
+				return nil
+			})
+		}
+		wantDryRun(c, table, `tested ["s3://bucket/cold works on n1, n2"], warnings []`)
+		network.SetFaults(always(placetest.IgnoreHeader("If-None-Match")))
+		c.WantRejection(clustertest.Adding(table), "cold cannot be used on nodes n1, n2; on n1: its server ignores If-None-Match")
+
+		network.SetFaults(nil)
+		bucket.EnableVersioning()
+		wantDryRun(c, table, "Nyala deletes the old versions")
+		wantDryRun(c, "backups: [{to: "+inBucket+"/vault}]", "old versions keep the rows that you purge")
+		if left := bucket.Keys(); len(left) > 0 {
+			t.Errorf("the probes have left %q", left)
+		}
+		deny("versions=")
+		wantDryRun(c, table, "purges will be NOT COMPLETE", "ListBucketVersions")
+		deny("versionId=")
+		wantDryRun(c, table, "purges will be NOT COMPLETE", "cannot be deleted")
+
+		// A restore writes nothing to the backup's location, and needs the cold one only with --cold-to.
+		network.SetFaults(nil)
+		c.Apply(clustertest.Adding(table))
+		c.BackUp(inBucket + "/vault")
+		deny("PUT")
+		restore := api.RestoreRequest{From: inBucket + "/vault", Table: "aged", As: "copy", ColdTo: cold}
+		c.WantNoRestore(restore, "--cold-to: s3://bucket/cold cannot be used on nodes n1, n2")
+		restore.ColdTo = ""
+		c.Restore(restore)
+		c.AwaitThat("the copy is restored without cold", func() bool {
+			copied, exists := c.Nodes["n1"].Catalog.Snapshot().Table("copy")
+			return exists && !copied.Cold.Moves()
 		})
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/raftlog"
 )
@@ -31,10 +32,12 @@ type Request struct {
 	Location string           `json:"location"`
 	Need     place.Guarantees `json:"need"`
 	Private  bool             `json:"private,omitempty"` // its files are not for other programs
+	Cold     bool             `json:"cold,omitempty"`    // it is for cold ranges, which determines the two fields above
 }
 
-// answer is the zero value if the destination has passed.
+// answer has only Findings if the destination has passed.
 type answer struct {
+	place.Findings
 	Unfit   string `json:"unfit,omitempty"`   // what it denies or lacks
 	Unknown string `json:"unknown,omitempty"` // why the node could not find out
 }
@@ -44,6 +47,33 @@ type Outcome struct {
 	Passed  []string // the nodes that can use the destination
 	Unfit   error    // why the first of the others cannot, or nil
 	Unknown error    // which nodes could not find out and why, or nil
+
+	Versioned    bool  // a node that has passed has found a versioned bucket
+	VersionsStay error // which of them cannot list or delete old versions and why, or nil
+}
+
+// Warnings returns what the user should know about a destination that is not rejected.
+func (o Outcome) Warnings(q Request) (warnings []string) {
+	if o.Unknown != nil {
+		check := "check nyala status after its first run"
+		if q.Cold {
+			check = "check nyala status, because no range moves there before it has been tested"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s could not be tested %v; %s", q.Location, o.Unknown, check))
+	}
+
+	switch {
+	case !o.Versioned:
+		return warnings
+	case !q.Cold:
+		return append(warnings, q.Location+" is in a versioned bucket, whose old versions keep the rows that you purge, "+
+			"until a lifecycle rule expires them")
+	case o.VersionsStay != nil:
+		return append(warnings, fmt.Sprintf("%s is in a versioned bucket, and purges will be NOT COMPLETE, because %v",
+			q.Location, o.VersionsStay))
+	}
+	return append(warnings, q.Location+" is in a versioned bucket: Nyala deletes the old versions together with their objects, "+
+		"so they are not a backup")
 }
 
 // Prober requests probes, and runs those of its node.
@@ -51,6 +81,7 @@ type Prober struct {
 	Raft            *raftlog.Log
 	File            func() *configs.Config // the node's current file
 	Public, Private place.Options          // for a Request that is not private, and for one that is
+	Cold            *coldstore.Client
 }
 
 // Handler answers the requests of all nodes.
@@ -70,7 +101,7 @@ func (p *Prober) Probe(ctx context.Context, q Request, node string, nodes contro
 	all.Wait()
 
 	// The nodes mostly have the same cause, so the first one stands for all.
-	var unfit, unknown group
+	var unfit, unknown, versionsStay group
 	for i, a := range answers {
 		switch {
 		case a.Unfit != "":
@@ -79,9 +110,13 @@ func (p *Prober) Probe(ctx context.Context, q Request, node string, nodes contro
 			unknown.add(names[i], a.Unknown)
 		default:
 			o.Passed = append(o.Passed, names[i])
+			o.Versioned = o.Versioned || a.Versioned
+			if a.VersionsStay != "" {
+				versionsStay.add(names[i], a.VersionsStay)
+			}
 		}
 	}
-	o.Unfit, o.Unknown = unfit.err(), unknown.err()
+	o.Unfit, o.Unknown, o.VersionsStay = unfit.err(), unknown.err(), versionsStay.err()
 	return o
 }
 
@@ -123,37 +158,49 @@ func (p *Prober) request(ctx context.Context, q Request, node string, report api
 }
 
 func (p *Prober) serve(ctx context.Context, q Request) (answer, error) {
-	file, options := p.File(), p.Public
-	if q.Private {
-		options = p.Private
+	file := p.File()
+	_, allowed := file.DestinationAt(q.Location)
+	if q.Cold {
+		_, allowed = file.ColdDestination(q.Location)
 	}
-	s3, allowed := file.DestinationAt(q.Location)
 	if !allowed { // its file may be reloaded next, and until then its status says so
 		return answer{Unknown: "add it to node.destinations in the node's file, and reload that"}, nil
 	}
-	to, s3, err := configs.Destination{To: q.Location, S3: s3}.OnThisMachine(options.Env)
-	if err != nil {
-		return answerOf(err), nil
-	}
-	options.S3, options.HDFS = s3, file.HDFSAt(q.Location)
 
-	done := make(chan error, 1)
+	done := make(chan answer, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, probeLimit)
 		defer cancel()
-		done <- place.Probe(ctx, to, options, q.Need)
+		done <- answerOf(p.run(ctx, file, q))
 	}()
 	select {
-	case err := <-done:
-		return answerOf(err), nil
+	case a := <-done:
+		return a, nil
 	case <-time.After(answerLimit):
 		return answer{Unknown: fmt.Sprintf("it has not responded for %s", answerLimit)}, nil
 	}
 }
 
-func answerOf(err error) answer {
+func (p *Prober) run(ctx context.Context, file *configs.Config, q Request) (place.Findings, error) {
+	if q.Cold {
+		return p.Cold.Probe(ctx, q.Location)
+	}
+	options := p.Public
+	if q.Private {
+		options = p.Private
+	}
+	s3, _ := file.DestinationAt(q.Location)
+	to, s3, err := configs.Destination{To: q.Location, S3: s3}.OnThisMachine(options.Env)
+	if err != nil {
+		return place.Findings{}, err
+	}
+	options.S3, options.HDFS = s3, file.HDFSAt(q.Location)
+	return place.Probe(ctx, to, options, q.Need)
+}
+
+func answerOf(found place.Findings, err error) answer {
 	if err == nil {
-		return answer{}
+		return answer{Findings: found}
 	}
 	text := strings.ReplaceAll(err.Error(), "\n", "; ")
 	if errors.Is(err, place.ErrUnreachable) {

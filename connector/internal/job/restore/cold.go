@@ -11,16 +11,22 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/connector/internal/cluster/probe"
 	"nyala/connector/internal/progress"
 	"nyala/store"
 )
 
 // placeCold decides for each table whether its cold rowsets go to the requested prefix, or to the local
 // disks. In the latter case the table keeps its setting if the nodes allow that, and moves them again.
-func (p *plan) placeCold(file *configs.Config) error {
+func (p *plan) placeCold(file *configs.Config, unfit func(to string) error) error {
 	to, used := p.request.ColdTo, false
 	if _, allowed := file.ColdDestination(to); to != "" && !allowed {
 		return rejected("the nodes may not move ranges to %s: add it to node.destinations in their files, and reload them", to)
+	}
+	if to != "" {
+		if err := unfit(to); err != nil {
+			return rejected("--cold-to: %s cannot be used %v", to, err)
+		}
 	}
 	for i := range p.Tables {
 		t := &p.Tables[i]
@@ -34,18 +40,44 @@ func (p *plan) placeCold(file *configs.Config) error {
 			continue
 		}
 		defined := &p.definition.Tables[j].Range.Cold
-		_, allowed := file.ColdDestination(defined.To)
 		if t.Cold.Moves() {
 			*defined = configs.Cold(t.Cold)
-		} else if defined.To != "" && !allowed {
-			p.warn("table %s is restored without range.cold, because the nodes may not use %s: see --cold-to", t.Name, defined.To)
-			*defined = configs.Cold{}
+		} else if defined.To != "" {
+			p.keepCold(t.Name, defined, file, unfit)
 		}
 	}
 	if to != "" && !used {
 		return rejected("--cold-to has no effect, because no restored table has range.cold")
 	}
 	return nil
+}
+
+// keepCold removes a table's setting unless the nodes can use its destination. The restore does not need
+// that destination, which may have been lost together with the original cluster.
+func (p *plan) keepCold(table string, defined *configs.Cold, file *configs.Config, unfit func(to string) error) {
+	if _, allowed := file.ColdDestination(defined.To); !allowed {
+		p.warn("table %s is restored without range.cold, because the nodes may not use %s: see --cold-to", table, defined.To)
+		*defined = configs.Cold{}
+	} else if err := unfit(defined.To); err != nil {
+		p.warn("table %s is restored without range.cold, because %s cannot be used %v", table, defined.To, err)
+		*defined = configs.Cold{}
+	}
+}
+
+// coldProbe returns a function that has all nodes test a destination once, and returns why it cannot be used.
+func (s *Service) coldProbe(ctx context.Context, p *plan) func(to string) error {
+	unfit := map[string]error{}
+	return func(to string) error {
+		if _, tested := unfit[to]; !tested {
+			q := probe.Request{Location: to, Cold: true}
+			outcome := s.Changes.Prober.Probe(ctx, q, "", s.Cluster.Nodes(ctx))
+			unfit[to] = outcome.Unfit
+			for _, warning := range outcome.Warnings(q) {
+				p.warn("%s", warning)
+			}
+		}
+		return unfit[to]
+	}
 }
 
 // localSize returns what the restored tables need on the disks.

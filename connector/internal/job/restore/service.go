@@ -111,7 +111,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	p.warnOfPurges(view)
 	p.warnOfWrites(view)
 	p.adapt(directory.Complete(s.Definition.At(view).Config, view).Cluster, view)
-	if err := p.placeCold(s.Definition.At(view).File.Config); err != nil {
+	if err := p.placeCold(s.Definition.At(view).File.Config, s.coldProbe(ctx, p)); err != nil {
 		return nil, err
 	}
 	if q.RetainAll {
