@@ -17,6 +17,7 @@ import (
 //   - Many files cover one key. Those of similar density are merged, the sparsest first, as in
 //     Cassandra's unified compaction strategy. A file's density is its size divided by the width of
 //     its keys. Tiers by size would need ever larger files, and levels rewrite a row far more often.
+//     Large cold files are spared for as long as the height allows, because a late row adds to it.
 //   - A file has many rows that were dead at the horizon. It is rewritten alone.
 //   - A file has a row that was dead schema.DeadRowsKept before the horizon. The rewrite drops all that
 //     were dead at the horizon, so this happens to a file at most once in that time. Measuring from the
@@ -46,6 +47,8 @@ const (
 	smallWeight = 0.25
 	finalWeight = 0.5 // lighter files are combined once the tablet is final
 	splitWeight = 4   // a heavier file, from an earlier release, is split before it is merged
+
+	lateShare = 8 // the files of late rows are taken to have at most this fraction of a stack's cold bytes
 
 	deadShare  = 0.3       // share of reclaimable space at which a rowset is rewritten
 	finalAfter = time.Hour // a tablet is final after this long without writes
@@ -112,7 +115,7 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 			continue
 		}
 		stack = byDensity(stack)
-		if group := similarGroup(stack); group != nil && (best == nil || mergeCost(group) < mergeCost(best)) {
+		if group := similarGroup(withoutColdBulk(stack)); group != nil && (best == nil || mergeCost(group) < mergeCost(best)) {
 			best = group
 		}
 		if len(stack) > len(highest) {
@@ -120,6 +123,9 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 		}
 	}
 	if best == nil && len(highest) > heightMax {
+		if late := withoutColdBulk(highest); len(late) >= mergeAtLeast-1 {
+			highest = late
+		}
 		best = closestGroup(highest)
 	}
 	var disks []*diskRowSet
@@ -137,6 +143,31 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 		}
 	}
 	return disks
+}
+
+// withoutColdBulk returns the extents of a stack that late rows pay for: the local ones, and the smallest cold
+// ones, up to the local bytes plus a share of the cold bytes. Excluding all cold files would not do, because the
+// files of late rows move too, and would pile up.
+func withoutColdBulk(stack []*extent) []*extent {
+	var cold []*extent
+	var budget int64
+	for _, e := range stack {
+		if e.isCold() {
+			cold = append(cold, e)
+			budget += e.fileBytes() / lateShare
+		} else {
+			budget += e.fileBytes()
+		}
+	}
+	if cold == nil {
+		return stack
+	}
+	slices.SortStableFunc(cold, func(a, b *extent) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
+	for len(cold) > 0 && cold[0].fileBytes() <= budget {
+		budget -= cold[0].fileBytes()
+		cold = cold[1:]
+	}
+	return slices.DeleteFunc(slices.Clone(stack), func(e *extent) bool { return slices.Contains(cold, e) })
 }
 
 // byDensity returns a copy of a stack with the sparsest extent first.

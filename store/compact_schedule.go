@@ -137,8 +137,9 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 	return disks
 }
 
-// pick is policy.pick, and in a final tablet also selects the rowsets with dropped columns. The
-// rowsets of a purge or a recall come first, unless writes are stalled.
+// pick is policy.pick, and in a final tablet also selects the local rowsets with dropped columns. Cold ones
+// wait for CompactAll, because a single late row makes a tablet final again. The rowsets of a purge or a
+// recall come first, unless writes are stalled.
 func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
 	if disks := s.pickPurged(); disks != nil && !t.isStalled(s) {
 		return disks
@@ -154,7 +155,7 @@ func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
 	if disks := sh.policy.pickFinal(s.disks); disks != nil {
 		return disks
 	}
-	return pickDropped(s.disks, s.durableSchema())
+	return pickDropped(warmRowSets(s.disks), s.durableSchema())
 }
 
 // hasSpaceFor reports whether the disk has twice the size of a compaction's outputs free. The old and
