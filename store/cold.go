@@ -166,6 +166,15 @@ func (f *fileSource) openCold(m *manifestRowSet, o *rowset.HandleOptions) *cold.
 	return files
 }
 
+// ColdLocation returns the location of one of the tablet's objects, or "" if it has no cold rowset.
+func (t *Tablet) ColdLocation() string {
+	d := t.anyCold()
+	if d == nil {
+		return ""
+	}
+	return d.coldFiles(d.cold.directory)[0].Location
+}
+
 // checkCold returns an error unless the cold ones among these rowsets can probably be read now.
 func (t *Tablet) checkCold(disks []*diskRowSet) error {
 	d := firstCold(disks)

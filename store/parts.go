@@ -321,6 +321,9 @@ func (p *Part) Stored() int64 {
 	return p.file.PagesEnd()
 }
 
+// IsCold reports whether the bytes that ReadStored serves are in cold storage.
+func (p *Part) IsCold() bool { return p.ID.RowSet != 0 && p.disks[0].isCold() }
+
 // ReadStored fills b from the file at off. The range must lie below Stored.
 func (p *Part) ReadStored(b []byte, off int64) error {
 	if err := p.load(); err != nil {

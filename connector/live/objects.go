@@ -3,6 +3,7 @@ package live
 // Reading pieces of objects from the cache, from local replicas or from other nodes.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -128,7 +129,7 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 		copy(b, made[off-(n.size-int64(len(made))):])
 		return nil
 	}
-	p, err := s.openPart(ctx, n)
+	tablet, p, err := s.openPart(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -152,22 +153,36 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 	case stored != p.Stored():
 		return errGone
 	}
+	return s.readPages(ctx, tablet, p, pages, off, until)
+}
+
+// readPages reads the stored bytes of a part, unless they are cold and only other replicas can read them.
+func (s *Server) readPages(ctx context.Context, tablet *store.Tablet, p *store.Part, b []byte, off, until int64) error {
+	if p.IsCold() {
+		if err := s.reader.Decline(ctx, tablet); err != nil {
+			return err
+		}
+	}
 	p.Expect(off, until)
-	return p.ReadStored(pages, off)
+	err := p.ReadStored(b, off)
+	if errors.Is(err, store.ErrColdUnavailable) { // which may be the first sign of that
+		return cmp.Or(s.reader.Decline(ctx, tablet), err)
+	}
+	return err
 }
 
 // openPart opens the rows of a file in this node's replica.
-func (s *Server) openPart(ctx context.Context, n name) (*store.Part, error) {
+func (s *Server) openPart(ctx context.Context, n name) (*store.Tablet, *store.Part, error) {
 	view := s.reader.Node.Catalog()
 	t, ok := view.Tablet(n.tablet)
 	if !ok && n.tablet >= view.NextTablet {
-		return nil, s.behind()
+		return nil, nil, s.behind()
 	}
 	if !ok || t.Table != n.table {
-		return nil, errGone
+		return nil, nil, errGone
 	}
 	if _, here := t.Replica(s.reader.Member); !here {
-		return nil, errGone
+		return nil, nil, errGone
 	}
 	closed := uint64(0)
 	if t.Asleep != nil {
@@ -175,13 +190,13 @@ func (s *Server) openPart(ctx context.Context, n name) (*store.Part, error) {
 	}
 	tablet, ok := s.reader.LocalTablet(ctx, n.tablet, max(n.at, n.part.Last), closed)
 	if !ok {
-		return nil, s.behind()
+		return nil, nil, s.behind()
 	}
 	p, err := tablet.Part(n.part)
 	if errors.Is(err, store.ErrNoPart) {
-		return nil, errGone
+		return nil, nil, errGone
 	}
-	return p, err
+	return tablet, p, err
 }
 
 // tableObject returns a manifest, a manifest list or table metadata. The first two are regenerated

@@ -75,7 +75,7 @@ func (d *diskStream) answers(limit time.Duration) bool {
 	for steps, moved := int64(0), time.Now(); time.Since(moved) < limit; {
 		select {
 		case r := <-d.next:
-			d.next <- r
+			d.next, d.ready, d.isReady = nil, r, true
 			return true
 		case <-tick.C:
 			if now := d.from.Steps(); now != steps {
@@ -86,6 +86,14 @@ func (d *diskStream) answers(limit time.Duration) bool {
 		}
 	}
 	return false
+}
+
+// readyError returns the error of the batch that answers has waited for, or nil.
+func (d *diskStream) readyError() error {
+	if !d.isReady {
+		return nil
+	}
+	return d.ready.err
 }
 
 // Next implements query.Stream. It returns when the context ends.

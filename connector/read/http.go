@@ -3,6 +3,7 @@ package read
 // The HTTP routes for rows: those of a table for users, and those of a tablet for other nodes.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -173,6 +174,9 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if err != nil {
 		return err
 	}
+	if err := r.Decline(req.Context(), local.Tablet); err != nil {
+		return err
+	}
 	table, err := r.tableOf(req.Context(), id, values.Get("schema"))
 	if err != nil {
 		return err
@@ -196,7 +200,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	parts := r.keysFirst(req.Context(), []catalog.TabletID{id}, scan)
 	first, err := r.openLocal(req.Context(), local, parts[0])
 	if err != nil {
-		return err
+		return cmp.Or(r.declineAfter(req.Context(), local, err), err)
 	}
 	s := &sequence{now: first}
 	for _, part := range parts[1:] {
@@ -206,6 +210,9 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if !values.Has("wait") && !first.answers(diskTimeout) {
 		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s",
 			r.Member.Node, diskTimeout)
+	}
+	if err := r.declineAfter(req.Context(), local, first.readyError()); err != nil {
+		return err
 	}
 	repeatSince(w, q)
 	if scan.aggregation != nil {

@@ -81,6 +81,9 @@ type Options struct {
 	Order func([]catalog.Replica) []catalog.Replica
 	// AlreadyOpen, if not nil, is Node.Asleep without I/O. It returns nil unless the files are open.
 	AlreadyOpen func(catalog.TabletID) *store.Tablet
+	// Decline returns an error if a local replica should leave reads to the others, because only they can
+	// read its cold files. nil means that it never should.
+	Decline func(context.Context, *store.Tablet) error
 	// QueueMax is how many user reads may be queued for memory, each holding a connection; 0 means
 	// 1024.
 	QueueMax int
@@ -103,6 +106,9 @@ func New(o Options) *Reader {
 	r := &Reader{Options: o, admission: newAdmission(o.Budget, cmp.Or(o.QueueMax, queueMax))}
 	if r.Reading == nil {
 		r.Reading = func(int64) func() { return func() {} }
+	}
+	if r.Decline == nil {
+		r.Decline = func(context.Context, *store.Tablet) error { return nil }
 	}
 	r.rounds = newRounds(o.Go, r.settleNow)
 	r.mu.reached = map[catalog.TabletID]int64{}

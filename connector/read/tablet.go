@@ -102,13 +102,15 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 	}
 	local, ok := r.replicaAt(ctx, id, scan.at, scan.closed, scan.localUntil)
 	if !ok {
-		s, slow, err := r.openElsewhere(ctx, id, scan)
-		if err != nil && slow != nil {
-			return r.openRemote(ctx, slow, id, scan, true)
-		}
-		return s, err
+		return r.openOther(ctx, id, scan)
+	}
+	if r.Decline(ctx, local.Tablet) != nil {
+		return r.openOther(ctx, id, scan)
 	}
 	s, err := r.openLocal(ctx, local, scan)
+	if r.declineAfter(ctx, local, err) != nil {
+		return r.openOther(ctx, id, scan)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +125,31 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 			return remote, s.Close()
 		}
 	}
+	if r.declineAfter(ctx, local, s.readyError()) != nil {
+		if err := s.Close(); err != nil {
+			return nil, err
+		}
+		return r.openOther(ctx, id, scan)
+	}
 	return s, nil
+}
+
+// declineAfter is Decline for a read that has returned no rows yet. Its error may be the first sign that this node
+// has lost its access to cold storage.
+func (r *Reader) declineAfter(ctx context.Context, local Replica, err error) error {
+	if !errors.Is(err, store.ErrColdUnavailable) {
+		return nil
+	}
+	return r.Decline(ctx, local.Tablet)
+}
+
+// openOther is openElsewhere without a local replica to fall back on, so it also waits for a slow node.
+func (r *Reader) openOther(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	s, slow, err := r.openElsewhere(ctx, id, scan)
+	if err != nil && slow != nil {
+		return r.openRemote(ctx, slow, id, scan, true)
+	}
+	return s, err
 }
 
 // openElsewhere reads the first remote replica that responds. If none does, slow is a node whose

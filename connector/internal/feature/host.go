@@ -62,7 +62,8 @@ type Host struct {
 	// The rows.
 	Replicas *replicas.Set // those on this node
 	Tablets  *store.Manager
-	Cold     *coldstore.Client // the destinations of cold ranges
+	Cold     *coldstore.Client   // the destinations of cold ranges
+	Standins *coldstore.Standins // the nodes that serve cold tablets while this one has lost its access
 	Space    *diskspace.Monitor
 	Reader   *read.Reader    // reads from any tablet of the cluster
 	Router   *router.Router  // writes to any tablet of the cluster

@@ -44,7 +44,7 @@ func (n *Node) assemble(clock *clustertime.Clock, peaks *history.Peaks) {
 
 	n.peerCalls = peer.Handlers{}
 	n.peerCalls.Add(slices.Concat(n.membershipCalls(), n.Replicas.PeerCalls(), n.Clocks.PeerCalls(), n.Cluster.PeerCalls())...)
-	n.peerCalls.Add(n.Changes.Prober.Handler())
+	n.peerCalls.Add(n.Changes.Prober.Handler(), n.Standins.Handler())
 	n.register(n.Connectors, reads)
 	n.register(n.newFeatures(engines)...)
 	if create := n.options.ExtraFeature; create != nil {
@@ -80,7 +80,7 @@ func (n *Node) assembleReads(reads *longReads) *live.Server {
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.Logger,
 		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Readers: &reads.Registry,
 		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
-		Leader: n.System.LikelyLeader, Order: n.FittestFirst, AlreadyOpen: n.Replicas.AlreadyOpen,
+		Leader: n.System.LikelyLeader, Order: n.FittestFirst, AlreadyOpen: n.Replicas.AlreadyOpen, Decline: n.Standins.Decline,
 	})
 	engines := live.New(n.Reader, n.Tablets)
 	engines.Clock = n.Clocks.Clock

@@ -291,6 +291,7 @@ func (n *Node) openReplicas(homes *disks.Set, whole map[store.ID]bool) (err erro
 		Go: n.background, Attempted: n.Failures.Attempted, Requested: n.Metrics.CountColdRequest, Wrap: o.WrapCold,
 		Own: append([]string{n.Self.Data}, o.Config.Cluster.Disks[o.Node]...), Dial: n.DialDestination,
 	})
+	n.Standins = coldstore.NewStandins(n.Cold, n.Raft)
 	n.Replicas, err = replicas.Open(replicas.Options{
 		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.Logger, Go: n.background,
 		LogDamaged: n.data.loseLog, DiskFull: n.Space.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
@@ -319,6 +320,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.admission.watchReleases)
 	n.background(n.Links.Run)
 	n.background(n.shedLeaderships)
+	n.background(n.shedColdTablets)
 	if n.joiner.startSystemGroup(ctx) != nil {
 		return
 	}

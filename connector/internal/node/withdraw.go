@@ -1,6 +1,6 @@
 package node
 
-// Applies the verdicts of package links to this node's leaderships.
+// Gives up the leaderships that this node cannot serve, because of its links or of its access to cold storage.
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )
@@ -21,7 +22,7 @@ const withdrawalsAtOnce = 256
 func (n *Node) newLinks() *links.Monitor {
 	return links.New(links.Options{
 		Node: n.options.Node, Log: n.Raft, Catalog: n.Catalog.Snapshot, HungDisk: n.Replicas.Disks.Hung, Dial: n.options.Dial,
-		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.Logger,
+		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.Logger, LackedCold: n.Standins.Lacked,
 	})
 }
 
@@ -41,7 +42,11 @@ func (n *Node) withdrawn() bool {
 
 // mayLead is control.Groups.MayLead.
 func (n *Node) mayLead(node string, t *catalog.Tablet) bool {
-	return !n.Links.IsStopping(node) && n.Links.View().MayLead(node, links.Voters(t))
+	view := n.Links.View()
+	if table, ok := n.Catalog.Snapshot().TableByID(t.Table); ok && t.Offloaded != nil && view.LacksCold(node, table.ColdDirectory.To) {
+		return false
+	}
+	return !n.Links.IsStopping(node) && view.MayLead(node, links.Voters(t))
 }
 
 // shedLeaderships transfers the leaderships of a withdrawn node, until ctx is done. It is separate
@@ -70,6 +75,46 @@ func (n *Node) shed(ctx context.Context, g *raftlog.Group) {
 			return
 		}
 		n.Logger.Debug("leadership not moved yet", "tablet", g.ID(), "to", to, "error", err)
+	}
+}
+
+// announcePings is how long the other nodes take to learn from this node's row that it lacks cold storage. Until
+// then, they would hand its tablets back.
+const announcePings = 3
+
+// shedColdTablets transfers the leaderships of the tablets that have stand-ins, until ctx is done. Such a leader
+// rejects all writes.
+func (n *Node) shedColdTablets(ctx context.Context) {
+	for pings := 0; wait.Sleep(ctx, n.Raft.PingInterval()); pings++ {
+		if len(n.Standins.Lacked()) == 0 {
+			pings = 0
+		}
+		// A follower looks for stand-ins too, which keeps the node's row current.
+		cold := slices.DeleteFunc(n.Replicas.All(), func(r *replicas.Replica) bool { return r.Tablet.ColdLocation() == "" })
+		wait.Each(cold, withdrawalsAtOnce, func(r *replicas.Replica) {
+			standins := n.Standins.Of(ctx, r.Tablet)
+			if pings >= announcePings && len(standins) > 0 && r.Group.IsLeader() {
+				n.shedTo(ctx, r, standins)
+			}
+		})
+	}
+}
+
+func (n *Node) shedTo(ctx context.Context, r *replicas.Replica, standins []string) {
+	t, ok := n.Catalog.Snapshot().Tablet(r.ID)
+	if !ok {
+		return
+	}
+	for i := range standins {
+		to := standins[(int(r.ID)+i)%len(standins)] // spreads the tablets
+		if !n.mayLead(to, t) {
+			continue
+		}
+		err := r.Group.TransferLeadership(ctx, to)
+		if err == nil {
+			return
+		}
+		n.Logger.Debug("leadership not moved yet", "tablet", r.ID, "to", to, "error", err)
 	}
 }
 

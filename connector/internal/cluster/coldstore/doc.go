@@ -9,5 +9,5 @@
 //	TO/CLUSTER_ID/DIRECTORY/TABLET/ROWSET-HASH.parquet  a file of a rowset; likewise .keys
 //	TO/CLUSTER_ID/DIRECTORY/TABLET/FILE~RANDOM.upload   the mark of an unfinished upload of FILE
 //
-// A probe runs in a goroutine of the node. Client.mu is never held across I/O.
+// Probes, and the comparisons of Standins, run in goroutines of the node. No lock is held across I/O.
 package coldstore

@@ -34,6 +34,8 @@ type row struct {
 	HungDisk       string   `json:"hung_disk,omitempty"`
 	LostBrokers    []string `json:"lost_brokers,omitempty"`    // the addresses that it cannot connect to
 	ReachedBrokers []string `json:"reached_brokers,omitempty"` // those of other rows that it can
+
+	LackedCold []string `json:"lacked_cold,omitempty"` // the destinations of cold ranges that it cannot read, although others could
 }
 
 // matrix has the rows of the nodes that are known to be alive.

@@ -42,6 +42,8 @@ type Options struct {
 	HungDisk func() string // a directory whose disk hangs, or ""
 	Dial     func(ctx context.Context, broker string) (net.Conn, error)
 	Logger   *slog.Logger
+
+	LackedCold func() []string // for the node's row
 }
 
 // Monitor keeps a node connected to all others, and its View current.
@@ -210,6 +212,7 @@ func (m *Monitor) ownRow(ctx context.Context, others []string, rows matrix) row 
 	own := row{Process: m.Log.Process(), Level: m.View().Own().Level, New: m.joined < newPings, HungDisk: m.HungDisk()}
 	own.Unreached = filter(others, func(node string) bool { return !m.Log.Peer(node).Responds })
 	own.Suspects = m.suspects(others)
+	own.LackedCold = m.LackedCold()
 	own.LostBrokers, own.ReachedBrokers = m.brokers.update(ctx, rows)
 	return own
 }

@@ -31,6 +31,10 @@ func (v *View) Unreached() []string { return v.unreached }
 // Lossy lists the live nodes to which this one's link loses or delays many packets.
 func (v *View) Lossy() []string { return filter(v.matrix[v.self].Lossy, v.Alive) }
 
+// LacksCold reports whether a node has lost its own access to a destination of cold ranges. That does not
+// lower its level, because it can still lead all other tablets.
+func (v *View) LacksCold(node, to string) bool { return slices.Contains(v.matrix[node].LackedCold, to) }
+
 // Relay returns a node through which this one reaches a live node. It returns "" if there is none,
 // or if none is needed.
 func (v *View) Relay(to string) string {

@@ -130,6 +130,9 @@ func (s *Service) pinHere(ctx context.Context, key pinKey, generation uint64) (o
 	if err != nil {
 		return out, err
 	}
+	if err := s.Standins.Decline(ctx, tablet); err != nil {
+		return out, err
+	}
 	if t, ok := view.Tablet(key.tablet); !ok || t.Asleep == nil || tablet.Durable().Index < t.Asleep.Closed {
 		if err := tablet.FlushCommitted(ctx); err != nil {
 			return out, err

@@ -119,9 +119,14 @@ func (w *world) send(partition int32, text string, ids ...int) {
 // file has all its keys.
 func (w *world) merge(text string, id int) {
 	w.T.Helper()
+	w.mergeThrough("n1", text, id)
+}
+
+func (w *world) mergeThrough(node, text string, id int) {
+	w.T.Helper()
 	w.texts[id] = text
 	row := fmt.Sprintf(`{"at":%d,"id":%d,"text":%q}`, clustertest.ChangeDay(dayOf(id)).UnixMilli(), id, text)
-	if got := w.PostUntilAnswered("n1", "op=update", row); got.Error.Code != "" {
+	if got := w.PostUntilAnswered(node, "op=update", row); got.Error.Code != "" {
 		w.T.Fatalf("got %+v", got)
 	}
 }
