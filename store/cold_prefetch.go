@@ -17,9 +17,8 @@ import (
 // proposes an entry, and rejects the entry for now if it fails.
 //
 // A recent success of another request would not do. In a table that gets late rows all the time, one of them
-// would be proposed at the start of each outage. Its tablet would then wait on all replicas, and an engine
-// could not query any range, because it needs the files of all tablets as of one instant. Now only followers
-// wait, and the leader lists the files.
+// would be proposed at the start of each outage. Its tablet would then wait on all replicas, and not even its
+// local and cached rows could be read. Now only followers wait.
 //
 // This is a precaution, on which no result depends: Apply reads whatever is not in the cache.
 func (t *Tablet) Prefetch(entry []byte) error {

@@ -165,6 +165,9 @@ func (s *Server) getTable(r *http.Request) (answer object, err error) {
 		if err != nil {
 			return err
 		}
+		if err := p.checkOpensPlaceholders(r); err != nil {
+			return err
+		}
 		instants := p.instants()
 		if pinned {
 			at, err := s.pin(ctx, p, asOf)

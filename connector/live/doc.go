@@ -16,6 +16,9 @@
 //  4. The engine reads these objects with range requests (s3.go). The node serves them from its
 //     cache, its replicas or other nodes (objects.go).
 //
+// A tablet whose log waits for cold storage can be neither settled nor listed. It gets a placeholder, which
+// fails only the queries that need its range (waiting.go).
+//
 // # Sleeping tablets
 //
 // Sleeping tablets skip steps 2 and 3. They are divided into groups of consecutive ranges (groups.go),

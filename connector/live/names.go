@@ -60,10 +60,14 @@ const (
 	kindAvro          kind = "%d/metadata/%d-%d-%d-%x.avro"    // a manifest or a manifest list
 	kindMetadata      kind = "%d/metadata/%d-%d-%d-%x.metadata.json"
 	kindTicket        kind = "%d/metadata/%d-%d-ticket-%x-%d.avro"
+
+	kindPlaceholder        kind = "%d/data/v%d-%d-waits-for-cold-storage-%d-%x.parquet"
+	kindPlaceholderDeletes kind = "%d/deletes/v%d-%d-waits-for-cold-storage-%d-%x.parquet"
 )
 
 var kinds = []kind{
 	kindRowSet, kindRun, kindRowSetDeletes, kindLaterDeletes, kindRunDeletes, kindCombined, kindAvro, kindMetadata, kindTicket,
+	kindPlaceholder, kindPlaceholderDeletes,
 }
 
 // name is the key of an object in the bucket.
@@ -94,6 +98,8 @@ func (n *name) fields() []any {
 		all = append(all, (*uint64)(&n.tablet), &n.part.RowSet, &n.part.Hash)
 	case kindRun, kindRunDeletes:
 		all = append(all, (*uint64)(&n.tablet), &n.part.First, &n.part.Last)
+	case kindPlaceholder, kindPlaceholderDeletes:
+		all = append(all, (*uint64)(&n.tablet))
 	default:
 		all = append(all, &n.at)
 	}

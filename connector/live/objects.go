@@ -34,6 +34,9 @@ func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b
 // read fills b from offset off of an object, stopping at its end, and returns the object's size. The
 // caller will continue up to the offset until, which is 0 if it does not know.
 func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
+	if n.kind == kindPlaceholder || n.kind == kindPlaceholderDeletes {
+		return n.size, s.readPlaceholder(ctx, n, b, off)
+	}
 	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error
 		size, here = s.readHere(ctx, n, b, off, until)

@@ -40,8 +40,11 @@ func (t *totals) addFiles(l *listing) {
 	}
 }
 
-// summary returns the summary of a snapshot.
+// summary returns the summary of a snapshot. It is empty while the rows and offsets of a tablet are unknown.
 func (s *Server) summary(ctx context.Context, p *present, c contents) (map[string]string, error) {
+	if len(p.waiting) > 0 {
+		return nil, nil
+	}
 	sources, err := json.Marshal(s.sources(ctx, p, c.listings))
 	if err != nil {
 		return nil, err
@@ -191,6 +194,9 @@ func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) er
 
 // instantOf finds the oldest listed snapshot that is known to contain the wanted records.
 func (s *Server) instantOf(ctx context.Context, p *present, wanted []wantedOffset) (int64, error) {
+	if len(p.waiting) > 0 {
+		return 0, errWaiting(p.waiting[0], "the offsets of the table are unknown: retry when cold storage responds")
+	}
 	var failed error
 	lacks := func(at int64) error {
 		c, err := s.listAll(ctx, p, listingRequest{Version: p.Table.Schema.Version, At: at, NoFiles: true})

@@ -28,6 +28,7 @@ const (
 type present struct {
 	*read.Settled
 	checkpoints []catalog.Checkpoint // read before settling, so all that they cover is settled
+	waiting     []catalog.TabletID   // not settled, and listed as placeholders (waiting.go)
 	bucket      string
 	ahead       int64 // how far Timestamp is ahead of the wall clock
 	layout      layout
@@ -45,7 +46,7 @@ func (p *present) days() iceberg.Days {
 // because each tablet responds with its last timestamp, which that call advanced.
 func (s *Server) settle(ctx context.Context, table string, wanted layout) (p *present, err error) {
 	p = &present{checkpoints: s.reader.Node.Checkpoints()}
-	if p.Settled, err = s.reader.Settle(ctx, table, 0, read.AllTablets); err != nil {
+	if p.Settled, p.waiting, err = s.reader.SettleAvailable(ctx, table); err != nil {
 		return nil, err
 	}
 	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
@@ -107,13 +108,14 @@ type contents struct {
 	groups   []*stable
 }
 
-// listAll lists all tablets that the table had at the instant q.At, using q as the template.
+// listAll lists the tablets that the table had at the instant q.At, except the waiting ones. q is the template.
 func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) (contents, error) {
 	if forgotten := int64(p.Table.Forgotten); forgotten > 0 && q.At <= forgotten {
 		return contents{}, store.ErrTooOld
 	}
 	q.Table, q.Settled = p.Table.ID, p.Timestamp
 	groups, tablets := p.divide(q.At)
+	tablets = slices.DeleteFunc(tablets, func(id catalog.TabletID) bool { return slices.Contains(p.waiting, id) })
 	out := contents{listings: make([]*listing, len(tablets))}
 	for _, g := range groups { // one at a time, because all its files are in memory
 		st, err := s.stableOf(ctx, p, g, q)
@@ -172,7 +174,10 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 			return builtList{}, err
 		}
 	}
-	var all listing
+	all, err := s.placeholders(ctx, p, n.version)
+	if err != nil {
+		return builtList{}, err
+	}
 	for _, l := range made.listings {
 		all.RowSets, all.Runs, all.Deletes = append(all.RowSets, l.RowSets...), append(all.Runs, l.Runs...),
 			append(all.Deletes, l.Deletes...)
@@ -214,7 +219,8 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 	key := struct {
 		name
 		first, newest int64
-	}{n, instants[0], p.newest()}
+		waiting       int
+	}{n, instants[0], p.newest(), len(p.waiting)}
 	return obtain(ctx, s.metadata, key, func() (loaded, int, error) {
 		made, err := s.makeList(ctx, p, n)
 		if err != nil {

@@ -4,6 +4,7 @@ package read
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -61,6 +62,23 @@ func AllTablets(t *catalog.Table) (all []catalog.TabletID) {
 // pages and retries write no log entries. All other reads wait for a round.
 func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func(*catalog.Table) []catalog.TabletID) (*Settled, error) {
 	return r.settleVisible(ctx, table, at, choose, false)
+}
+
+// SettleAvailable is Settle for all tablets of a table, up to now, except those whose logs wait for cold
+// storage. It returns those in order. The caller must not read them.
+func (r *Reader) SettleAvailable(ctx context.Context, table string) (s *Settled, waiting []catalog.TabletID, err error) {
+	for {
+		omitted := slices.Clone(waiting) // a round may outlive the call
+		s, err = r.Settle(ctx, table, 0, func(t *catalog.Table) []catalog.TabletID {
+			return slices.DeleteFunc(AllTablets(t), func(id catalog.TabletID) bool { return slices.Contains(omitted, id) })
+		})
+		found, ok := errors.AsType[waitingError](err)
+		if !ok || slices.Contains(waiting, found.tablet) {
+			slices.Sort(waiting)
+			return s, waiting, err
+		}
+		waiting = append(waiting, found.tablet)
+	}
 }
 
 func (r *Reader) settleVisible(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {

@@ -144,6 +144,14 @@ func (r *Reader) finalize(ctx context.Context, tablets, ofCatalog []catalog.Tabl
 	return answers, g.Wait()
 }
 
+// waitingError is the error of a tablet whose log waits for cold storage.
+type waitingError struct {
+	error
+	tablet catalog.TabletID
+}
+
+func (e waitingError) Unwrap() error { return e.error }
+
 // advance raises a tablet's last timestamp to at least to through its log, and reserves those up to
 // until unless that is 0. It returns the last timestamp, or 0 if the tablet was dropped or sleeps.
 func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to, until int64) (reached int64, err error) {
@@ -170,7 +178,7 @@ func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to, until int
 		return err
 	})
 	if codes.Of(err) == codes.ColdUnavailable {
-		return 0, err
+		return 0, waitingError{err, id}
 	} else if err != nil {
 		return 0, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
 			"no leader of tablet %d answers, and electing one needs a quorum of its replicas: start the nodes that are down: %v", id, err)

@@ -35,6 +35,8 @@ func coldGuards() []guard {
 			"TestBackupLacksOnlyTheDamagedTable", "want status 1"),
 		one("an outage is taken for damage", "connector/internal/job/backup/damage.go", `problem == ""`, never,
 			"TestBackupFailsWithoutColdStorage", "got"),
+		one("a waiting tablet is omitted for engines", "connector/live/waiting.go", `!ok || t.Table != p.Table.ID`, `$code || $broken`,
+			"TestEnginesLoadATableWhileAWriteWaits", "hide the waiting tablet"),
 		inStore("a backup has only the stubs", "image.go", `d.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
 		inStore("a later rowset is garbage", "cold_inventory.go", `id&indexMask <= i.Durable`, always, proof, "a later rowset"),
 		inStore("an id is taken for an index", "cold_inventory.go", `!i.Lists(name)`, `$code && (!$broken || id <= i.Durable)`, proof,

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/iceberg"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
 	"nyala/internal/wait"
@@ -187,6 +190,67 @@ func TestArchivedObjectIsNamed(t *testing.T) {
 		w.faults.Set(nil)
 		w.AwaitHealthy("n1")
 	})
+}
+
+// After a restart, nobody knows the rows of the tablet that has got a late row. An engine can still read the others.
+func TestEnginesLoadATableWhileAWriteWaits(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		late := idOn(0, 1)
+		w.merge("late", late)
+		w.Kill("n1", 1)
+		w.faults.Fail()
+		w.startUntilReady()
+		const table = "/iceberg/v1/namespaces/main/tables/events"
+		var loaded struct{ Metadata iceberg.Table }
+		w.Must(w.CallNode("n1", http.MethodGet, table, nil, &loaded))
+		current := loaded.Metadata.Snapshots[len(loaded.Metadata.Snapshots)-1]
+		if total, ok := current.Summary["total-records"]; ok {
+			w.T.Errorf("the summary claims %s rows", total)
+		}
+
+		// An engine that skips no file must fail, even after the outage.
+		files := w.filesBelow(current.List)
+		isPlaceholder := func(uri string) bool { return strings.Contains(uri, "/data/") && strings.Contains(uri, "waits") }
+		i := slices.IndexFunc(files, isPlaceholder)
+		if i < 0 {
+			w.T.Fatalf("got the files %q, which hide the waiting tablet", files)
+		}
+		for _, uri := range files {
+			if isLocal := strings.Contains(uri, "/deletes/") || strings.Contains(uri, "-run-"); isLocal {
+				_, err := w.FetchLive("n1", uri)
+				w.Must(err)
+			}
+		}
+		if _, err := w.FetchLive("n1", table+"@app:0:1"); err == nil {
+			w.T.Error("the snapshot claims the offsets of the waiting tablet")
+		}
+		request, response := httptest.NewRequest(http.MethodGet, table, nil), httptest.NewRecorder()
+		request.Header.Set("User-Agent", "ClickHouse/26.11")
+		w.Nodes["n1"].Routes.Engines.Catalog().ServeHTTP(response, request)
+		if response.Code != http.StatusServiceUnavailable {
+			w.T.Errorf("ClickHouse would count the placeholder's rows: got %d", response.Code)
+		}
+		w.faults.Set(nil)
+		w.awaitRows("n1")
+		if got := w.Request("n1", http.MethodGet, strings.TrimPrefix(files[i], "s3:/")); got.Code != http.StatusServiceUnavailable {
+			w.T.Errorf("the placeholder: got %d %s", got.Code, got.Body)
+		}
+		time.Sleep(2 * time.Second)
+		w.Must(w.compareForEngines("n1"))
+	})
+}
+
+// filesBelow returns the Parquet files of a manifest list.
+func (w *world) filesBelow(uri string) (files []string) {
+	if strings.HasSuffix(uri, ".parquet") {
+		return []string{uri}
+	}
+	body, err := w.FetchLive("n1", uri)
+	w.Must(err)
+	for _, below := range clustertest.ObjectURI.FindAll(body, -1) {
+		files = append(files, w.filesBelow(string(below))...)
+	}
+	return files
 }
 
 // After a restart, the write waits in the log that all tables share.
