@@ -3,6 +3,7 @@ package sequences_test
 // Cold ranges. They change no row, so the model has only the setting, and all other steps meet cold rowsets.
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -85,6 +86,7 @@ func (s *sequence) outage(t *rapid.T) {
 	records := s.drawRecords(t)
 	s.records = append(s.records, records...)
 	s.step(fmt.Sprintf("an outage (hangs %t, restarts %t) with the records %v", hangs, restarts, records), func(c *cluster) {
+		c.breakColdForOneNode(before)
 		c.breakCold(hangs, restarts, before)
 		c.produce("app", records...)
 		time.Sleep(10 * time.Second)
@@ -152,6 +154,27 @@ func (c *cluster) abandonRecall() {
 	c.apply()
 	c.want = after
 	c.apply()
+}
+
+// breakColdForOneNode takes the access of one of several nodes away. A scan through it must still return all rows.
+func (c *cluster) breakColdForOneNode(want []string) {
+	if cold := c.view().Offloaded(c.table()); len(cold) == 0 || len(cold[0].Replicas) == 1 {
+		return
+	}
+	c.coldFaults.Set(func(_ context.Context, r clustertest.ColdRequest) error {
+		if r.Node == "n1" {
+			return clustertest.ErrColdDown
+		}
+		return nil
+	})
+	time.Sleep(time.Minute) // a scan that is the first to notice it may have returned some rows by then
+	in, _, err := c.ReadAt("n1", c.want.table, 0, nil, 30*time.Second)
+	check(err)
+	rows, err := readObjects(in, c.table().Schema.Columns)
+	check(err)
+	if got := modelRows(rows); !slices.Equal(got, want) {
+		check(fmt.Errorf("through a node without access, got the rows %q, want %q", got, want))
+	}
 }
 
 // breakCold begins an outage, in which a scan must return all rows, or say within 30 seconds why it cannot.
