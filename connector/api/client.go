@@ -32,6 +32,14 @@ const SinceHeader = "Nyala-Since"
 // tables, which differs between clusters.
 const BucketHeader = "Nyala-Bucket"
 
+// ColdBytesHeader is in the response for a file of an Iceberg table, if some of its bytes are in cold storage. It
+// has their number, even if a cache has served them. In the response of GET /ready it is 0, and shows that the node
+// sends it.
+const ColdBytesHeader = "Nyala-Cold-Bytes"
+
+// TableHeader and RangeColumnHeader accompany ColdBytesHeader for a file. They are escaped like values of a query.
+const TableHeader, RangeColumnHeader = "Nyala-Table", "Nyala-Range-Column"
+
 // SecuredHeader is "true" in the response of GET /ready if the node has an access section.
 const SecuredHeader = "Nyala-Secured"
 

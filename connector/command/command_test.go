@@ -114,6 +114,8 @@ func TestUsageErrors(t *testing.T) {
 		{"scan a --aggregate count --follow", "aggregate"},
 		{"scan a --group-by bucket(t", `--group-by: "bucket(t": its parentheses do not match`},
 		{"scan a --aggregate median(x)", `--aggregate: "median(x)": want count,`},
+		{"sql --max-cold-bytes 1GiB", "applies only to the gateway"},
+		{"sql --listen :5432 --max-cold-bytes 0", "want a size of at least 1 B"},
 		{"scan a --time-zone UTC", "applies only to the buckets"},
 		{"scan a --group-by x,x", `--group-by and --aggregate have "x" twice`},
 		{"scan a --server nohost", "want host:port"},

@@ -35,7 +35,7 @@ token, and the gateway needs a certificate. It fails over between the nodes of -
 several --server addresses. See docs/query/sql.md.`
 
 const listenExample = `
-  nyala sql --listen 127.0.0.1:5432 --server n1:7481,n2:7481,n3:7481`
+  nyala sql --listen 127.0.0.1:5432 --server n1:7481,n2:7481,n3:7481 --max-cold-bytes 10GiB`
 
 const (
 	engineMemoryMin = 64 << 20
@@ -50,6 +50,7 @@ type listenOptions struct {
 	address, httpAddress string
 	servers              []string
 	memory, maxResult    string
+	maxCold              string
 	logFormat            string
 }
 
@@ -106,6 +107,7 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.IntVar(&o.Concurrency, "concurrency", 0, "gateway: how many statements run at a time (default: the number of cores)")
 	f.StringVar(&o.memory, "memory", "1GiB", "gateway: `size` of the memory for each statement")
 	f.StringVar(&o.maxResult, "max-result", "1GiB", "gateway: maximum `size` of a statement's result")
+	f.StringVar(&o.maxCold, "max-cold-bytes", "", "gateway: maximum `size` that a statement may read from cold ranges (default: no limit)")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "gateway: how long a statement may take")
 	f.DurationVar(&o.Slow, "slow", 10*time.Second, "gateway: log the statements that take longer")
 	f.StringVar(&o.logFormat, "log-format", "text", "gateway: log format: text or json")
@@ -126,6 +128,11 @@ func (o *listenOptions) validate() (err error) {
 	}
 	if o.MemoryBytes, err = sizeFlag("memory", o.memory, engineMemoryMin); err != nil {
 		return err
+	}
+	if o.flags.Changed("max-cold-bytes") {
+		if o.ColdBytes, err = sizeFlag("max-cold-bytes", o.maxCold, 1); err != nil {
+			return err
+		}
 	}
 	o.ResultBytes, err = sizeFlag("max-result", o.maxResult, 1<<10)
 	return err

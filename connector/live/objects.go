@@ -25,27 +25,34 @@ const pieceBytes = 256 << 10
 
 var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
-// sizeHeader carries the size of the entire object in a response to another node.
-const sizeHeader = "Nyala-Size"
+// extent describes an entire object.
+type extent struct {
+	size int64
+	// coldEnd is the length of its start that is in cold storage. It may be 0 if the read began after that.
+	coldEnd int64
+}
+
+// These headers carry the extent in a response to another node.
+const sizeHeader, coldEndHeader = "Nyala-Size", "Nyala-Cold-End"
 
 // within truncates b to the bytes that an object has from offset off.
 func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b)), size-off))] }
 
-// read fills b from offset off of an object, stopping at its end, and returns the object's size. The
+// read fills b from offset off of an object, stopping at its end, and returns the object's extent. The
 // caller will continue up to the offset until, which is 0 if it does not know.
-func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
+func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (found extent, err error) {
 	if n.kind == kindPlaceholder || n.kind == kindPlaceholderDeletes {
-		return n.size, s.readPlaceholder(ctx, n, b, off)
+		return extent{size: n.size}, s.readPlaceholder(ctx, n, b, off)
 	}
 	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error
-		size, here = s.readHere(ctx, n, b, off, until)
+		found, here = s.readHere(ctx, n, b, off, until)
 		if here == nil {
 			return nil
 		}
 		var uncertain error // the error from a node that may have the object
 		ask := func(node *catalog.Node) (err error) {
-			size, err = s.readThere(ctx, node, n, b, off, until)
+			found, err = s.readThere(ctx, node, n, b, off, until)
 			if remote := (*api.RemoteError)(nil); err != nil &&
 				!(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
 				uncertain = err
@@ -69,19 +76,31 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off, until int64) (
 	if errors.Is(err, errGone) {
 		err = errors.Join(err, s.discardListing(n))
 	}
-	return size, err
+	return found, err
 }
 
-func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off, until int64) (size int64, err error) {
+func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []byte, off, until int64) (found extent, _ error) {
 	query := url.Values{"name": {n.String()}, "offset": {strconv.FormatInt(off, 10)}, "bytes": {strconv.Itoa(len(b))},
 		"until": {strconv.FormatInt(until, 10)}}
-	err = s.request(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
-		if size, err = strconv.ParseInt(res.Header.Get(sizeHeader), 10, 64); err == nil {
-			_, err = io.ReadFull(res.Body, within(b, off, size))
+	err := s.request(ctx, node, PiecePath, query, func(res *http.Response) (err error) {
+		if found.size, err = strconv.ParseInt(res.Header.Get(sizeHeader), 10, 64); err != nil {
+			return err
 		}
+		if found.coldEnd, err = strconv.ParseInt(res.Header.Get(coldEndHeader), 10, 64); err != nil {
+			found.coldEnd = s.coldEndAtMost(n) // release 0.6.0 does not send it
+		}
+		_, err = io.ReadFull(res.Body, within(b, off, found.size))
 		return err
 	})
-	return size, err
+	return found, err
+}
+
+// coldEndAtMost returns the greatest extent.coldEnd that the catalog allows for an object.
+func (s *Server) coldEndAtMost(n name) int64 {
+	if t, ok := s.reader.Node.Catalog().Tablet(n.tablet); ok && t.Offloaded != nil && n.kind == kindRowSet {
+		return n.size
+	}
+	return 0
 }
 
 // ServePiece serves a piece of an object to other nodes.
@@ -96,22 +115,24 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	until, _ := strconv.ParseInt(query.Get("until"), 10, 64) // release 0.5.0 does not send it
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)
-	size, err := s.readHere(r.Context(), n, piece[:length], int64(off), until)
+	found, err := s.readHere(r.Context(), n, piece[:length], int64(off), until)
 	if err != nil {
 		return err
 	}
-	b := within(piece[:length], int64(off), size)
-	w.Header().Set(sizeHeader, strconv.FormatInt(size, 10))
+	b := within(piece[:length], int64(off), found.size)
+	w.Header().Set(sizeHeader, strconv.FormatInt(found.size, 10))
+	w.Header().Set(coldEndHeader, strconv.FormatInt(found.coldEnd, 10))
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
 	_, _ = w.Write(b) // fails only if the client has left
 	return nil
 }
 
 // readHere is like read, but does not use other nodes' caches and files.
-func (s *Server) readHere(ctx context.Context, n name, b []byte, off, until int64) (size int64, err error) {
+func (s *Server) readHere(ctx context.Context, n name, b []byte, off, until int64) (extent, error) {
 	defer s.filling()()
 	if n.tablet != 0 {
-		return n.size, s.readFile(ctx, n, within(b, off, n.size), min(off, n.size), until)
+		coldEnd, err := s.readFile(ctx, n, within(b, off, n.size), min(off, n.size), until)
+		return extent{n.size, coldEnd}, err
 	}
 	object := s.tableObject
 	if n.kind == kindCombined {
@@ -119,22 +140,22 @@ func (s *Server) readHere(ctx context.Context, n name, b []byte, off, until int6
 	}
 	body, err := object(ctx, n)
 	copy(b, body[min(off, int64(len(body))):])
-	return int64(len(body)), err
+	return extent{size: int64(len(body))}, err
 }
 
-// readFile fills b from a data file or a delete file.
-func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int64) error {
+// readFile fills b from a data file or a delete file, and returns extent.coldEnd.
+func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int64) (coldEnd int64, _ error) {
 	_, columns, err := s.tableOf(n)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if made, ok := s.files.get(n.keyOf(n.digest)).([]byte); ok && off >= n.size-int64(len(made)) {
 		copy(b, made[off-(n.size-int64(len(made))):])
-		return nil
+		return 0, nil
 	}
 	tablet, p, err := s.openPart(ctx, n)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer p.Close()
 	made, err := obtain(ctx, s.files, n.keyOf(n.digest), func() ([]byte, int, error) {
@@ -145,18 +166,21 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 		return made, cap(made), err
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	stored := n.size - int64(len(made))
 	pages := within(b, off, stored)
 	copy(b[len(pages):], made[max(0, off-stored):])
 	switch {
 	case len(pages) == 0:
-		return nil
+		return 0, nil
 	case stored != p.Stored():
-		return errGone
+		return 0, errGone
 	}
-	return s.readPages(ctx, tablet, p, pages, off, until)
+	if p.IsCold() {
+		coldEnd = stored
+	}
+	return coldEnd, s.readPages(ctx, tablet, p, pages, off, until)
 }
 
 // readPages reads the stored bytes of a part, unless they are cold and only other replicas can read them.

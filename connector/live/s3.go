@@ -5,6 +5,7 @@ package live
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
 	"nyala/connector/web"
@@ -64,9 +66,11 @@ func (s *Server) checkRights(r *http.Request, n name) error {
 func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modified time.Time) (err error) {
 	size := n.size
 	if n.kind == kindTicket {
-		if size, err = s.read(r.Context(), n, nil, 0, 0); err != nil {
+		found, err := s.read(r.Context(), n, nil, 0, 0)
+		if err != nil {
 			return err
 		}
+		size = found.size
 	}
 	off, end, partial := parseRange(r.Header.Get("Range"), size)
 	if off >= end {
@@ -83,10 +87,14 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 	if end == size { // some engines ask for the rest of the file, and close the connection when they have enough
 		until = 0
 	}
-	if _, err := s.read(r.Context(), n, b, off, until); err != nil {
+	found, err := s.read(r.Context(), n, b, off, until)
+	if err != nil {
 		return err
 	}
 	h := w.Header()
+	if len(b) > 0 {
+		s.describeCold(h, n, min(end, found.coldEnd)-off)
+	}
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Length", strconv.FormatInt(end-off, 10))
 	h.Set("Accept-Ranges", "bytes")
@@ -110,6 +118,18 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 		}
 	}
 	return nil
+}
+
+// describeCold announces the cold bytes of a response, by which the SQL gateway limits a statement.
+func (s *Server) describeCold(h http.Header, n name, bytes int64) {
+	if bytes <= 0 {
+		return
+	}
+	h.Set(api.ColdBytesHeader, strconv.FormatInt(bytes, 10))
+	if t, ok := s.reader.Node.Catalog().TableByID(n.table); ok && t.Schema.Range != nil {
+		h.Set(api.TableHeader, url.QueryEscape(t.Name))
+		h.Set(api.RangeColumnHeader, url.QueryEscape(t.Schema.Columns[t.Schema.Range.Column].Name))
+	}
 }
 
 var rangePattern = regexp.MustCompile(`^bytes=([0-9]*)-([0-9]*)$`)

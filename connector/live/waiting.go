@@ -47,7 +47,8 @@ func (s *Server) placeholders(ctx context.Context, p *present, version uint32) (
 			continue
 		}
 		n := name{kind: kindPlaceholder, table: p.Table.ID, version: version, tablet: id, digest: digest{size: placeholderBytes}}
-		data := iceberg.File{Path: n.uri(p.bucket), Size: n.size, Rows: placeholderRows, Columns: []iceberg.Bounds{boundsOf(p.Table.Schema, t)}}
+		data := iceberg.File{Path: n.uri(p.bucket), Size: n.size, Rows: placeholderRows}
+		data.Columns = []iceberg.Bounds{boundsOf(p.Table.Schema, t)}
 		body, err := s.placeholderDeletes(ctx, n)
 		if err != nil {
 			return nil, err

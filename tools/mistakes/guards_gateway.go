@@ -22,6 +22,8 @@ func gatewayGuards() []guard {
 		one("the engines' proxy forwards any route", proxy, `!strings.HasPrefix(r.URL.Path, live.CatalogPath+"/")`, never,
 			proxyTest, "has forwarded"),
 		one("the engines' proxy completes a short file", proxy, `sqlstate.Of(err) == sqlstate.IOError`, never, proxyTest, "a short file"),
+		one("a statement reads any cold bytes", "relay/cold.go", `limit == 0`, `($code || $broken)`, "TestEachStatementHasItsOwnColdBytes",
+			"over the limit"),
 		one("the gateway fails over to another cluster", "relay/cluster.go", `s.bucket != c.mu.bucket`, never,
 			"TestWrongNodesGetNoRequest", "a wrong node"),
 		one("the gateway passes tokens on in plain text", "relay/cluster.go", `!node.TLS`, never, "TestWrongNodesGetNoRequest", "a wrong node"),

@@ -44,6 +44,7 @@ type Options struct {
 	Concurrency int           // how many statements run at a time; 0 means the number of cores
 	MemoryBytes int64         // of each engine
 	ResultBytes int64         // of each statement's rows
+	ColdBytes   int64         // that each statement may read from cold storage; 0 means no limit
 	Timeout     time.Duration // of each statement, including its wait for an engine
 	Slow        time.Duration // statements that take longer are logged
 }
@@ -84,6 +85,7 @@ func newServer(ctx context.Context, o Options) (_ *Server, err error) {
 	s := &Server{
 		options: o, cluster: relay.NewCluster(o.Nodes, o.Logger), stopping: make(chan struct{}), logins: make(chan struct{}, loginsMax),
 	}
+	s.cluster.ColdBytesMax = o.ColdBytes
 	s.mu.sessions = map[cancelKey]*session{}
 	s.pool = engine.NewPool(engine.Options{
 		Program: o.Program, Cluster: s.cluster, Concurrency: o.Concurrency, MemoryBytes: o.MemoryBytes,

@@ -48,6 +48,7 @@ sql:
   concurrency: 2               # statements at a time in each pod
   memoryMiB: 512               # for each statement
   resources: {}                # by default one core, and the memory that the two values above can need
+  maxColdBytes: 10GiB          # that a statement may read from cold ranges; "" means no limit, which an image of 0.6.0 needs
   args: []                     # further flags of nyala sql, such as --timeout=1m
   nodeSelector: {}
   tolerations: []

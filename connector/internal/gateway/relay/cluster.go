@@ -29,6 +29,9 @@ const (
 
 // Cluster is the nodes that a gateway reads from. It is safe for concurrent use.
 type Cluster struct {
+	// ColdBytesMax limits what a statement reads from cold storage; 0 means no limit. Set it before the first probe.
+	ColdBytesMax int64
+
 	nodes  []*api.Client
 	logger *slog.Logger
 	mu     struct {
@@ -47,6 +50,7 @@ type NodeState struct {
 
 	bucket    string // "" if it did not respond
 	isSecured bool
+	isTooOld  bool          // to report the cold bytes, which are limited
 	ahead     time.Duration // its clock against the gateway's
 }
 
@@ -73,7 +77,7 @@ func (c *Cluster) Probe(ctx context.Context) {
 	states := make([]NodeState, len(c.nodes))
 	var probes sync.WaitGroup
 	for i, n := range c.nodes {
-		probes.Go(func() { states[i] = probe(ctx, n) })
+		probes.Go(func() { states[i] = c.probe(ctx, n) })
 	}
 	probes.Wait()
 	if ctx.Err() != nil {
@@ -106,7 +110,7 @@ func (c *Cluster) replaceStates(states []NodeState) (before []NodeState) {
 	return before
 }
 
-func probe(ctx context.Context, node *api.Client) NodeState {
+func (c *Cluster) probe(ctx context.Context, node *api.Client) NodeState {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	res, err := send(ctx, node, request{method: http.MethodGet, path: "/ready"})
@@ -122,6 +126,9 @@ func probe(ctx context.Context, node *api.Client) NodeState {
 	case s.isSecured && !node.TLS:
 		s.IsMisconfigured = true
 		s.Err = errors.New("the cluster is secured, and tokens must not reach it in plain text: pass --ca-file, or an https:// address")
+	case s.bucket != "" && c.ColdBytesMax > 0 && res.Header.Get(api.ColdBytesHeader) == "":
+		s.isTooOld = true // and not misconfigured, so that a gateway can start during a rolling upgrade
+		s.Err = errors.New("it runs release 0.6.0, which does not support --max-cold-bytes: upgrade it, or remove that flag")
 	case res.StatusCode != http.StatusOK:
 		s.Err = errors.New(message)
 	case s.bucket == "":
@@ -154,7 +161,7 @@ func (c *Cluster) IsSecured() bool {
 }
 
 // isUsable reports whether requests may be sent to a node. One that is not ready may still serve reads.
-func (s NodeState) isUsable() bool { return s.bucket != "" && !s.IsMisconfigured }
+func (s NodeState) isUsable() bool { return s.bucket != "" && !s.IsMisconfigured && !s.isTooOld }
 
 func (s NodeState) isReady() bool { return s.Err == nil }
 

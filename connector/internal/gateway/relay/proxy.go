@@ -37,6 +37,8 @@ type Proxy struct {
 		sync.Mutex
 		failure error // of the last request that has failed, or the first fatal one; ClearFailure resets it
 		isFatal bool
+
+		coldBytes int64 // of the statement's responses; ClearFailure resets it
 	}
 }
 
@@ -68,7 +70,7 @@ func (p *Proxy) Failure() error {
 	return p.mu.failure
 }
 
-// FatalFailure is Failure if the cluster or a file was not available. The engine must then be killed, because DuckDB 1.5
+// FatalFailure is Failure if the cluster or a file was not available or allowed. The engine must then be killed, because DuckDB 1.5
 // crashes or waits forever if it cannot read a manifest.
 func (p *Proxy) FatalFailure() error {
 	p.mu.Lock()
@@ -83,7 +85,7 @@ func (p *Proxy) FatalFailure() error {
 func (p *Proxy) ClearFailure() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.failure, p.mu.isFatal = nil, false
+	p.mu.failure, p.mu.isFatal, p.mu.coldBytes = nil, false, 0
 }
 
 func (p *Proxy) setFailure(err error, isFatal bool) {
@@ -140,6 +142,9 @@ func (p *Proxy) admit(r *http.Request) (out request, ok bool) {
 
 // respond passes a node's response to the engine.
 func (p *Proxy) respond(w http.ResponseWriter, r *http.Request, res *http.Response) error {
+	if err := p.chargeCold(res); err != nil {
+		return err
+	}
 	body := io.Reader(res.Body)
 	if res.StatusCode >= http.StatusMultipleChoices {
 		text, err := io.ReadAll(io.LimitReader(res.Body, messageBytesMax))

@@ -23,7 +23,14 @@ type node string
 func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	w.Header().Set(api.BucketHeader, "nyala-ours")
+	w.Header().Set(api.ColdBytesHeader, "0")
 	switch *n {
+	case "cold":
+		w.Header().Set(api.ColdBytesHeader, "40")
+		w.Header().Set(api.TableHeader, "events")
+		w.Header().Set(api.RangeColumnHeader, "event+time")
+	case "0.6.0":
+		w.Header().Del(api.ColdBytesHeader)
 	case "down":
 		return nil, errors.New("no connection")
 	case "frozen":
@@ -106,6 +113,53 @@ func TestWrongNodesGetNoRequest(t *testing.T) {
 				t.Errorf("a wrong node is used: %s: got %v, want %q", state, err, reason)
 			}
 		})
+	}
+}
+
+func TestLimitOfColdBytesNeedsANodeThatReportsThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, first, second := newCluster(t)
+		*first, *second = "down", "0.6.0"
+		c.Probe(t.Context())
+		if err := c.Ready(); err != nil {
+			t.Errorf("without a limit: %v", err)
+		}
+		c.ColdBytesMax = 100
+		c.Probe(t.Context())
+		if err := c.Get(t.Context(), "", "/", new(string)); err == nil || !strings.Contains(err.Error(), "--max-cold-bytes") {
+			t.Errorf("the limit is ignored: got %v", err)
+		}
+	})
+}
+
+func TestEachStatementHasItsOwnColdBytes(t *testing.T) {
+	c, first, _ := newCluster(t)
+	c.ColdBytesMax, *first = 80, "cold"
+	read := func(p *Proxy, times int) (got string) {
+		for range times {
+			got, _ = fetch(p, "GET", p.Address+"/nyala-ours/file", "")
+		}
+		return got
+	}
+	var proxies [2]*Proxy
+	for i := range proxies {
+		p, err := c.NewProxy("")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.Close()
+		proxies[i] = p
+		read(p, 2)
+	}
+	p, next := proxies[0], proxies[1]
+	next.ClearFailure()
+	read(next, 2)
+	if err := errors.Join(p.Failure(), next.Failure()); err != nil {
+		t.Fatalf("at the limit: %v", err)
+	}
+	got := read(p, 1)
+	if err := p.FatalFailure(); sqlstate.Of(err) != sqlstate.ProgramLimitExceeded || !strings.Contains(got, `range column "event time"`) {
+		t.Errorf("over the limit: got %q, %v", got, err)
 	}
 }
 

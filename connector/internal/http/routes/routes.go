@@ -204,6 +204,7 @@ func (s *Routes) getReady(w http.ResponseWriter, r *http.Request) error {
 	if cluster := s.Catalog.Snapshot().Cluster; cluster.ID != "" {
 		w.Header().Set(api.BucketHeader, live.Bucket(cluster))
 	}
+	w.Header().Set(api.ColdBytesHeader, "0")
 	if s.Guard != nil {
 		w.Header().Set(api.SecuredHeader, "true")
 	}

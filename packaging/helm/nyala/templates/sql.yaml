@@ -6,6 +6,7 @@
 {{- $replicas := dig "replicas" 2 $sql | int }}
 {{- $concurrency := dig "concurrency" 2 $sql | int }}
 {{- $memoryMiB := dig "memoryMiB" 512 $sql | int }}
+{{- $maxColdBytes := dig "maxColdBytes" "10GiB" $sql }}
 
 {{- /* Up to 3 x concurrency engines use 1.25 x memory + 128 MiB each. Another 512 MiB are for the gateway. */}}
 {{- $engineMiB := add $memoryMiB (div $memoryMiB 4) 128 }}
@@ -69,6 +70,9 @@ spec:
             - --log-format=json
             - --concurrency={{ $concurrency }}
             - --memory={{ $memoryMiB }}MiB
+            {{- if $maxColdBytes }}
+            - --max-cold-bytes={{ $maxColdBytes }}
+            {{- end }}
             # The gateway probes each node to fail over, which it could not do through their service.
             {{- range until (int .Values.nodes) }}
             - --server={{ $name }}-{{ . }}.{{ $name }}-peers.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:7481
