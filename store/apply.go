@@ -157,6 +157,9 @@ func (t *Tablet) apply(e Entry) Result {
 	if h.Kind == batch.KindErase {
 		return t.applyErase(e, h, body, r)
 	}
+	if h.Kind == batch.KindDrop {
+		return t.applyDrop(e, h, body, r)
+	}
 	var fresh *memRowSet
 	if h.Kind == batch.KindFreeze {
 		fresh = t.manager.nextMemRowSet(s.schema, int(s.mem.rows))

@@ -47,7 +47,7 @@ func (t *Tablet) anyCold() *diskRowSet {
 }
 
 // untilRead repeats a step of Apply for as long as it fails because of cold storage. The step must be
-// idempotent. Only StopWaiting ends the wait.
+// idempotent. Only StopWaiting ends the wait, or that a rowset is given up.
 func (t *Tablet) untilRead(step func() error) error {
 	err := step()
 	if !errors.Is(err, ErrColdUnavailable) {
@@ -62,6 +62,9 @@ func (t *Tablet) untilRead(step func() error) error {
 	defer t.waitsForCold.Store(false)
 	defer t.attempted(WorkColdRead, nil)
 	for pauses := wait.Doubling(coldRetryMin, coldRetryMax); errors.Is(err, ErrColdUnavailable); err = step() {
+		if t.givenUpAmong(t.mu.searched) != nil {
+			return errReopenWithoutRowSet
+		}
 		t.attempted(WorkColdRead, err)
 		if !wait.Sleep(t.waiting, pauses.NextBackOff()) {
 			return errors.Join(errStoppedWaiting, err)

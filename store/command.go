@@ -50,6 +50,7 @@ type Timestamp = int64
 //	         if it exempts rowsets: 8 basis   4 rowsets, each: 8 fingerprint (purge_scope.go)
 //	         from data format 9, optionally after those: 4 column and 8 bound of Expired   8 Forgotten
 //	Offload  as in offloadCommand (offload.go), from data format 9
+//	Drop     8 id of the rowset (give_up.go), from data format 10
 //
 // The body of a Write is described in package batch.
 
@@ -416,6 +417,8 @@ func Validate(entry []byte) error {
 		_, err = parseErase(body)
 	case batch.KindOffload:
 		_, err = parseOffload(body)
+	case batch.KindDrop:
+		_, err = parseDrop(body)
 	default:
 		err = fmt.Errorf("store: kind %s is not valid in a log entry: %w", h.Kind, batch.ErrCorrupt)
 	}
@@ -495,6 +498,9 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 	case batch.KindOffload:
 		c, err := parseOffload(body)
 		return c.String(), err
+	case batch.KindDrop:
+		id, err := parseDrop(body)
+		return " rowset " + rowSetName(id), err
 	case batch.KindErase:
 		c, err := parseErase(body)
 		if c.Expired != (Cutoff{}) {

@@ -23,6 +23,10 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 	}
 	defer t.files.dirty.Store(true) // it may leave temporary files
 	if w.compact != nil {
+		if s.ignoresInputOf(&w) {
+			t.failUntilCopied(w.index)
+			return nil
+		}
 		return t.executeCompact(ctx, w, generation)
 	}
 	if w.offload != nil {
@@ -35,6 +39,10 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 		return err
 	}
 	files, err := t.obtain(ctx, f, &w)
+	if t.differsWithoutRowSet() {
+		t.failUntilCopied(w.freeze)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -63,13 +71,18 @@ func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, f
 		return false, nil
 	}
 	var fresh *diskRowSet
-	disks := s.disks
+	disks := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isDroppedBefore(d.id, f.freeze) })
+	if len(disks) < len(s.disks) { // the next record then replaces the file, whose earlier records have keys of the dropped rowset
+		if err := t.manifest.close(); err != nil {
+			return false, fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
+		}
+	}
 	if len(w.added) > 0 {
 		if fresh, err = t.adopt(f, w.added[0], files); err != nil {
 			return false, err
 		}
 		defer fresh.release()
-		disks = append(slices.Clip(disks), fresh)
+		disks = append(disks, fresh)
 	}
 	t.lockTurn()
 	late := f.late // most deletions; the rest are applied while Apply is blocked

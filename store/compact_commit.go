@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"path"
 	"slices"
 
@@ -39,7 +40,7 @@ func (t *Tablet) compactLocked(body []byte, r Result) Result {
 func (s *state) haveRowSets(ids []uint64) bool {
 	there := map[uint64]bool{}
 	for _, d := range s.disks {
-		there[d.id] = true
+		there[d.id] = !s.isDroppedBefore(d.id, math.MaxUint64)
 	}
 	for _, w := range s.waiting {
 		if w.compact != nil {

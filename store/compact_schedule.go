@@ -118,7 +118,7 @@ func (s *state) awaitsCompact() bool {
 // dueCompaction returns the DiskRowSets to compact now. It returns none while files are damaged, or
 // disk space is short. Nor does it return cold ones during an outage, which would occupy the node's slot.
 func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
-	if s.failed != nil || len(s.damagedFiles) > 0 || !t.manager.options.Merges() {
+	if s.failed != nil || len(s.damagedFiles) > 0 || len(s.givenUp) > 0 || !t.manager.options.Merges() {
 		return nil
 	}
 	disks := t.pick(s, t.isFinal(s))
@@ -174,7 +174,7 @@ func (t *Tablet) isFinal(s *state) bool {
 	if s.closed != 0 {
 		return true
 	}
-	if len(s.batches) > 0 || len(s.frozen) > 0 || len(s.disks) == 0 {
+	if len(s.batches) > 0 || len(s.frozen) > 0 || len(s.newestFirst) == 0 {
 		return false
 	}
 	return t.manager.options.Now().UnixMicro()-s.newestFirst[0].summary.LastInsert > finalAfter.Microseconds()

@@ -211,7 +211,7 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 	position, search := s.schema.VersionColumn(), traceSearch{Tablet: t, after: max(s.horizon, s.deletes.truncated)}
 	skipsMarked := s.schema.CellVersionsColumn() >= 0 && p.Header.Semantics >= batch.FourthSemantics
 	var highestOnDisk batch.Version
-	for _, d := range s.disks {
+	for _, d := range s.searched {
 		highestOnDisk = max(highestOnDisk, d.versionMax)
 	}
 	given, versions := p.Batch.Find(position, s.schema.Columns[position].ID).Dense(), make([]batch.Version, keys.Len())

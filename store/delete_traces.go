@@ -64,7 +64,7 @@ func (s *traceSearch) lastGap(key []byte) (last Timestamp, _ error) {
 	for _, f := range s.mu.frozen {
 		f.eachVersion(key, visit)
 	}
-	for _, d := range s.mu.disks {
+	for _, d := range s.mu.searched {
 		if err := s.eachVersionIn(d, key, visit); err != nil {
 			return 0, err
 		}
@@ -100,7 +100,7 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 	for _, f := range s.mu.frozen {
 		version = max(version, f.markerAt(key, at, s.mu.schema))
 	}
-	for _, d := range s.mu.disks {
+	for _, d := range s.mu.searched {
 		if version != batch.NoVersion {
 			break
 		}

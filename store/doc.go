@@ -48,7 +48,8 @@
 // replaces them with a stub on every replica, and is executed in log order like a Compact (offload.go).
 // The store only reads objects: its caller uploads them before the Offload, and deletes those that
 // every replica has replaced (cold_inventory.go). A failed read is not damage. A scan returns
-// ErrColdUnavailable, and Apply waits (cold_wait.go).
+// ErrColdUnavailable, and Apply waits (cold_wait.go). The log command Drop gives up a rowset whose object
+// is lost (give_up.go).
 //
 // # Invariants
 //

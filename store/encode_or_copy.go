@@ -49,9 +49,10 @@ func (t *Tablet) checks(freeze uint64) bool {
 	return xxhash.Sum64(binary.LittleEndian.AppendUint64(b, freeze))%checkEvery == 0
 }
 
-// encodes reports whether this replica writes the files of f itself.
+// encodes reports whether this replica writes the files of f itself. While a rowset is being given
+// up, it must notice any difference from the leader's.
 func (t *Tablet) encodes(f *frozenRowSet) bool {
-	return f.copyFailed || t.manager.options.Fetch == nil || t.leads() || t.checks(f.freeze)
+	return f.copyFailed || t.manager.options.Fetch == nil || t.leads() || t.checks(f.freeze) || len(t.stateNow().givenUp) > 0
 }
 
 // obtained locates the files of a Commit on this node.

@@ -235,7 +235,7 @@ func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 			return liveRow{older: storedRow{frozen: f, row: row}}, nil
 		}
 	}
-	for _, d := range s.disks {
+	for _, d := range s.searched {
 		if row, ok, err := d.liveSince(key, asOf); err != nil {
 			return liveRow{}, fmt.Errorf("rowset %d: %w", d.id, err)
 		} else if ok {

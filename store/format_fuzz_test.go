@@ -147,7 +147,7 @@ func FuzzCommand(f *testing.F) {
 			}
 		}
 		for _, k := range []batch.Kind{batch.KindWrite, batch.KindFreeze, batch.KindCommit, batch.KindAdvance, batch.KindFence,
-			batch.KindSchema, batch.KindOffload, 77} {
+			batch.KindSchema, batch.KindOffload, batch.KindDrop, 77} {
 			DumpEntry(command(k, body))
 		}
 		if r, err := ParseResult(body); err == nil {

@@ -118,5 +118,5 @@ func (s *state) onDisk() bool {
 	if s.saved.deletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.recent.anyBy(endOfTime) }) {
 		return false
 	}
-	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0
+	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0 && !s.awaitsDropFlush()
 }

@@ -4,6 +4,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -63,9 +64,9 @@ func (t *Tablet) Pin() (*Pin, error) {
 	t.files.use(p.names...)
 	t.files.addPins(1)
 	t.mu.RUnlock()
-	if s.failed != nil {
+	if err := cmp.Or(s.failed, s.checkNotGivingUp()); err != nil {
 		p.Release()
-		return nil, s.failed
+		return nil, err
 	}
 	for _, name := range p.names {
 		p.Files = append(p.Files, s.files[name].object())

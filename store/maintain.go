@@ -105,6 +105,9 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if (s.purgeHorizon() != 0 || t.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
+	if entry := t.nextDropStep(&s); entry != nil {
+		return false, t.proposeOwn(ctx, entry)
+	}
 	now := time.Now()
 	if err := t.maintainIdle(ctx, &s, now); err != nil {
 		return false, err

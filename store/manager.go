@@ -83,6 +83,9 @@ type ManagerOptions struct {
 	Cold ColdStorage
 	// Recalls reports whether a tablet's cold rowsets should be compacted into local ones now. It may be nil.
 	Recalls func(ID) bool
+	// GivenUp returns the locations of the Parquet files of the cold rowsets that a tablet must drop, because
+	// one of their objects is lost. It never forgets one, must not block, and may be nil.
+	GivenUp func(ID) []string
 
 	// Attempted receives the outcome of each attempt at background work (maintain.go). It must not
 	// block, and may be nil.
@@ -136,6 +139,9 @@ func (o *ManagerOptions) fill() error {
 	}
 	if o.Recalls == nil {
 		o.Recalls = func(ID) bool { return false }
+	}
+	if o.GivenUp == nil {
+		o.GivenUp = func(ID) []string { return nil }
 	}
 	if o.Asleep == nil {
 		o.Asleep = func() map[ID]func() (*Tablet, error) { return nil }
@@ -380,6 +386,7 @@ func (t *Tablet) close() error {
 	t.mu.state.disks, t.mu.state.frozen, t.mu.state.batches = nil, nil, nil
 	t.mu.state.mem = newMemRowSet(s.schema, 0, nil)
 	t.mu.state.newestFirst, t.mu.state.anyCold, t.mu.state.files, t.mu.state.resident = nil, nil, nil, 0
+	t.mu.state.searched = nil
 	t.mu.state.progress = progress{since: math.MaxInt64} // nothing is known about any time
 	t.mu.state.failed = fmt.Errorf("store: tablet %d is closed", t.spec.ID)
 	t.notifyLocked()

@@ -105,7 +105,7 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, d *diskRowSet) bool,
 	visit func(key int, d *diskRowSet, m diskMarker)) error {
 	x, horizon := &t.scratch, t.mu.horizon
-	for _, d := range t.mu.disks {
+	for _, d := range t.mu.searched {
 		if d.versionMax <= lowest || !d.mayHaveMarkers(horizon) {
 			continue
 		}

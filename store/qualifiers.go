@@ -86,7 +86,7 @@ func (t *Tablet) applyFamilyDeletes(c *cellMerge, keys *batch.Keys, at Timestamp
 			f.families.remove(rowKey, own[rowKey], func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
 		}
 	}
-	for _, d := range s.disks {
+	for _, d := range s.searched {
 		err := t.untilRead(func() error { // another attempt skips the rows that are deleted already
 			rows, err := d.locateRowKeys(rowKeys)
 			if err != nil || len(rows) == 0 {

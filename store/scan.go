@@ -256,6 +256,9 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w",
 			t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
+	if err := t.mu.checkNotGivingUp(); err != nil {
+		return nil, err
+	}
 	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions, t.mu.mem})
 	for _, f := range t.mu.frozen {
 		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})

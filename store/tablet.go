@@ -130,7 +130,9 @@ type state struct {
 	batches     []memBatch // mem.batches as of the last applied entry
 	frozen      []*frozenRowSet
 	disks       []*diskRowSet   // copy-on-write, because scans keep the slice
-	newestFirst []*diskRowSet   // disks, in the order of lookups
+	givenUp     []givenUpRowSet // those of disks that Apply ignores; copy-on-write
+	searched    []*diskRowSet   // the others
+	newestFirst []*diskRowSet   // searched, in the order of lookups
 	anyCold     *diskRowSet     // one of disks that is cold, or nil
 	files       map[string]file // those that the durable manifest lists; copy-on-write
 	resident    int64           // memory used by disks, outside the cache
@@ -267,6 +269,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		}
 		disks = append(disks, d)
 	}
+	s.givenUp = t.givenUpAmong(disks)
 	s.setRowSets(disks, files)
 	return s, nil
 }
@@ -274,9 +277,8 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 // setRowSets sets the rowsets and files of s.saved.
 func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
 	s.disks, s.files, s.resident, s.anyCold = disks, files, 0, firstCold(disks)
-	s.newestFirst = slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int {
-		return cmp.Compare(b.summary.LastInsert, a.summary.LastInsert)
-	})
+	s.givenUp = slices.DeleteFunc(slices.Clone(s.givenUp), func(g givenUpRowSet) bool { return s.rowSets([]uint64{g.id}) == nil })
+	s.setSearched()
 	for _, d := range disks {
 		s.resident += d.residentBytes()
 		if !s.saved.deletionFiles { // otherwise a flush frees them, and they count as rows
@@ -284,6 +286,14 @@ func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
 		}
 	}
 	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return files[f.name] == file{} })
+}
+
+// setSearched follows a change of disks or givenUp.
+func (s *state) setSearched() {
+	s.searched = slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isGivenUp(d.id) })
+	s.newestFirst = slices.SortedStableFunc(slices.Values(s.searched), func(a, b *diskRowSet) int {
+		return cmp.Compare(b.summary.LastInsert, a.summary.LastInsert)
+	})
 }
 
 // emptyManifest returns the manifest of a tablet that has applied nothing.

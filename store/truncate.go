@@ -34,7 +34,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 			t.deleteRow(storedRow{frozen: f, row: row}, at, nil)
 		}
 	}
-	for _, d := range s.disks {
+	for _, d := range s.searched {
 		if d.hasLiveRows() {
 			d.recent.truncate(at)
 		}
@@ -62,7 +62,7 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 		}
 		columns = append(columns, s.schema.Columns[position])
 	}
-	for _, d := range s.disks {
+	for _, d := range s.searched {
 		if err := t.untilRead(func() error { return t.truncateDisk(d, scope, columns, at) }); err != nil {
 			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.id, err)
 		}

@@ -90,6 +90,9 @@ type Verification struct {
 	Seconds      float64          `json:"seconds"`
 	Sources      []VerifiedSource `json:"sources"`
 
+	// LostRows counts the rows that nyala unsafe drop-rowset has given up. They explain differences, but excuse none.
+	LostRows int64 `json:"lost_rows,omitempty"`
+
 	DeletedLetters int64 `json:"deleted_letters,omitempty"` // absent dead letters that may have been deleted, or have expired
 
 	// Unread is the sum over Sources. The result is not Complete if any of these offsets belong to a

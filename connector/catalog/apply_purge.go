@@ -113,7 +113,8 @@ func (cmd RecordPurge) apply(c *change) Result {
 	next := *t
 	for _, d := range t.Dropped {
 		c.dropTablets(t, d.Tablets)
-		next.Dropped, next.Forgotten = nil, d.Dropped
+		next.Dropped = nil
+		next.forget(d.Dropped)
 	}
 	return c.withTable(&next)
 }

@@ -286,6 +286,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired.Expired, next.ExpiryHold = c.view().ExpiredBy(old, c.now), c.holdOfNewExpiry(&next, old.ExpiryHold)
 	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
 	next.Generations = old.Generations
+	next.Losses = old.Losses
 	next.inheritSymptoms(old)
 	for _, k := range connectors {
 		retired.LoseConnector(k)

@@ -151,6 +151,11 @@ const (
 	KindNoteFailure
 )
 
+// The kinds of FeatureLostRows.
+const (
+	KindGiveUpRowSet Kind = iota + 204
+)
+
 // KindNoteSymptoms is the kind of FeatureSymptoms.
 const KindNoteSymptoms Kind = 224
 
@@ -256,6 +261,7 @@ var kinds = map[Kind]struct {
 	KindDisputeCold:       {"dispute_cold", parseJSON[DisputeCold]},
 	KindNoteCold:          {"note_cold", parseJSON[NoteCold]},
 	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
+	KindGiveUpRowSet:      {"give_up_rowset", parseJSON[GiveUpRowSet]},
 	KindNoteSymptoms:      {"note_symptoms", parseJSON[NoteSymptoms]},
 	KindNoteDelivery:      {"note_delivery", parseJSON[NoteDelivery]},
 	KindNoteFailure:       {"note_failure", parseJSON[NoteFailure]},

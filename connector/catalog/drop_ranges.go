@@ -72,7 +72,7 @@ func (cmd DropRanges) apply(c *change) Result {
 	for _, d := range t.Dropped[:old] {
 		c.dropTablets(t, d.Tablets)
 		if s.Supports(featureForgottenRanges) {
-			next.Forgotten = d.Dropped
+			next.forget(d.Dropped)
 		}
 	}
 	return c.withTable(&next)

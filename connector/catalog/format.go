@@ -106,6 +106,7 @@ var featureOfKind = map[Kind]Feature{
 	KindDisputeCold:    FeatureColdRanges,
 	KindNoteCold:       FeatureColdRanges,
 	KindNoteComplete:   FeatureCompleteness,
+	KindGiveUpRowSet:   FeatureLostRows,
 	KindNoteSymptoms:   FeatureSymptoms,
 	KindNoteDelivery:   FeatureCompleteness,
 	KindNoteFailure:    FeatureCompleteness,

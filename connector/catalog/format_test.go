@@ -55,7 +55,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			HoldTable{}, CreateTable{rounded}, ChangeTable{Table: "events", Schema: &nextRounded},
 			CreateTable{tiered}, SetCold{}, PermitOffload{}, NoteRecalled{}, FinishRecall{}, ClaimCold{}, DisputeCold{}, NoteCold{},
 		},
-		10: {NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}},
+		10: {GiveUpRowSet{}, NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

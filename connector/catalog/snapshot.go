@@ -130,8 +130,8 @@ type Table struct {
 	Refused []int64 `json:"refused,omitempty"`
 	// Dropped are the ranges below Floor that historical reads may still need, oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
-	// Forgotten is the drop time of the most recently deleted range. A read at or before that time
-	// would lack its rows. It is recorded from format 5 on.
+	// Forgotten is the drop time of the most recently deleted range, or the time of a later Loss. A read at
+	// or before that time would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Successor is set in a restored table, and in one that may have taken the name of another. See
 	// ReadableFrom.
@@ -175,6 +175,8 @@ type Table struct {
 	SleepLedger *SleepLedger `json:"early,omitempty"`
 	// ColdDirectory is set while the table may have objects in cold storage (cold.go).
 	ColdDirectory ColdDirectory `json:"coldDirectory,omitzero"`
+	// Losses are the rowsets that it has given up, oldest first. Rebuilds and backups pass them on.
+	Losses []Loss `json:"losses,omitempty"`
 	// Symptoms is written by NoteSymptoms, from format 10 on.
 	Symptoms Symptoms `json:"symptoms,omitzero"`
 	// Change is the pending schema version, or nil.

@@ -27,7 +27,10 @@ LOST counts offsets, some of which may not have had a record.
 
 Either nyala connector seek skipped them, or Kafka deleted them first. Offsets that start_from or a
 commit of the consumer group left out are not losses, so only --all lists them. To filter by
-conditions, use nyala scan nyala.gaps.`,
+conditions, use nyala scan nyala.gaps.
+
+The reason rowset_dropped stands for rows that nyala unsafe drop-rowset has given up. Such a line
+names a table and an object instead of a connector and a topic, and LOST counts rows.`,
 		Args: arguments(),
 	}
 	t := p.target(c)

@@ -20,7 +20,7 @@ import (
 
 func (p *program) unsafeCommand() *cobra.Command {
 	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from permanent quorum loss, or claim cold storage"},
-		p.recoverCommand(), p.claimColdCommand())
+		p.recoverCommand(), p.claimColdCommand(), p.dropRowSetCommand())
 }
 
 func (p *program) recoverCommand() *cobra.Command {

@@ -215,6 +215,7 @@ func (p *program) printVerified(v verified) error {
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.Expired, "rows have expired"},
+		{v.LostRows, "rows were given up with a lost object: see nyala gaps"},
 		//nyala:noremedy it names a cause
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},

@@ -202,6 +202,9 @@ func (r *Reader) reachesBack(s *Settled) error {
 	if s.Timestamp >= oldest || s.Timestamp >= int64(s.Table.ReadableFrom(futureLimit)) && oldest == int64(s.Table.Created) {
 		return nil
 	}
+	if n := len(s.Table.Losses); n > 0 && s.Timestamp <= int64(s.Table.Losses[n-1].At) {
+		why = "it has given up lost rows since; see nyala gaps"
+	}
 	return tooOld(s.Table.Name, s.Timestamp, oldest, why)
 }
 

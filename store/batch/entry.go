@@ -28,6 +28,7 @@ const (
 	KindOpen    Kind = 10
 	KindErase   Kind = 11
 	KindOffload Kind = 12
+	KindDrop    Kind = 13
 )
 
 // HeaderSize is the length of an entry's header in bytes.
@@ -135,5 +136,5 @@ func (k Kind) String() string {
 var kindNames = map[Kind]string{
 	KindWrite: "write", KindRows: "rows", KindFreeze: "freeze", KindCommit: "install", KindAdvance: "advance",
 	KindFence: "fence", KindSchema: "schema", KindCompact: "compact", KindClose: "close", KindOpen: "open", KindErase: "erase",
-	KindOffload: "offload",
+	KindOffload: "offload", KindDrop: "drop",
 }

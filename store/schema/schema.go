@@ -3,6 +3,7 @@ package schema
 // A table's columns, primary key and partitioning, and the encoding and hashing of keys.
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math/bits"
@@ -291,6 +292,37 @@ func AppendKeyValue(dst []byte, t Type, v Value) []byte {
 		return append(dst, v.Bytes...)
 	}
 	return AppendKeyBytes(dst, v.Bytes)
+}
+
+// KeyValues decodes a primary key that was encoded for this schema, in the order of Key.
+func (s *Schema) KeyValues(key []byte) (values []Value) {
+	for _, position := range s.Key {
+		t := s.Columns[position].Type
+		width := t.Width()
+		if width == 0 {
+			width = bytes.Index(key, []byte{0, 1}) + 2
+		}
+		values = append(values, keyValue(t, key[:width]))
+		key = key[width:]
+	}
+	return values
+}
+
+// keyValue is the inverse of AppendKeyValue.
+func keyValue(t Type, encoded []byte) Value {
+	switch {
+	case t.Integral():
+		n := int64(int8(encoded[0] ^ 0x80))
+		for _, b := range encoded[1:] {
+			n = n<<8 | int64(b)
+		}
+		return Value{Int: n}
+	case t.IsDecimal128():
+		return DecimalOfBytes(append([]byte{encoded[0] ^ 0x80}, encoded[1:]...))
+	case t.Kind == UUID:
+		return Value{Bytes: encoded}
+	}
+	return Value{Bytes: bytes.ReplaceAll(encoded[:len(encoded)-2], []byte{0, 0xff}, []byte{0})}
 }
 
 // A row's hash starts at 0, and each hash column in order updates it: h = Mix(h, the column's

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"nyala/connector/catalog"
 	"nyala/ingest"
 )
@@ -43,5 +45,13 @@ func (s *Builder) reportLosses(k *catalog.Connector) {
 		s.WarnOf(OfConnector(k.Name),
 			"connector %s may have lost records, because topic %s was deleted or recreated while it was not being read: "+
 				"see nyala gaps", k.Name, names)
+	}
+}
+
+// noteLostRows notes the rows that a table has recently given up.
+func (s *Builder) noteLostRows(t *catalog.Table) {
+	if n := len(t.Losses); n > 0 && !t.Retired && s.Since(t.Losses[n-1].At) < lossShown {
+		s.WarnOf(OfTable(t.Name), "table %s has given up %s, whose objects in cold storage were lost: see nyala gaps", t.Name,
+			english.Plural(int(t.LostRows()), "row", ""))
 	}
 }

@@ -169,6 +169,7 @@ func (s *Builder) mergeTables() {
 			}
 		}
 		s.noteLargeTablets(table, sum, largest)
+		s.noteLostRows(table)
 		if what := behind.text(); what != "" {
 			s.WarnOf(OfTable(table.Name), "table %s: %s", table.Name, what)
 		}

@@ -86,7 +86,11 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 	r.mu.Unlock()
 	r.Logger.Error("replica is damaged, repairing it", "tablet", t.ID, "try", p.tries, "error", reason)
 	r.Go(func(ctx context.Context) {
-		err := r.Tablets.Repair(ctx, spec, r.Log.Begin(raftlog.GroupID(t.ID)))
+		first := r.Log.Begin(raftlog.GroupID(t.ID))
+		if must, ok := errors.AsType[store.MustCopyError](reason); ok { // its log is of no use up to there
+			first = max(first, must.Index+1)
+		}
+		err := r.Tablets.Repair(ctx, spec, first)
 		r.mu.Lock()
 		p.underway = false
 		pause := p.pauses.NextBackOff()

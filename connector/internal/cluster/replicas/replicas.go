@@ -140,6 +140,7 @@ func Open(o Options) (r *Set, err error) {
 		table, ok := view.TableByID(t.Table)
 		return ok && table.Cold.None && o.DiskFull() == ""
 	}
+	s.GivenUp = func(id store.ID) []string { return r.catalog.Snapshot().GivenUp(catalog.TabletID(id)) }
 	s.Format = func(spec store.Spec) rowset.Format { return formatOf(r.catalog.Snapshot(), spec) }
 	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
 	s.ThirdSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) }

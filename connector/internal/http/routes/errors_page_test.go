@@ -150,6 +150,7 @@ var errorSections = []struct {
 		{"clock_differs", "no", "The time to confirm is over an hour from the cluster's."},
 		{"tablet_not_found", "no", "There is no such tablet."},
 		{"not_leader", "yes", "The tablet's leader has changed, or the tablet is still waking."},
+		{"object_not_lost", "no", "The object in cold storage can be read, or its loss is not certain. Nothing was dropped."},
 		{"no_cold_ranges", "no", "The tablet's table does not move its ranges to cold storage."},
 		{"no_room", "later", "A compaction lacks disk space."},
 	}},

@@ -58,6 +58,7 @@ func (s *Service) routes() []feature.Route {
 			Details: "Stop the other cluster with the same id first, because this one then deletes objects that the other may need.",
 			Event:   "claim the cold storage",
 		}),
+		s.dropRowSetRoute(), rowSetCall.route(s),
 		uploadCall.route(s), touchCall.route(s), executedCall.route(s), inventoryCall.route(s),
 	}
 }

@@ -74,6 +74,11 @@ func (s *Service) isLost(ctx context.Context, view *catalog.Snapshot, o catalog.
 	v := s.survey(ctx, view, []*catalog.Tablet{t}, false)[t.ID]
 	files := v.coldFiles()
 	if i := slices.IndexFunc(files, func(f store.ColdFile) bool { return f.Location == o.Location }); i >= 0 {
+		table, _ := view.TableByID(t.Table)
+		if _, isGivenUp := table.LossOf(o.Location); isGivenUp { // the request that decided it may have ended
+			s.wakeToDrop(ctx, v)
+			return true
+		}
 		return s.Cold.Verify(ctx, files[i]) != nil
 	}
 	return len(v.answers) == 0

@@ -55,7 +55,8 @@ func checkDestination(s *status.Builder, known *catalog.ColdStore) {
 			Cause: status.Cause{Kind: causeLost, Subject: table.Name}, Of: status.OfTable(table.Name), Severity: api.SeverityDown,
 			Text: fmt.Sprintf("table %s: the object %s %s, so the range %s cannot be read or written completely", table.Name, o.Location,
 				o.Problem, status.RangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})),
-			Remedy:  "copy it from a backup's objects/HASH, where HASH is the end of its name, or restore the table",
+			Remedy: "copy it from a backup's objects/HASH, where HASH is the end of its name, or restore the table; " +
+				"if no backup has its rows, give them up with nyala unsafe drop-rowset " + o.Location,
 			Runbook: status.ColdRunbook + "#a-lost-object",
 		})
 	}

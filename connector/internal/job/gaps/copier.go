@@ -33,6 +33,8 @@ var workKinds = map[string]status.WorkKind{
 type Copier struct {
 	*feature.Host
 	copied sync.Map // by connector: its incarnation and number of gaps when this node last wrote them
+
+	copiedLosses sync.Map // by table id: its number of losses when this node last wrote them
 }
 
 // New returns a Copier.
@@ -66,11 +68,15 @@ func (c *Copier) jobs(view *catalog.Snapshot) []job.Spec {
 		}
 		return nil
 	}
-	return []job.Spec{{
+	jobs := []job.Spec{{
 		Kind: catalog.JobGaps, Key: "copy", Subject: schema.GapsTable, Config: fmt.Sprint(view.Clearing()), Step: step, Stall: gapsStall,
 		Due: func() bool { return len(uncopied(view)) > 0 }, Quiet: true, Work: workRecordGaps,
 		Required: "nyala gaps would not list offsets that were never read",
 	}}
+	if slices.ContainsFunc(view.Tables, func(t *catalog.Table) bool { return len(t.Losses) > 0 }) {
+		jobs = append(jobs, c.lossJob(view))
+	}
+	return jobs
 }
 
 // Write writes all gaps of a connector.
