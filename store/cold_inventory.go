@@ -71,6 +71,12 @@ func (i *Inventory) HasHad(name string) bool {
 	return ok && id&indexMask <= i.Durable && !i.Lists(name)
 }
 
+// IsAhead reports whether an object belongs to a rowset from an entry that the replica has not executed.
+func (i *Inventory) IsAhead(name string) bool {
+	id, _ := parseObjectName(name)
+	return id&indexMask > i.Executed
+}
+
 // Lists reports whether an object belongs to one of the replica's rowsets.
 func (i *Inventory) Lists(name string) bool {
 	return slices.Contains(i.Warm, name) || slices.ContainsFunc(i.Cold, func(f ColdFile) bool { return path.Base(f.Location) == name })

@@ -29,6 +29,8 @@ type Status struct {
 
 	Backups []BackupSchedule `json:"backups,omitempty"`
 
+	ColdStorage []ColdDestination `json:"cold_storage,omitempty"`
+
 	Jobs []Job `json:"jobs,omitempty"` // those that are running a counted step
 
 	CanLose *Tolerance `json:"can_lose,omitempty"` // absent if unknown, as when the catalog has no leader

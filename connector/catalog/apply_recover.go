@@ -96,6 +96,7 @@ func (cmd Recover) apply(c *change) Result {
 			c.assumeOffloaded()
 		}
 		c.recoverSums(&next)
+		c.recoverCold(&next)
 		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && t.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
 		}

@@ -1,6 +1,6 @@
 package catalog
 
-// What the cluster knows about a destination of cold ranges: who owns it, what is garbage, and what is lost.
+// What the cluster knows about a destination of cold ranges: what was dropped, and what is lost.
 
 import (
 	"fmt"
@@ -21,19 +21,36 @@ type ColdStore struct {
 	// the objects, as when a directory is not mounted. It is zero once the cluster has nothing there.
 	Written ColdToken `json:"written,omitzero"`
 
+	// Home is where the cluster ran at its last claim. Only a node at one of those addresses may write the
+	// next claim, unless it is forced. It is nil before FeatureColdAccounts, and is reset with Written.
+	Home *ColdSite `json:"home,omitempty"`
+	// MovedFrom is the Home that a forced claim from other addresses has replaced.
+	MovedFrom *ColdSite `json:"movedFrom,omitempty"`
+	// Other is the last cluster with the same id that was noticed: the rival in a dispute, or else a copy.
+	Other *ColdSite `json:"other,omitempty"`
+	// Asked is the cluster's last question for signs of life, which its own nodes must not answer.
+	Asked string `json:"asked,omitempty"`
+	// Recovered is set from a recovery of the catalog until the next claim or dispute. Unknown tokens are
+	// then probably the cluster's own.
+	Recovered bool `json:"recovered,omitempty"`
+
+	// Diverged is the index of the last command after which the destination may have objects of another
+	// history, and Accounted that of the last such command whose objects were marked (cold_accounts.go).
+	Diverged  uint64        `json:"diverged,omitempty"`
+	Accounted uint64        `json:"accounted,omitempty"`
+	Accounts  []ColdAccount `json:"accounts,omitempty"` // sorted by directory
+	// VersionsHidden says why the last listing could not see the bucket's old versions, or is "".
+	VersionsHidden string `json:"versionsHidden,omitempty"`
+
 	Tombstones []Tombstone `json:"tombstones,omitempty"` // oldest first
+	// Forgotten is set by ForgetCold, and reset when a table uses the destination again. The tombstones stay,
+	// so that a purge can say where rows may be left.
+	Forgotten bool `json:"forgotten,omitempty"`
 	// Listed is when the objects were last compared with the tablets, and Unknown what that left unexplained.
 	Listed  Micros         `json:"listed,omitempty"`
 	Unknown UnknownObjects `json:"unknown,omitzero"`
 	// Lost has up to LostObjectsMax objects that a tablet needs, and that are missing or corrupt.
 	Lost []LostObject `json:"lost,omitempty"`
-}
-
-// ColdToken is the content of the object owner/NUMBER. A cluster that was started from copied disks has
-// the original's id, but draws other tokens.
-type ColdToken struct {
-	Number uint64 `json:"number"`
-	Value  string `json:"value"`
 }
 
 // Tombstone proves that the objects of some tablets are garbage. That a tablet is not in the catalog proves
@@ -65,27 +82,9 @@ type LostObject struct {
 const (
 	// LostObjectsMax bounds ColdStore.Lost. Further objects are found once these are repaired.
 	LostObjectsMax = 20
-	// tokensMax bounds the claims of one number. They accumulate while the destination rejects writes.
-	tokensMax = 256
 	// tombstoneKept is how long a tombstone outlasts its grace, for uploads that were under way.
 	tombstoneKept = 24 * time.Hour
 )
-
-// ClaimCold records a token before it is written. Its number follows that of the newest token at the
-// destination, which must be the cluster's own, unless Force is set.
-type ClaimCold struct {
-	To    string    `json:"to"`
-	Token ColdToken `json:"token"`
-	Force bool      `json:"force,omitempty"` // an operator has declared this cluster the owner
-}
-
-// DisputeCold records that another cluster uses a destination.
-type DisputeCold struct {
-	To string `json:"to"`
-	// Newest is ColdStore.NewestToken when the destination was read. If it is stale, nothing happens,
-	// because a forced claim may have followed.
-	Newest uint64 `json:"newest"`
-}
 
 // NoteCold records what was found at a destination.
 type NoteCold struct {
@@ -101,10 +100,14 @@ type NoteCold struct {
 	Forget  []uint64       `json:"forget,omitempty"` // the ids of tombstones that are no longer needed
 }
 
+// ForgetCold gives up the deletion of the garbage at a destination. It is rejected while a table uses it.
+type ForgetCold struct {
+	To string `json:"to"`
+}
+
 // Kind implements Command.
-func (ClaimCold) Kind() Kind   { return KindClaimCold }
-func (DisputeCold) Kind() Kind { return KindDisputeCold }
-func (NoteCold) Kind() Kind    { return KindNoteCold }
+func (NoteCold) Kind() Kind   { return KindNoteCold }
+func (ForgetCold) Kind() Kind { return KindForgetCold }
 
 func coldStoreTo(s *ColdStore) string { return s.To }
 
@@ -119,8 +122,22 @@ func (s *Snapshot) ColdStoresInUse() []*ColdStore {
 }
 
 func (s *Snapshot) uses(store *ColdStore) bool {
-	restores := s.Restore != nil && slices.ContainsFunc(s.Restore.Tables, func(t Table) bool { return t.ColdDirectory.To == store.To })
-	return restores || len(store.Tombstones) > 0 || len(s.TablesIn(store)) > 0
+	hasGarbage := len(store.Tombstones) > 0 && !store.Forgotten
+	return hasGarbage || s.ColdUser(store) != nil
+}
+
+// ColdUser returns a table that has a directory at a destination, or is being restored there, or nil.
+func (s *Snapshot) ColdUser(store *ColdStore) *Table {
+	if tables := s.TablesIn(store); len(tables) > 0 {
+		return tables[0]
+	}
+	if s.Restore == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(s.Restore.Tables, func(t Table) bool { return t.ColdDirectory.To == store.To }); i >= 0 {
+		return &s.Restore.Tables[i]
+	}
+	return nil
 }
 
 // TablesIn lists the tables that have a directory at a destination.
@@ -140,8 +157,13 @@ func (s *Snapshot) putColdStore(next *ColdStore) {
 
 // addColdStore records the destination of a table's directory, if it has one.
 func (s *Snapshot) addColdStore(t *Table) {
-	if _, known := s.ColdStore(t.ColdDirectory.To); !known && t.ColdDirectory.To != "" {
+	switch old, known := s.ColdStore(t.ColdDirectory.To); {
+	case !known && t.ColdDirectory.To != "":
 		s.putColdStore(&ColdStore{To: t.ColdDirectory.To})
+	case known && old.Forgotten:
+		next := *old
+		next.Forgotten = false
+		s.putColdStore(&next)
 	}
 }
 
@@ -159,55 +181,11 @@ func (c *change) editColdStore(to string, edit func(*ColdStore) (changed bool)) 
 	return c.done()
 }
 
-// NewestToken returns the number of the cluster's last claim, or 0. That claim may not have been written.
-func (s *ColdStore) NewestToken() uint64 {
-	if len(s.Tokens) == 0 {
-		return 0
-	}
-	return s.Tokens[len(s.Tokens)-1].Number
-}
-
-// Dispute explains why nothing is uploaded or deleted.
-func (s *ColdStore) Dispute() error {
-	return fmt.Errorf("another cluster with this cluster's id uses %s, so nothing is uploaded or deleted there", s.To)
-}
-
-func (cmd ClaimCold) apply(c *change) Result {
-	switch old, ok := c.view().ColdStore(cmd.To); {
-	case !ok:
-	case old.Disputed && !cmd.Force:
-		return reject(Conflict, "%v", old.Dispute())
-	case cmd.Token.Number < old.NewestToken():
-		return reject(Stale, "a later claim of %s is recorded", cmd.To)
-	}
-	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
-		// The previous number stays, because its token is the newest at the destination until this one arrives.
-		s.Tokens = slices.DeleteFunc(slices.Clone(s.Tokens), func(t ColdToken) bool { return t.Number+1 < cmd.Token.Number })
-		if first := slices.IndexFunc(s.Tokens, func(t ColdToken) bool { return t.Number == cmd.Token.Number }); first >= 0 &&
-			len(s.Tokens)-first >= tokensMax {
-			s.Tokens = slices.Delete(s.Tokens, first, first+1)
-		}
-		s.Tokens, s.Disputed = append(s.Tokens, cmd.Token), false
-		if cmd.Force {
-			s.Written = ColdToken{}
-		}
-		return true
-	})
-}
-
-func (cmd DisputeCold) apply(c *change) Result {
-	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
-		changed := !s.Disputed && s.NewestToken() == cmd.Newest
-		s.Disputed = s.Disputed || changed
-		return changed
-	})
-}
-
 func (cmd NoteCold) apply(c *change) Result {
 	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
 		if cmd.Written != (ColdToken{}) {
 			isCurrent := slices.Contains(s.Tokens, cmd.Written) && cmd.Written.Number >= s.Written.Number
-			s.Written = cmd.Written
+			s.Written, s.Recovered = cmd.Written, false
 			return isCurrent
 		}
 		before := s.Lost
@@ -227,9 +205,26 @@ func (cmd NoteCold) apply(c *change) Result {
 		s.Listed, s.Unknown = min(cmd.Listed, c.now), cmd.Unknown
 		s.Tombstones = without(s.Tombstones, func(t Tombstone) bool { return slices.Contains(cmd.Forget, t.ID) })
 		if !c.view().uses(s) { // the prefix may be deleted now, and be used again later
-			s.Written = ColdToken{}
+			s.Written, s.Home = ColdToken{}, nil
 		}
 		return true
+	})
+}
+
+func (cmd ForgetCold) apply(c *change) Result {
+	if store, ok := c.view().ColdStore(cmd.To); ok {
+		if user := c.view().ColdUser(store); user != nil {
+			return reject(Conflict, "table %s may have rows in %s", user.Name, cmd.To)
+		}
+	}
+	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
+		changed := !s.Forgotten
+		s.Forgotten = true
+
+		// As after the last deletion, the location may be empty when a table uses it again.
+		s.Written, s.Home = ColdToken{}, nil
+		s.Listed, s.Lost = 0, nil
+		return changed
 	})
 }
 
@@ -316,6 +311,15 @@ func (p *printer) coldStores(list []*ColdStore) {
 	for _, s := range list {
 		p.line("cold store %s: claim %d, disputed %t, listed %s, %d unknown objects", s.To, s.NewestToken(), s.Disputed, s.Listed.text(),
 			s.Unknown.Count)
+		if s.Home != nil {
+			p.line("  claimed from %s", s.Home)
+		}
+		if s.Forgotten {
+			p.line("  forgotten")
+		}
+		for _, a := range s.Accounts {
+			p.line("  directory %s: %d objects of garbage, %d of another history", a.Directory, a.Garbage.Objects, len(a.Strays))
+		}
 		for _, t := range s.Tombstones {
 			tablets := "all"
 			if len(t.Tablets) > 0 {

@@ -159,6 +159,14 @@ const (
 // KindNoteSymptoms is the kind of FeatureSymptoms.
 const KindNoteSymptoms Kind = 224
 
+// The kinds of FeatureColdAccounts.
+const (
+	KindAskCold Kind = iota + 240
+	KindNoteColdCopy
+	KindAccountCold
+	KindForgetCold
+)
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -260,6 +268,10 @@ var kinds = map[Kind]struct {
 	KindClaimCold:         {"claim_cold", parseJSON[ClaimCold]},
 	KindDisputeCold:       {"dispute_cold", parseJSON[DisputeCold]},
 	KindNoteCold:          {"note_cold", parseJSON[NoteCold]},
+	KindAskCold:           {"ask_cold", parseJSON[AskCold]},
+	KindNoteColdCopy:      {"note_cold_copy", parseJSON[NoteColdCopy]},
+	KindAccountCold:       {"account_cold", parseJSON[AccountCold]},
+	KindForgetCold:        {"forget_cold", parseJSON[ForgetCold]},
 	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
 	KindGiveUpRowSet:      {"give_up_rowset", parseJSON[GiveUpRowSet]},
 	KindNoteSymptoms:      {"note_symptoms", parseJSON[NoteSymptoms]},

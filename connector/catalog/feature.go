@@ -220,6 +220,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,
 	FeatureUploadMarks:     10,
+	FeatureColdAccounts:    10,
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,
 	FeatureOldRecords:      10,

@@ -55,7 +55,10 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			HoldTable{}, CreateTable{rounded}, ChangeTable{Table: "events", Schema: &nextRounded},
 			CreateTable{tiered}, SetCold{}, PermitOffload{}, NoteRecalled{}, FinishRecall{}, ClaimCold{}, DisputeCold{}, NoteCold{},
 		},
-		10: {GiveUpRowSet{}, NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}},
+		10: {
+			NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}, AskCold{}, NoteColdCopy{}, AccountCold{}, ForgetCold{},
+			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{},
+		},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

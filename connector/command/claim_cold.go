@@ -15,6 +15,7 @@ import (
 const claimColdWarning = `This declares cluster %s at %s the owner of its objects in cold storage.
 It will upload and delete objects again, including objects that another cluster with the same id may
 still need. That cluster can then lose its cold rows permanently, so stop it first.
+If this cluster is a copy, and the original is only stopped for now, do not continue.
 `
 
 func (p *program) claimColdCommand() *cobra.Command {
@@ -23,12 +24,13 @@ func (p *program) claimColdCommand() *cobra.Command {
 		Use:   "claim-cold",
 		Short: "Declare this cluster the owner of its objects in cold storage",
 		Long: `If you start a cluster from copies of another cluster's disks, both have the same id, and use the
-same objects in cold storage. When they notice that, they stop uploading and deleting objects, and
-nyala status reports it.
+same objects in cold storage. A cluster that has moved to new addresses looks like such a copy. It
+does not upload or delete objects, and nyala status reports that.
 
 This command declares the cluster that it connects to the owner. That cluster then uploads and
 deletes again, and it deletes objects that the other cluster may still need. Stop the other cluster
-first, and do not start it again.
+first, and do not start it again. The command waits 35 s for a sign of life from the other cluster,
+and fails if there is one. It cannot protect a cluster that is stopped, so never run it on a copy.
 
 It also accepts an empty location after the prefix was deleted. Do not run it if the location only
 looks empty, because of a missing mount or a wrong endpoint.`,
@@ -57,6 +59,7 @@ looks empty, because of a missing mount or a wrong endpoint.`,
 				return err
 			}
 		}
+		fmt.Fprintln(p.stderr, "Waiting up to a minute for a sign of life from the other cluster.")
 		var claim api.ColdClaim
 		if _, err := call(ctx, client, http.MethodPost, "/api/v1/cold/claim", nil, &claim); err != nil {
 			return err

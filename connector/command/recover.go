@@ -19,8 +19,8 @@ import (
 )
 
 func (p *program) unsafeCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from permanent quorum loss, or claim cold storage"},
-		p.recoverCommand(), p.claimColdCommand(), p.dropRowSetCommand())
+	return onlyCommands(&cobra.Command{Use: "unsafe", Short: "Recover from a permanent loss of nodes, or in cold storage"},
+		p.recoverCommand(), p.claimColdCommand(), p.dropRowSetCommand(), p.forgetColdCommand())
 }
 
 func (p *program) recoverCommand() *cobra.Command {

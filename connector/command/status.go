@@ -91,6 +91,7 @@ func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
 	p.tables(s.Tables)
 	p.exports(s.Exports)
 	p.backups(s.Backups)
+	p.coldStorage(s.ColdStorage)
 	p.section("Jobs", jobGrid(s.Jobs))
 	p.tablets(s.Tablets)
 	_, err := io.WriteString(w, p.out.String())

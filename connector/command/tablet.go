@@ -13,7 +13,7 @@ import (
 
 func (p *program) tabletCommand() *cobra.Command {
 	return onlyCommands(&cobra.Command{Use: "tablet", Short: "List, flush, compact and offload the tablets that store the tables"},
-		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand(), p.tabletOffloadCommand())
+		p.tabletListCommand(), p.tabletFlushCommand(), p.tabletCompactCommand(), p.tabletOffloadCommand(), p.tabletSweepCommand())
 }
 
 func (p *program) tabletListCommand() *cobra.Command {

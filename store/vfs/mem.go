@@ -102,6 +102,17 @@ func (m *Mem) CrashApart(rng *rand.Rand, blocks, entries float64) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.dead = true
+	return m.copyLocked(rng, blocks, entries)
+}
+
+// Snapshot returns a copy with everything that was written, as a snapshot of a disk does. m stays usable.
+func (m *Mem) Snapshot() *Mem {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.copyLocked(rand.New(rand.NewPCG(0, 0)), 1, 1)
+}
+
+func (m *Mem) copyLocked(rng *rand.Rand, blocks, entries float64) *Mem {
 	after := NewMem()
 	after.mu.total = m.mu.total
 	c := crash{rng: rng, survive: blocks, entries: entries, done: map[*inode]*inode{}}

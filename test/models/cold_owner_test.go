@@ -3,8 +3,9 @@ package models
 import "testing"
 
 // ownerState models a cluster whose disks are copied at any moment, and the cluster that is started
-// from that copy. Both have the same id and use the same bucket. The copy drops the table, so all
-// that the original needs is garbage to it.
+// from that copy. Both have the same id and use the same bucket. They also have the same addresses,
+// because a copy at other addresses writes no claim at all. The copy drops the table, so all that
+// the original needs is garbage to it.
 //
 // A cluster claims the bucket hourly, and before it deletes. It lists the owner objects, records a
 // random token in its catalog, and creates the next owner object with that token. It may crash

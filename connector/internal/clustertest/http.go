@@ -37,7 +37,12 @@ func (c *Cluster) Serve(ctx context.Context, id, method, target, body string) *h
 
 // CallNode sends a request to a node's http address.
 func (c *Cluster) CallNode(id, method, path string, body, out any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
+	return c.CallNodeWithin(25*time.Second, id, method, path, body, out)
+}
+
+// CallNodeWithin is CallNode with another time limit.
+func (c *Cluster) CallNodeWithin(limit time.Duration, id, method, path string, body, out any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	client := c.AsAdmin(id, true)
 	res, err := client.Do(ctx, method, path, nil, body)

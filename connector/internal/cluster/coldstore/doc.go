@@ -6,6 +6,7 @@
 //
 //	TO/CLUSTER_ID/owner/NUMBER                          a claim
 //	TO/CLUSTER_ID/owner/disputed                        the mark of two clusters that have met
+//	TO/CLUSTER_ID/owner/copy, question, answer          signs of life of clusters with the same id
 //	TO/CLUSTER_ID/DIRECTORY/TABLET/ROWSET-HASH.parquet  a file of a rowset; likewise .keys
 //	TO/CLUSTER_ID/DIRECTORY/TABLET/FILE~RANDOM.upload   the mark of an unfinished upload of FILE
 //

@@ -188,6 +188,11 @@ func (c *Client) PutNew(ctx context.Context, to, name string, content []byte) er
 	return c.request(ctx, to, "claim", readLimit, func(ctx context.Context, p place.Place) error { return p.PutNew(ctx, name, content) })
 }
 
+// PutSmall creates or replaces a small file.
+func (c *Client) PutSmall(ctx context.Context, to, name string, content []byte) error {
+	return c.request(ctx, to, "claim", readLimit, func(ctx context.Context, p place.Place) error { return p.Put(ctx, name, content) })
+}
+
 // Walk lists the files below a directory, which is depth levels above those of rowsets. It includes old
 // versions and unfinished uploads. An error that wraps place.ErrVersionsHidden comes with all other entries.
 func (c *Client) Walk(ctx context.Context, to, dir string, depth int) (entries []place.Entry, _ error) {

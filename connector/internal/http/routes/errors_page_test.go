@@ -151,6 +151,8 @@ var errorSections = []struct {
 		{"tablet_not_found", "no", "There is no such tablet."},
 		{"not_leader", "yes", "The tablet's leader has changed, or the tablet is still waking."},
 		{"object_not_lost", "no", "The object in cold storage can be read, or its loss is not certain. Nothing was dropped."},
+		{"cold_in_use", "no", "A running cluster needs the objects to be claimed, or a table uses the location to be forgotten."},
+		{"unknown_destination", "no", "No table has had cold ranges in this location."},
 		{"no_cold_ranges", "no", "The tablet's table does not move its ranges to cold storage."},
 		{"no_room", "later", "A compaction lacks disk space."},
 	}},

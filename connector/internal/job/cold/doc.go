@@ -13,9 +13,13 @@
 //     nothing.
 //   - Garbage needs a proof. Either every replica of the tablet has permanently replaced the rowset
 //     (inventory.go), or the catalog has a tombstone. A proof stays true, so a former leader does no harm.
-//     Any other object stays, and is reported.
+//     Any other object is unknown: it stays, and is reported (judge.go).
+//   - A proof holds only for the objects of this cluster's history. So after a recovery or a dispute, the
+//     catalog remembers the objects that were not in use, and they stay unknown (accounts.go).
 //   - A cluster that was started from copied disks has the same id and the same proofs. So a process claims
-//     the destination when it starts, and again before it deletes (owner.go).
+//     the destination when it starts, and again before it uploads or deletes (owner.go). It may do so only at
+//     an address of the last claim (site.go), or after no other cluster has given a sign of life (takeover.go).
 //
-// The node runs one loop and the jobs of this package, and waits for them. Service.mu is never held across I/O.
+// The node runs the jobs of this package and one loop, which starts three more for each destination (watch.go),
+// and it waits for them all. Service.mu is never held across I/O.
 package cold

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net/http"
 	"sync"
-	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -18,21 +17,24 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 )
 
 // Service does a node's work for cold ranges.
 type Service struct {
 	*feature.Host
-	mu struct {
+	directory string          // this node's value of catalog.ColdSite.Directory
+	claiming  wait.Semaphores // one claim at a time for each destination
+	mu        struct {
 		sync.Mutex
-		claimed map[string]time.Time // by destination: when this process first claimed it
+		claims map[string]claims // by destination
 	}
 }
 
 // New returns a Service.
 func New(h *feature.Host) *Service {
-	s := &Service{Host: h}
-	s.mu.claimed = map[string]time.Time{}
+	s := &Service{Host: h, directory: directoryOf(&h.Environment)}
+	s.mu.claims = map[string]claims{}
 	return s
 }
 
@@ -42,7 +44,7 @@ func (s *Service) Parts() feature.Parts {
 		Routes: s.routes(),
 		Jobs:   func(view *catalog.Snapshot) []job.Spec { return append(s.moveJobs(view), s.sweepJobs(view)...) },
 		Loops:  []feature.Loop{{From: feature.CaughtUp, Run: s.watch}},
-		Status: status.Source{Check: checkStatus},
+		Status: status.Source{Check: s.checkStatus, ClusterMetrics: clusterMetrics},
 	}
 }
 
@@ -55,8 +57,22 @@ func (s *Service) routes() []feature.Route {
 		}),
 		feature.UserRoute(access.Admin, "POST /api/v1/cold/claim", s.serveClaim, openapi.Operation{
 			ID: "claimCold", Summary: "Declare this cluster the owner of its cold objects", Out: api.ColdClaim{},
-			Details: "Stop the other cluster with the same id first, because this one then deletes objects that the other may need.",
-			Event:   "claim the cold storage",
+			Details: "Stop the other cluster with the same id first, because this one then deletes objects that the other may need. " +
+				"It waits 35 s for a sign of life from the other cluster, and is rejected if there is one.",
+			Event: "claim the cold storage",
+		}),
+		feature.UserRoute(access.Admin, "POST /api/v1/cold/sweep", s.serveSweep, openapi.Operation{
+			ID: "sweepCold", Summary: "List cold storage now, and delete the garbage that is due", Out: api.ColdSweep{},
+			Details: "The response names each unknown object.",
+			Event:   "sweep the cold storage",
+		}),
+		feature.UserRoute(access.Admin, "POST /api/v1/cold/forget", s.serveForget, openapi.Operation{
+			ID: "forgetCold", Summary: "Stop using a location in which no table has cold ranges any more", Out: api.ColdForget{},
+			Query: []openapi.Parameter{
+				{Name: "to", Type: "", Description: "The location, as in cold.to.", Required: true}, openapi.DryRun,
+			},
+			Details: "The objects that the cluster has left there are not deleted.",
+			Event:   "forget a location of cold storage",
 		}),
 		s.dropRowSetRoute(), rowSetCall.route(s),
 		uploadCall.route(s), touchCall.route(s), executedCall.route(s), inventoryCall.route(s),

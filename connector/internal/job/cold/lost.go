@@ -19,7 +19,10 @@ import (
 // lostEvery is the interval at which lost objects are read again, to see whether they were repaired.
 const lostEvery = 30 * time.Second
 
-// findLost compares the names and sizes in the listing with the manifests. It follows classify.
+// objectArchived is the problem of an object in a storage class from which it must be restored before a read.
+const objectArchived = "is archived"
+
+// findLost compares the names, sizes and storage classes in the listing with the manifests. It follows surveyTablets.
 func (w *sweep) findLost(ctx context.Context) (lost []catalog.LostObject, _ error) {
 	for _, id := range slices.Sorted(maps.Keys(w.surveys)) {
 		listed := w.objects[w.folders[id]]
@@ -30,6 +33,8 @@ func (w *sweep) findLost(ctx context.Context) (lost []catalog.LostObject, _ erro
 			err := w.Cold.Touch(ctx, f) // it may have been uploaded since the listing
 			if problem := coldstore.ProblemOf(err); problem != "" {
 				lost = append(lost, catalog.LostObject{Tablet: id, Location: f.Location, Problem: problem})
+			} else if place.NeedsRestore(err) {
+				lost = append(lost, catalog.LostObject{Tablet: id, Location: f.Location, Problem: objectArchived})
 			} else if err != nil {
 				return nil, err
 			}

@@ -106,7 +106,7 @@ var errGone = errors.New("the tablet was dropped, or its table's cold setting ha
 
 // dueForOffload lists the sleeping tablets whose files should move now, the oldest range first.
 func (s *Service) dueForOffload(view *catalog.Snapshot, table *catalog.Table) (due []*catalog.Tablet) {
-	if known, _ := view.ColdStore(table.Cold.To); known.Disputed {
+	if known, _ := view.ColdStore(table.Cold.To); known.Disputed || s.isElsewhere(view, known) {
 		return nil
 	}
 	at := s.Clocks.Times()

@@ -8,106 +8,96 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
-	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/coldstore"
-	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
 
-// A claim is a random token. The cluster records it in its catalog, and then creates owner/N+1 with it. A
-// copy of the cluster does not know the later tokens of the original, nor the original those of the copy. The
-// first to find an unknown token creates owner/disputed, which stops both. Stopping only the finder would not
-// do: if the copy claims first, that is the original.
+// A claim has a random token, the nodes' addresses and the time. The cluster records it in its catalog, and
+// then creates owner/N+1 with it.
 //
-// So a copy must give the original time to object. Every node reads the claims regularly, and a process
-// deletes nothing until its first claim has stood for two such intervals. An original that is down or cut off
-// for that long is not protected, because nothing tells that from a cluster that has moved.
+// A copy at other addresses writes no claim, so it neither uploads nor deletes, and the original continues
+// (site.go). It stays so until an operator takes the destination over for it (takeover.go).
 //
-// The claims also identify the location. A node that does not find the last one sees another location under
-// the same name, such as an empty mount point, and must not move files there.
+// A copy may also have the original's addresses, in another network. But it does not know the later tokens of
+// the original, nor the original those of the copy. The first to find an unknown token creates owner/disputed,
+// which stops both. Stopping only the finder would not do: if the copy claims first, that is the original. So
+// every node reads the claims regularly, and a process deletes nothing until its first claim has stood for two
+// such intervals. An original that is down for that long is not protected from such a copy, because nothing
+// tells that from a restart.
+//
+// The tokens also reveal a cluster that has returned to an older state. A claim precedes each upload, so if
+// the history that was given up has left objects, it has left unknown tokens too.
+//
+// Finally, the claims identify the location. A node that does not find the last one sees another location
+// under the same name, such as an empty mount point, and must not move files there.
 const (
 	checkEvery   = 15 * time.Second
 	claimStands  = 2*checkEvery + 5*time.Second
 	claimRetries = 16 // other nodes of the cluster claim too
 )
 
-func ownerDirectory(view *catalog.Snapshot) string { return view.Cluster.ID + "/owner" }
+// The files in the directory owner, besides the claims, whose names are their numbers.
+const (
+	disputedFile = "disputed"
+	copyFile     = "copy"
+	questionFile = "question"
+	answerFile   = "answer"
+)
 
-func claimName(view *catalog.Snapshot, number uint64) string {
-	return fmt.Sprint(ownerDirectory(view), "/", number)
-}
+func (s *Service) ownerDirectory() string { return s.Catalog.Snapshot().Cluster.ID + "/owner" }
 
-const disputedMark = "disputed"
+func claimFile(number uint64) string { return strconv.FormatUint(number, 10) }
 
-// watch claims and checks the destinations, and records the objects that reads have found lost. Its requests
-// also reveal an outage while nobody reads cold rows.
-func (s *Service) watch(ctx context.Context) {
-	var checks sync.WaitGroup
-	defer checks.Wait()
-	watched := map[string]bool{}
-	for ; ctx.Err() == nil; wait.Sleep(ctx, time.Second) {
-		for _, known := range s.Catalog.Snapshot().ColdStores {
-			if !watched[known.To] {
-				watched[known.To] = true
-				checks.Go(func() { s.watchDestination(ctx, known.To) })
-			}
-		}
-		for _, lost := range s.Cold.TakeLost() {
-			to, _ := coldstore.Split(lost.Location)
-			if _, err := s.commit(ctx, catalog.NoteCold{To: to, Lost: []catalog.LostObject{lost}}); err != nil {
-				s.Logger.Warn("lost object not recorded yet", "object", lost.Location, "error", err) // the next read finds it again
-			}
-		}
+func (s *Service) readNote(ctx context.Context, to, file string) (note, error) {
+	content, err := s.Cold.ReadSmall(ctx, to, s.ownerDirectory()+"/"+file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return note{}, nil
+	case err != nil:
+		return note{}, err
 	}
+	return parseNote(content), nil
 }
 
-func (s *Service) watchDestination(ctx context.Context, to string) {
-	for ; ctx.Err() == nil; wait.Sleep(ctx, checkEvery) {
-		view := s.Catalog.Snapshot()
-		var err error
-		switch known, _ := view.ColdStore(to); {
-		case !slices.Contains(view.ColdStoresInUse(), known):
-			s.Failures.Attempted(coldstore.WorkRead, to, nil)
-		case known.Disputed:
-			_, _ = s.Cold.ReadSmall(ctx, to, claimName(view, 1)) // the client reports a failure
-		default:
-			if err = s.confirm(ctx, to); err == nil {
-				s.Cold.RetryFailed(ctx, to)
-			}
-		}
-		if errors.Is(err, errDisputed) {
-			err = nil // the status has it from the catalog
-		}
-		s.Failures.Attempted(coldstore.WorkClaim, to, err)
-	}
+// writeNote creates or replaces a file that is no claim.
+func (s *Service) writeNote(ctx context.Context, to, file, text string) error {
+	return s.Cold.PutSmall(ctx, to, s.ownerDirectory()+"/"+file, encodeNote(text, s.site(s.Catalog.Snapshot())))
 }
 
-// confirm returns an error unless this node sees the cluster's own claims at a destination.
-func (s *Service) confirm(ctx context.Context, to string) (err error) {
-	if s.claimedAt(to).IsZero() {
-		_, err = s.claim(ctx, to)
-	} else {
-		_, err = s.checkOwner(ctx, to)
-	}
-	return err
+func (s *Service) removeNote(ctx context.Context, to, file string) error {
+	return s.Cold.Sweep(ctx, to, s.ownerDirectory(), func(name string) bool { return name == file })
 }
 
-func (s *Service) claimedAt(to string) time.Time {
+// claims describes those of this process at one destination.
+type claims struct {
+	first  time.Time // when the first succeeded
+	begun  uint64    // how many have begun
+	latest uint64    // the value of begun for the last that succeeded
+}
+
+func (s *Service) claimsAt(to string) claims {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.claimed[to]
+	return s.mu.claims[to]
+}
+
+func (s *Service) updateClaims(to string, update func(*claims)) claims {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.mu.claims[to]
+	update(&c)
+	s.mu.claims[to] = c
+	return c
 }
 
 var (
 	errDisputed      = errors.New("see nyala status")
+	errRecovered     = errors.New("the cluster was recovered, and takes the location over within a minute unless the lost nodes answer")
 	errOtherLocation = errors.New("so this is not the location with the cluster's objects: check the endpoint, or that all nodes " +
 		"have mounted the same directory; only if the prefix was deleted, run nyala unsafe claim-cold")
 )
@@ -122,147 +112,157 @@ func (s *Service) checkOwner(ctx context.Context, to string) (next uint64, err e
 		if known.Disputed {
 			return 0, fmt.Errorf("%w: %w", known.Dispute(), errDisputed)
 		}
-		if next, err = s.readClaims(ctx, view, known); next != 0 || err != nil {
+		if err := s.checkHome(view, known); err != nil {
+			return 0, err
+		}
+		next, foreign, err := s.readClaims(ctx, known)
+		if err != nil || !foreign.exists {
 			return next, err
 		}
+
+		// The token may be that of another node, which this node's catalog lacks.
 		if view, err = s.latest(ctx); err != nil {
 			return 0, err
 		}
-		if now, _ := view.ColdStore(to); !slices.Equal(now.Tokens, known.Tokens) || now.Disputed {
-			continue // the token may be that of another node
+		now, _ := view.ColdStore(to)
+		if !slices.Equal(now.Tokens, known.Tokens) || now.Disputed {
+			continue
 		}
-		mark := ownerDirectory(view) + "/" + disputedMark // first, so that a crash cannot spare the other cluster
-		if err := s.Cold.PutNew(ctx, to, mark, []byte("see nyala status\n")); err != nil && !errors.Is(err, fs.ErrExist) {
-			return 0, err
+		if now.Recovered {
+			return 0, fmt.Errorf("%s has later claims: %w", to, errRecovered)
 		}
-		if view, err = s.commit(ctx, catalog.DisputeCold{To: to, Newest: known.NewestToken()}); err != nil {
+		if view, err = s.dispute(ctx, now, foreign.site); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// readClaims returns the number of the next claim, or 0 if the destination has something that known lacks.
-func (s *Service) readClaims(ctx context.Context, view *catalog.Snapshot, known *catalog.ColdStore) (next uint64, _ error) {
-	read := func(name string) (content string, exists bool, _ error) {
-		b, err := s.Cold.ReadSmall(ctx, known.To, name)
-		if errors.Is(err, fs.ErrNotExist) {
-			return "", false, nil
-		}
-		return string(b), err == nil, err
+// dispute stops this cluster and the other one, whose site may be unknown.
+func (s *Service) dispute(ctx context.Context, known *catalog.ColdStore, other *catalog.ColdSite) (*catalog.Snapshot, error) {
+	view := s.Catalog.Snapshot()
+	if !view.Supports(catalog.FeatureColdAccounts) {
+		other = nil
 	}
-	if _, disputed, err := read(ownerDirectory(view) + "/" + disputedMark); disputed || err != nil {
-		return 0, err
+
+	// The file comes first, so that a crash cannot spare the other cluster.
+	err := s.Cold.PutNew(ctx, known.To, s.ownerDirectory()+"/"+disputedFile, encodeNote("see nyala status", s.site(view)))
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return nil, err
 	}
+	return s.commit(ctx, catalog.DisputeCold{To: known.To, Newest: known.NewestToken(), Other: other})
+}
+
+// readClaims returns the number of the next claim, or else a file that another cluster has written.
+func (s *Service) readClaims(ctx context.Context, known *catalog.ColdStore) (next uint64, foreign note, _ error) {
 	if written := known.Written; written.Number > 0 {
-		if value, _, err := read(claimName(view, written.Number)); err != nil {
-			return 0, err
-		} else if value != written.Value {
-			return 0, fmt.Errorf("it lacks the cluster's claim %s, %w", claimName(view, written.Number), errOtherLocation)
+		claim, err := s.readNote(ctx, known.To, claimFile(written.Number))
+		if err != nil {
+			return 0, note{}, err
+		}
+		if claim.text != written.Value {
+			return 0, note{}, fmt.Errorf("it lacks the cluster's claim %s/%d, %w", s.ownerDirectory(), written.Number, errOtherLocation)
 		}
 	}
-	if newest := known.NewestToken(); newest > known.Written.Number {
-		switch value, exists, err := read(claimName(view, newest)); {
-		case err != nil:
-			return 0, err
-		case !exists: // it was recorded, and has not been written
-			return newest, nil
-		case !slices.Contains(known.Tokens, catalog.ColdToken{Number: newest, Value: value}):
-			return 0, nil
-		}
-	}
+
+	// The newest token was recorded, but it may not have been written. Its number is then still free.
 	next = known.NewestToken() + 1
-	if _, exists, err := read(claimName(view, next)); exists || err != nil {
-		return 0, err
+	if newest := known.NewestToken(); newest > known.Written.Number {
+		switch claim, err := s.readNote(ctx, known.To, claimFile(newest)); {
+		case err != nil:
+			return 0, note{}, err
+		case !claim.exists:
+			next = newest
+		case !slices.Contains(known.Tokens, catalog.ColdToken{Number: newest, Value: claim.text}):
+			return 0, claim, nil
+		}
 	}
-	return next, nil
+	if next > known.NewestToken() {
+		if claim, err := s.readNote(ctx, known.To, claimFile(next)); claim.exists || err != nil {
+			return 0, claim, err
+		}
+	}
+
+	// This file comes last, because it has this cluster's own site if another of its nodes has written it.
+	disputed, err := s.readNote(ctx, known.To, disputedFile)
+	return next, disputed, err
 }
 
-// claim writes a new token. It returns a view with everything that was committed before the call.
-func (s *Service) claim(ctx context.Context, to string) (view *catalog.Snapshot, err error) {
+// claim returns once a claim has succeeded that began after the call. Callers that wait together share one.
+func (s *Service) claim(ctx context.Context, to string) error {
+	called := s.claimsAt(to).begun
+	release := s.claiming.Acquire(ctx, to, 1)
+	if release == nil {
+		return context.Cause(ctx)
+	}
+	defer release()
+	if s.claimsAt(to).latest > called {
+		return nil
+	}
+
+	var err error
 	pauses := wait.Doubling(10*time.Millisecond, time.Second)
 	for range claimRetries {
 		var next uint64
+		begun := s.updateClaims(to, func(c *claims) { c.begun++ }).begun
 		if next, err = s.checkOwner(ctx, to); err != nil {
-			return nil, err
+			return err
 		}
-		view, err = s.writeClaim(ctx, to, next, false)
+		if err = s.writeClaim(ctx, catalog.ClaimCold{To: to}, next); err == nil {
+			s.updateClaims(to, func(c *claims) { c.latest = begun })
+			return nil
+		}
+
 		_, rejected := errors.AsType[*catalog.RefusedError](err)
 		overtaken := rejected || errors.Is(err, fs.ErrExist) || errors.Is(err, vfs.ErrLocked)
 		if !overtaken || !wait.Sleep(ctx, pauses.NextBackOff()) {
 			break
 		}
 	}
-	return view, err
+	return err
 }
 
-func (s *Service) writeClaim(ctx context.Context, to string, number uint64, force bool) (*catalog.Snapshot, error) {
-	token := catalog.ColdToken{Number: number, Value: rand.Text()}
-	view, err := s.commit(ctx, catalog.ClaimCold{To: to, Token: token, Force: force})
-	if err != nil {
-		return nil, err
+// writeClaim completes a claim with a new token, and records and writes it.
+func (s *Service) writeClaim(ctx context.Context, claim catalog.ClaimCold, number uint64) error {
+	claim.Token = catalog.ColdToken{Number: number, Value: rand.Text()}
+	if view := s.Catalog.Snapshot(); view.Supports(catalog.FeatureColdAccounts) {
+		claim.Site = s.site(view)
+	} else {
+		claim.Foreign = false
+	}
+	if _, err := s.commit(ctx, claim); err != nil {
+		return err
 	}
 	s.reached(PointClaiming)
-	if err := s.Cold.PutNew(ctx, to, claimName(view, number), []byte(token.Value)); err != nil {
-		return nil, err
+
+	content := encodeNote(claim.Token.Value, claim.Site)
+	if err := s.Cold.PutNew(ctx, claim.To, s.ownerDirectory()+"/"+claimFile(number), content); err != nil {
+		return err
 	}
-	if view, err = s.commit(ctx, catalog.NoteCold{To: to, Written: token}); err != nil {
-		return nil, err
+	if _, err := s.commit(ctx, catalog.NoteCold{To: claim.To, Written: claim.Token}); err != nil {
+		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.mu.claimed[to].IsZero() {
-		s.mu.claimed[to] = time.Now()
-	}
-	return view, nil
+
+	s.updateClaims(claim.To, func(c *claims) {
+		if c.first.IsZero() {
+			c.first = time.Now()
+		}
+	})
+	return nil
 }
 
 // claimToDelete allows the deletion of what was proven garbage before the call. A copy of the cluster that is
-// taken later has the same garbage.
+// taken later has the same garbage. It returns a view with everything that was committed before the call.
 func (s *Service) claimToDelete(ctx context.Context, to string) (*catalog.Snapshot, error) {
-	if s.claimedAt(to).IsZero() {
-		if _, err := s.claim(ctx, to); err != nil {
+	if s.claimsAt(to).first.IsZero() {
+		if err := s.claim(ctx, to); err != nil {
 			return nil, err
 		}
 	}
-	if left := claimStands - time.Since(s.claimedAt(to)); left > 0 && !wait.Sleep(ctx, left) {
+	if left := claimStands - time.Since(s.claimsAt(to).first); left > 0 && !wait.Sleep(ctx, left) {
 		return nil, context.Cause(ctx)
 	}
-	return s.claim(ctx, to)
-}
-
-// serveClaim ends the disputes in favour of this cluster, and accepts the locations that have lost their claims.
-func (s *Service) serveClaim(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.latest(r.Context())
-	if err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "%v", err)
+	if err := s.claim(ctx, to); err != nil {
+		return nil, err
 	}
-	var out api.ColdClaim
-	for _, known := range view.ColdStores {
-		if _, err := s.checkOwner(r.Context(), known.To); !errors.Is(err, errDisputed) && !errors.Is(err, errOtherLocation) {
-			continue
-		}
-		if err := s.forceClaim(r.Context(), view, known); err != nil {
-			return unavailable(err)
-		}
-		out.Claimed = append(out.Claimed, known.To)
-	}
-	return web.WriteJSON(w, out)
-}
-
-// forceClaim removes the mark first, because the nodes read it again as soon as the catalog has no dispute.
-func (s *Service) forceClaim(ctx context.Context, view *catalog.Snapshot, known *catalog.ColdStore) error {
-	if err := s.Cold.Sweep(ctx, known.To, ownerDirectory(view), func(name string) bool { return name == disputedMark }); err != nil {
-		return err
-	}
-	claims, err := s.Cold.Walk(ctx, known.To, ownerDirectory(view), 0)
-	if err != nil {
-		return err
-	}
-	newest := known.NewestToken()
-	for _, c := range claims {
-		number, _ := strconv.ParseUint(c.Name, 10, 63) // any other name counts as 0
-		newest = max(newest, number)
-	}
-	_, err = s.writeClaim(ctx, known.To, newest+1, true)
-	return err
+	return s.latest(ctx)
 }

@@ -5,9 +5,13 @@ package cold
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"nyala/connector/catalog"
 	"nyala/internal/wait"
@@ -24,23 +28,36 @@ func (s *Service) Purge(ctx context.Context, table *catalog.Table) (remaining []
 	if err != nil {
 		view = s.Catalog.Snapshot() // the sweep fails too, and says why
 	}
-	for _, known := range view.ColdStores {
+	for _, known := range view.ColdStoresInUse() {
 		directories := directoriesOf(view, known, table)
-		if len(directories) == 0 {
+
+		// Nobody knows whose rows an unknown object has. It may be from a copy of the table that a recovery has lost.
+		if known.Unknown.Count > 0 || known.AwaitsMarks() {
+			directories = nil
+		} else if len(directories) == 0 {
 			continue
 		}
-		doubts, err := s.purgeDirectories(ctx, known.To, directories)
-		for began := time.Now(); len(doubts) > 0 && err == nil && time.Since(began) < purgeLimit && wait.Sleep(ctx, time.Second); {
-			doubts, err = s.purgeDirectories(ctx, known.To, directories)
-		}
+
+		w, err := s.purgeDirectories(ctx, known.To, directories)
 		if err != nil {
-			doubts = []string{fmt.Sprintf("the replaced objects in %s, because %v", known.To, err)}
-		}
-		for _, doubt := range doubts {
-			remaining = append(remaining, doubt+": repeat the command afterwards")
+			remaining = append(remaining, fmt.Sprintf("the replaced objects in %s, because %v: %s", known.To, err, repeatPurge))
+		} else {
+			remaining = append(remaining, w.describeRest()...)
 		}
 	}
 	return remaining
+}
+
+const repeatPurge = "repeat the command afterwards"
+
+// Forgotten lists the destinations that had objects of a table when the operator gave them up.
+func Forgotten(view *catalog.Snapshot, table *catalog.Table) (destinations []string) {
+	for _, known := range view.ColdStores {
+		if known.Forgotten && len(directoriesOf(view, known, table)) > 0 {
+			destinations = append(destinations, known.To)
+		}
+	}
+	return destinations
 }
 
 // directoriesOf lists the directories at a destination that may have garbage with rows of a table.
@@ -62,23 +79,54 @@ func directoriesOf(view *catalog.Snapshot, known *catalog.ColdStore, table *cata
 	return slices.Compact(directories)
 }
 
-func (s *Service) purgeDirectories(ctx context.Context, to string, directories []string) (doubts []string, _ error) {
+// purgeDirectories sweeps until the replicas agree on the garbage, or until purgeLimit.
+func (s *Service) purgeDirectories(ctx context.Context, to string, directories []string) (*sweep, error) {
 	if _, err := s.checkOwner(ctx, to); err != nil { // it fails sooner than a listing
 		return nil, err
 	}
-	w := s.newSweep(to, true)
-	for _, directory := range directories {
-		if err := w.list(ctx, directory); err != nil {
-			return nil, err
+	var began time.Time
+	for {
+		w, err := s.sweepDestination(ctx, to, sweepOptions{directories: directories, impatient: true})
+		if err == nil {
+			err = w.stopped
+		}
+		if began.IsZero() { // the first sweep may have waited for its claim to stand
+			began = time.Now()
+		}
+
+		_, wasOvertaken := errors.AsType[*catalog.RefusedError](err)
+		mayImprove := wasOvertaken || (err == nil && w.hasDoubts())
+		if !mayImprove || time.Since(began) >= purgeLimit || !wait.Sleep(ctx, time.Second) {
+			return w, err
 		}
 	}
-	if err := w.classify(ctx, false); err != nil {
-		return nil, err
+}
+
+func (w *sweep) hasDoubts() bool {
+	for _, left := range w.garbage {
+		if slices.ContainsFunc(left, func(g *garbage) bool { return g.doubt != "" }) {
+			return true
+		}
 	}
-	err := w.deleteGarbage(ctx)
-	if u := w.unknown; u.Count > 0 && len(w.doubts) == 0 {
-		//nyala:noremedy it is about objects that belong to no table
-		err = cmp.Or(err, fmt.Errorf("nothing explains %d objects, such as %s: delete them by hand", u.Count, u.Example))
+	return false
+}
+
+// describeRest says what a purge's sweep has not deleted, with one line for each tablet.
+func (w *sweep) describeRest() (remaining []string) {
+	for _, f := range slices.SortedFunc(maps.Keys(w.garbage), folder.compare) {
+		left := w.garbage[f]
+		what := english.Plural(len(left), "replaced object", "")
+		if !slices.ContainsFunc(left, func(g *garbage) bool { return !g.onlyOld }) {
+			what = "the old versions of " + what
+		}
+		remaining = append(remaining, fmt.Sprintf("%s of tablet %d in %s, because %s: %s", what, f.tablet, w.to,
+			cmp.Or(left[0].refusal, left[0].doubt), repeatPurge))
 	}
-	return w.doubts, err
+	if w.versionsHidden != "" {
+		remaining = append(remaining, fmt.Sprintf("any old versions of replaced objects, because %s: %s", w.versionsHidden, repeatPurge))
+	}
+	if len(w.unknown) > 0 {
+		remaining = append(remaining, describeUnknown(w.view, w.to, w.sumUnknown())+": "+deleteUnknown+", and "+repeatPurge)
+	}
+	return remaining
 }

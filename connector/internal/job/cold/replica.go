@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -83,9 +84,6 @@ func (s *Service) wasReopened(ctx context.Context, tablet *store.Tablet, id cata
 }
 
 func (s *Service) uploadFrom(ctx context.Context, tablet *store.Tablet, q uploadRequest) (out uploaded, err error) {
-	if err := s.confirm(ctx, q.To); err != nil { // the job's node may see another location
-		return out, err
-	}
 	if s.Replicas.Get(q.Tablet) != nil && tablet.Brief().MemBytes > 0 {
 		flushing, cancel := context.WithTimeout(ctx, replicaLimit)
 		defer cancel()
@@ -94,7 +92,14 @@ func (s *Service) uploadFrom(ctx context.Context, tablet *store.Tablet, q upload
 		}
 	}
 	out.Before = filesOf(tablet)
+
+	// The claim follows the pinning of the files. A copy of the disks that lacks them then lacks its token too. It
+	// also shows that this node sees the same location as the job's.
+	claim := sync.OnceValue(func() error { return s.claim(ctx, q.To) })
 	out.Offload, err = tablet.Upload(q.Directory, func(f store.ColdFile, in io.Reader) error {
+		if err := claim(); err != nil {
+			return err
+		}
 		return s.Cold.Put(ctx, f, func(context.Context) (io.ReadCloser, error) { return io.NopCloser(in), nil })
 	})
 	return out, err

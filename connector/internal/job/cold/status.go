@@ -11,58 +11,54 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/progress"
 	"nyala/connector/internal/status"
 )
 
 // The causes of this package's findings.
 const (
+	causeCopied   = "cold_copied"
 	causeDisputed = "cold_disputed"
+	causeGarbage  = "cold_garbage"
 	causeLost     = "cold_object_lost"
 )
 
 // awakeLimit is how long a range may be both due and awake before the status names it.
 const awakeLimit = 2 * time.Hour
 
-func checkStatus(s *status.Builder) {
-	for _, known := range s.View.ColdStoresInUse() {
-		checkDestination(s, known)
+func (s *Service) checkStatus(b *status.Builder) {
+	for _, known := range b.View.ColdStoresInUse() {
+		s.checkSides(b, known)
+		checkLost(b, known)
+		checkGarbage(b, known)
 	}
-	for _, t := range s.View.Tables {
+	for _, t := range b.View.Tables {
 		if t.Recalls() {
-			s.Warn("table %s is bringing its rows back from %s: %s left", t.Name, t.ColdDirectory.To,
-				english.Plural(len(s.View.Offloaded(t)), "tablet", ""))
+			b.Warn("table %s is bringing its rows back from %s: %s left", t.Name, t.ColdDirectory.To,
+				english.Plural(len(b.View.Offloaded(t)), "tablet", ""))
 		}
 	}
-	checkAwake(s)
+	checkAwake(b)
 }
 
-func checkDestination(s *status.Builder, known *catalog.ColdStore) {
-	if known.Disputed {
-		s.Report(status.Finding{
-			Cause: status.Cause{Kind: causeDisputed, Subject: known.To}, Text: known.Dispute().Error(),
-			Remedy:  "stop the cluster that was started from copied disks, and run nyala unsafe claim-cold on the one that stays",
-			Runbook: status.ColdRunbook + "#two-clusters-with-the-same-id",
-		})
-	}
+func checkLost(s *status.Builder, known *catalog.ColdStore) {
 	for _, o := range known.Lost {
 		t, exists := s.View.Tablet(o.Tablet)
 		if !exists {
 			continue
 		}
 		table, _ := s.View.TableByID(t.Table)
-		s.Report(status.Finding{
+		f := status.Finding{
 			Cause: status.Cause{Kind: causeLost, Subject: table.Name}, Of: status.OfTable(table.Name), Severity: api.SeverityDown,
 			Text: fmt.Sprintf("table %s: the object %s %s, so the range %s cannot be read or written completely", table.Name, o.Location,
 				o.Problem, status.RangeText(table.Schema, catalog.Partition{Low: t.Low, High: t.High})),
 			Remedy: "copy it from a backup's objects/HASH, where HASH is the end of its name, or restore the table; " +
 				"if no backup has its rows, give them up with nyala unsafe drop-rowset " + o.Location,
 			Runbook: status.ColdRunbook + "#a-lost-object",
-		})
-	}
-	if u := known.Unknown; u.Count > 0 {
-		s.Warn("%s has %s of %s that no tablet explains, such as %s: they are never deleted (%s#a-lost-object)",
-			s.View.ColdRoot(known.To), english.Plural(int(u.Count), "object", ""), progress.Size(u.Bytes), u.Example, status.ColdRunbook)
+		}
+		if o.Problem == objectArchived {
+			f.Remedy = "remove the bucket's lifecycle rule, and copy the object back to a storage class that can be read"
+		}
+		s.Report(f)
 	}
 }
 

@@ -1,22 +1,21 @@
 package cold
 
-// Compares a listing of a destination with the tablets, and deletes what is proven garbage.
+// The sweep, which compares a listing of a destination with the tablets, and deletes what is proven garbage.
 
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/progress"
 	"nyala/store"
 )
 
@@ -26,10 +25,11 @@ func (s *Service) sweepJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 		jobs = append(jobs, job.Spec{
 			Kind: catalog.JobSweep, Key: job.KeyOf(known.To), Subject: known.To, RetryMax: retryMax, Quiet: true, Work: coldstore.WorkSweep,
 			Required: "replaced objects would stay, and missing ones would go unnoticed",
-			Due: func() bool {
-				return time.Duration(s.Clocks.Times().Timestamp-known.Listed)*time.Microsecond >= view.ListEvery(known) || known.Listed == 0
+			Due:      func() bool { return isSweepDue(view, known, s.Clocks.Times().Timestamp) },
+			Step: func(ctx context.Context, a *job.Attempt) error {
+				_, err := s.sweepDestination(progress.With(ctx, &a.Meter), known.To, sweepOptions{})
+				return err
 			},
-			Step: func(ctx context.Context, a *job.Attempt) error { return s.sweepDestination(ctx, a, known.To) },
 		})
 		if len(known.Lost) > 0 {
 			jobs = append(jobs, s.lostJob(known.To))
@@ -38,250 +38,224 @@ func (s *Service) sweepJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	return jobs
 }
 
-// folder is the directory of one tablet.
-type folder struct {
-	directory string // catalog.ColdDirectory.Name
-	tablet    catalog.TabletID
+// isSweepDue reports whether the regular interval has passed, or garbage has stayed beyond its grace. In that
+// case the pause doubles, because a listing of millions of objects has a price, and a refusal may last for years.
+func isSweepDue(view *catalog.Snapshot, known *catalog.ColdStore, now catalog.Micros) bool {
+	pause := view.ListEvery(known)
+	if stuck, _ := known.Garbage(); stuck.Problem != "" {
+		pause = min(pause, max(retryMax, between(stuck.Due, known.Listed)))
+	}
+	return known.Listed == 0 || between(known.Listed, now) >= pause
 }
 
-func (f folder) compare(o folder) int {
-	return cmp.Or(cmp.Compare(f.directory, o.directory), cmp.Compare(f.tablet, o.tablet))
+func between(from, to catalog.Micros) time.Duration { return time.Duration(to-from) * time.Microsecond }
+
+type sweepOptions struct {
+	directories []string // of the tables to sweep; nil means the entire destination
+	impatient   bool     // for a purge, which waits for no grace
+	keeps       bool     // nothing is deleted
 }
 
-// sweep is one pass over a destination, or over some of its directories.
+// sweep is one pass over a destination, or over some of its directories. Its steps fill the groups of fields
+// in turn.
 type sweep struct {
 	*Service
-	to   string
-	view *catalog.Snapshot // taken after the listing, so it has the tablet of each object, unless that was dropped
-	// impatient is set by a purge, which waits for no grace.
-	impatient bool
+	sweepOptions
+	to string
 
-	objects map[folder][]place.Entry // by their base names
-	unknown catalog.UnknownObjects
+	// list
+	objects        map[folder][]place.Entry // by their base names
+	versionsHidden string
 
-	buried  []folder                     // those that a tombstone has condemned
+	// surveyTablets
+	view    *catalog.Snapshot // taken after the listing, so it has the tablet of each object, unless that was dropped
+	known   *catalog.ColdStore
 	surveys map[catalog.TabletID]*survey // of the tablets that exist
 	folders map[catalog.TabletID]folder  // likewise
-	doubts  []string                     // why objects stay that some replica has replaced
+	at      catalog.Times                // after the replicas have answered
+
+	// judge
+	remembered memory
+	unknown    []object // by their paths below the cluster's prefix
+	garbage    map[folder][]*garbage
+	accounts   map[string]*catalog.ColdAccount
+
+	// stopped says why the cluster may not delete at the destination, or is nil.
+	stopped error
 }
 
-func (s *Service) newSweep(to string, impatient bool) *sweep {
-	return &sweep{Service: s, to: to, impatient: impatient, objects: map[folder][]place.Entry{}, folders: map[catalog.TabletID]folder{}}
-}
+// sweepDestination runs a sweep, and records what it has found. A deletion that is refused is no error.
+func (s *Service) sweepDestination(ctx context.Context, to string, o sweepOptions) (*sweep, error) {
+	w := &sweep{
+		Service: s, sweepOptions: o, to: to, objects: map[folder][]place.Entry{}, folders: map[catalog.TabletID]folder{},
+		garbage: map[folder][]*garbage{}, accounts: map[string]*catalog.ColdAccount{},
+	}
+	if err := w.look(ctx); err != nil {
+		return nil, err
+	}
+	if err := w.recordLost(ctx); err != nil {
+		return nil, err
+	}
 
-func (s *Service) sweepDestination(ctx context.Context, a *job.Attempt, to string) error {
-	w, at := s.newSweep(to, false), s.Clocks.Times()
-	a.Step("listing")
-	if err := w.list(ctx, ""); err != nil {
-		return err
+	// A dispute has made the catalog expect the objects of another history. With any other objection, the
+	// sweep would take those for its own garbage.
+	expectsStrays := w.known.Disputed && w.known.Diverged != 0
+	if w.stopped != nil && !expectsStrays {
+		return w, w.finish(ctx, w.known.Unknown)
 	}
-	a.Step("asking the replicas")
-	if err := w.classify(ctx, true); err != nil {
-		return err
-	}
-	lost, err := w.findLost(ctx)
-	if err == nil && lost != nil { // at once, because the deletions may keep failing
-		_, err = s.commit(ctx, catalog.NoteCold{To: to, Lost: lost})
-	}
-	if err != nil {
-		return err
-	}
-	note := catalog.NoteCold{To: to, Listed: at.Timestamp, Unknown: w.unknown}
-	if known, _ := w.view.ColdStore(to); !known.Disputed {
-		a.Step("deleting")
+
+	w.keeps = w.keeps || w.stopped != nil
+	w.judge(ctx)
+	if !w.keeps {
+		progress.From(ctx).Step("deleting")
 		if err := w.deleteGarbage(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := w.record(ctx); err != nil {
+		return nil, err
+	}
+	return w, w.finish(ctx, w.sumUnknown())
+}
+
+// look lists the objects, and asks the replicas.
+func (w *sweep) look(ctx context.Context) error {
+	progress.From(ctx).Step("listing")
+	directories := w.directories
+	if directories == nil {
+		directories = []string{""}
+	}
+	for _, directory := range directories {
+		if err := w.list(ctx, directory); err != nil {
 			return err
 		}
-		if err := w.abortUploads(ctx); err != nil {
-			return err
-		}
-		for _, t := range known.Tombstones {
-			if t.IsSpent(at) {
-				note.Forget = append(note.Forget, t.ID)
-			}
-		}
 	}
-	_, err = s.commit(ctx, note)
-	return err
+
+	// A claim precedes each upload. So if the claims are the cluster's own now, so are the listed objects.
+	_, w.stopped = w.checkOwner(ctx, w.to)
+	if w.stopped != nil && !isObjection(w.stopped) {
+		return w.stopped
+	}
+
+	progress.From(ctx).Step("asking the replicas")
+	return w.surveyTablets(ctx)
 }
 
-// list adds the objects of a table's directory, or of all for "".
-func (w *sweep) list(ctx context.Context, directory string) error {
-	depth := 1
-	if directory == "" {
-		depth++
-	}
-	entries, err := w.Cold.Walk(ctx, w.to, path.Join(w.Catalog.Snapshot().Cluster.ID, directory), depth)
-	for _, e := range entries {
-		full := path.Join(directory, e.Name)
-		parts := strings.Split(full, "/")
-		if parts[0] == "owner" {
-			continue
-		}
-		if len(parts) != 3 || !store.IsColdFile(parts[2]) || !isTabletID(parts[1]) {
-			w.noteUnknown(full, e.Size)
-			continue
-		}
-		id, _ := strconv.ParseUint(parts[1], 10, 64)
-		f := folder{parts[0], catalog.TabletID(id)}
-		e.Name = parts[2]
-		w.objects[f] = append(w.objects[f], e)
-	}
-	return err
+// isObjection reports whether an error of checkOwner says that the destination is not this cluster's alone.
+func isObjection(err error) bool {
+	return errors.Is(err, errDisputed) || errors.Is(err, errElsewhere) || errors.Is(err, errRecovered) || errors.Is(err, errOtherLocation)
 }
 
-func isTabletID(name string) bool {
-	id, err := strconv.ParseUint(name, 10, 64)
-	return err == nil && strconv.FormatUint(id, 10) == name
-}
-
-func (w *sweep) noteUnknown(name string, size int64) {
-	w.unknown.Count, w.unknown.Bytes = w.unknown.Count+1, w.unknown.Bytes+size
-	w.unknown.Example = cmp.Or(w.unknown.Example, name)
-}
-
-// classify finds out to whom each folder belongs, and surveys the tablets. With withoutObjects, it also surveys
-// those that should have objects, but have none.
-func (w *sweep) classify(ctx context.Context, withoutObjects bool) (err error) {
-	if w.view, err = w.latest(ctx); err != nil {
-		return err
-	}
-	known, _ := w.view.ColdStore(w.to)
-	at := w.Clocks.Times()
-	for _, f := range slices.SortedFunc(maps.Keys(w.objects), folder.compare) {
-		buries := func(t catalog.Tombstone) bool { return t.Covers(f.directory, f.tablet) }
-		condemns := func(t catalog.Tombstone) bool { return buries(t) && (w.impatient || t.IsDue(at)) }
-		switch {
-		case w.belongs(f):
-			w.folders[f.tablet] = f
-		case slices.ContainsFunc(known.Tombstones, condemns):
-			w.buried = append(w.buried, f)
-		case slices.ContainsFunc(known.Tombstones, buries), w.view.Stages(f.tablet), w.isOfOtherDestination(f):
-		default:
-			for _, e := range w.objects[f] {
-				w.noteUnknown(fmt.Sprint(f.directory, "/", f.tablet, "/", e.Name), e.Size)
-			}
-		}
-	}
-	for _, table := range w.view.TablesIn(known) {
-		for _, t := range w.view.Offloaded(table) {
-			if withoutObjects {
-				w.folders[t.ID] = folder{table.ColdDirectory.Name, t.ID}
-			}
-		}
-	}
-	var tablets []*catalog.Tablet
-	for _, id := range slices.Sorted(maps.Keys(w.folders)) {
-		t, _ := w.view.Tablet(id)
-		tablets = append(tablets, t)
-	}
-	w.surveys = w.survey(ctx, w.view, tablets, false)
-	return context.Cause(ctx)
-}
-
-// belongs reports whether a folder is the current one of a tablet that exists.
-func (w *sweep) belongs(f folder) bool {
-	t, exists := w.view.Tablet(f.tablet)
-	if !exists {
-		return false
-	}
-	table, ok := w.view.TableByID(t.Table)
-	return ok && table.ColdDirectory.To == w.to && table.ColdDirectory.Name == f.directory
-}
-
-// isOfOtherDestination reports whether a folder belongs to another name of the same location, such as a link.
-func (w *sweep) isOfOtherDestination(f folder) bool {
-	return slices.ContainsFunc(w.view.Tables, func(t *catalog.Table) bool {
-		return t.ColdDirectory.Name == f.directory && t.ColdDirectory.To != w.to
-	})
-}
-
-// prove returns the garbage in the folder of a tablet. If only some replicas have replaced an object, it
-// helps the others to catch up, and notes the doubt.
-func (w *sweep) prove(ctx context.Context, id catalog.TabletID) (garbage []string) {
-	v := w.surveys[id]
-	var suspects []string
-	for _, e := range w.objects[w.folders[id]] {
-		if len(v.answers) == 0 || v.any(func(a *inventory) bool { return !a.Lists(e.Name) }) {
-			suspects = append(suspects, e.Name)
-		}
-	}
-	if len(suspects) == 0 || !w.impatient && !w.hasRested(v.tablet) {
+// recordLost comes before the deletions, because those may keep failing.
+func (w *sweep) recordLost(ctx context.Context) error {
+	if w.directories != nil {
 		return nil
 	}
-	if v.tablet.Asleep == nil && v.failure == nil {
-		v = w.survey(ctx, w.view, []*catalog.Tablet{v.tablet}, true)[id]
-		w.surveys[id] = v
+	lost, err := w.findLost(ctx)
+	if err == nil && lost != nil {
+		_, err = w.commit(ctx, catalog.NoteCold{To: w.to, Lost: lost})
 	}
-	var stays []string
-	lags := v.any(func(a *inventory) bool { return !a.Final })
-	for _, name := range suspects {
-		if v.proves(func(a *inventory) bool { return a.HasReplaced(name) }) {
-			garbage = append(garbage, name)
-		} else if len(v.answers) == 0 || v.any(func(a *inventory) bool { return a.HasHad(name) }) {
-			stays = append(stays, name)
-			lags = lags || v.any(func(a *inventory) bool { return a.Lists(name) })
+	return err
+}
+
+func (w *sweep) sumUnknown() (sum catalog.UnknownObjects) {
+	for _, o := range w.unknown {
+		sum.Count++
+		sum.Bytes += o.bytes
+	}
+	if len(w.unknown) > 0 {
+		sum.Example = w.unknown[0].name
+	}
+	return sum
+}
+
+// finish records a listing of the entire destination, and forgets the tombstones that cover no more objects.
+func (w *sweep) finish(ctx context.Context, unknown catalog.UnknownObjects) error {
+	if w.directories != nil {
+		return nil
+	}
+	note := catalog.NoteCold{To: w.to, Listed: w.at.Timestamp, Unknown: unknown}
+	left := slices.Collect(maps.Keys(w.garbage))
+	for _, t := range w.known.Tombstones {
+		isNeeded := slices.ContainsFunc(left, func(f folder) bool { return t.Covers(f.directory, f.tablet) })
+		if w.stopped == nil && t.IsSpent(w.at) && !isNeeded {
+			note.Forget = append(note.Forget, t.ID)
 		}
 	}
-	if len(stays) > 0 {
-		w.doubt(ctx, v, len(stays), lags)
-	}
-	return garbage
+	_, err := w.commit(ctx, note)
+	return err
 }
 
-// hasRested reports whether the grace has passed since a tablet last woke or went to sleep.
-func (w *sweep) hasRested(t *catalog.Tablet) bool {
-	table, _ := w.view.TableByID(t.Table)
-	since := t.Woken
-	if t.Asleep != nil {
-		since = t.Asleep.Slept
-	}
-	return time.Duration(w.Clocks.Times().Timestamp-since)*time.Microsecond >= table.ColdDirectory.Grace
-}
-
-func (w *sweep) doubt(ctx context.Context, v *survey, objects int, lags bool) {
-	why := "a read, an engine or a backup still uses them"
-	switch {
-	case v.failure != nil:
-		why = v.failure.Error()
-	case lags:
-		why = "a replica is catching up"
-	}
-	if t := v.tablet; lags && v.failure == nil && t.Asleep != nil && !w.view.IsDropped(t) { // nothing else would wake it
-		if err := w.wake(ctx, t); err != nil {
-			why += ": " + err.Error()
-		}
-	}
-	w.doubts = append(w.doubts, fmt.Sprintf("%d replaced objects of tablet %d in %s, because %s", objects, v.tablet.ID, w.to, why))
-}
-
-// deleteGarbage follows classify.
+// deleteGarbage follows judge. It removes what it has deleted from w.garbage.
 func (w *sweep) deleteGarbage(ctx context.Context) error {
-	garbage := map[catalog.TabletID][]string{}
-	for _, id := range slices.Sorted(maps.Keys(w.surveys)) {
-		if names := w.prove(ctx, id); names != nil {
-			garbage[id] = names
+	var folders []folder
+	for _, f := range slices.SortedFunc(maps.Keys(w.garbage), folder.compare) {
+		if slices.ContainsFunc(w.garbage[f], func(g *garbage) bool { return g.proven }) {
+			folders = append(folders, f)
 		}
 	}
-	if len(garbage)+len(w.buried) == 0 {
-		return context.Cause(ctx)
+	if len(folders) == 0 {
+		return w.abortUploads(ctx)
 	}
+
 	w.reached(PointProven)
 	later, err := w.claimToDelete(ctx, w.to)
 	if err != nil {
 		return err
 	}
-	for _, id := range slices.Sorted(maps.Keys(garbage)) {
-		if !w.surveys[id].isCurrent(later) {
-			w.doubts = append(w.doubts, fmt.Sprintf("replaced objects of tablet %d in %s, because its replicas are changing", id, w.to))
-		} else if err := w.delete(ctx, w.folders[id], func(name string) bool { return slices.Contains(garbage[id], name) }); err != nil {
+	if now, _ := later.ColdStore(w.to); now.Diverged != w.known.Diverged {
+		return errors.New("the cluster was recovered or disputed during the sweep")
+	}
+
+	for _, f := range folders {
+		if w.belongs(f) && !w.surveys[f.tablet].isCurrent(later) {
+			w.withdrawProofs(f, "its replicas are changing")
+		} else if err := w.deleteProven(ctx, f); err != nil {
 			return err
 		}
 	}
-	for _, f := range w.buried {
-		if err := w.delete(ctx, f, store.IsColdFile); err != nil {
-			return err
+	return w.abortUploads(ctx)
+}
+
+func (w *sweep) withdrawProofs(f folder, doubt string) {
+	for _, g := range w.garbage[f] {
+		if g.proven {
+			g.proven, g.doubt = false, doubt
 		}
+	}
+}
+
+// deleteProven deletes the proven garbage of a folder. It returns an error only if the destination is down.
+func (w *sweep) deleteProven(ctx context.Context, f folder) error {
+	isProven := func(name string) bool {
+		return slices.ContainsFunc(w.garbage[f], func(g *garbage) bool { return g.name == name && g.proven })
+	}
+	refusal := w.Cold.Sweep(ctx, w.to, w.pathOf(f), isProven)
+	w.reached(PointSwept)
+
+	// One object that stays must not hold back the others. A listing tells that from an outage, and shows
+	// what is left.
+	var left []object
+	if refusal != nil {
+		entries, err := w.walk(ctx, f.String(), 0)
+		if err != nil {
+			return refusal
+		}
+		left = objectsOf(entries)
+	}
+	if errors.Is(refusal, place.ErrVersionStays) && !slices.ContainsFunc(left, func(o object) bool { return isProven(o.name) }) {
+		w.versionsHidden = cmp.Or(w.versionsHidden, refusal.Error()) // not every server lists them
+	}
+
+	w.garbage[f] = slices.DeleteFunc(w.garbage[f], func(g *garbage) bool {
+		at := slices.IndexFunc(left, func(o object) bool { return o.name == g.name })
+		if g.proven && at >= 0 {
+			g.object, g.refusal = left[at], refusal.Error()
+		}
+		return g.proven && at < 0
+	})
+	if len(w.garbage[f]) == 0 {
+		delete(w.garbage, f)
 	}
 	return nil
 }
@@ -298,18 +272,10 @@ func (w *sweep) abortUploads(ctx context.Context) error {
 			continue
 		}
 		if err := w.Cold.AbortUploads(ctx, w.to, w.pathOf(f), isComplete); err != nil {
-			return err
+			w.Logger.Warn("unfinished upload not aborted", "tablet", id, "error", err) // it is garbage once its object is
 		}
 	}
-	return nil
+	return context.Cause(ctx)
 }
 
-func (w *sweep) pathOf(f folder) string {
-	return fmt.Sprint(w.view.Cluster.ID, "/", f.directory, "/", f.tablet)
-}
-
-func (w *sweep) delete(ctx context.Context, f folder, garbage func(name string) bool) error {
-	err := w.Cold.Sweep(ctx, w.to, w.pathOf(f), garbage)
-	w.reached(PointSwept)
-	return err
-}
+func (w *sweep) pathOf(f folder) string { return w.view.Cluster.ID + "/" + f.String() }

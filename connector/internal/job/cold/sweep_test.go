@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/cold"
-	"nyala/connector/internal/remedytest"
-	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
 
@@ -129,24 +126,6 @@ func TestDroppedRangesAndTablesAreDeletedAfterTheGrace(t *testing.T) {
 	})
 }
 
-func TestUnknownObjectsStayAndAreReported(t *testing.T) {
-	withColdRows(t, 1, func(w *world) {
-		object := w.objectWithSuffix(rowset.ParquetSuffix)
-		tablet, table := path.Dir(object), path.Dir(path.Dir(object))
-		unknown := []string{
-			path.Join(table, "999", path.Base(object)),                                        // of a tablet that a recovered catalog lacks
-			path.Join(table+"0", path.Base(tablet), path.Base(object)),                        // in a directory that it lacks
-			path.Join(tablet, "0000000000009999"+path.Base(object)[len("0000000000009999"):]), // of a later rowset
-		}
-		for _, name := range unknown {
-			w.Must(vfs.MakeDir(w.Shared, path.Dir(name)))
-			w.Must(vfs.ReplaceFile(w.Shared, name, []byte("rows")))
-		}
-		w.wantKept(unknown, 3*grace)
-		w.WantWarning("n1", "has 2 objects")
-	})
-}
-
 func (w *world) purge(id int) api.Deletion {
 	w.T.Helper()
 	q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", id)}, Purge: true}
@@ -196,56 +175,6 @@ func TestPurgeNeedsSpaceForItsColdTablets(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "free some space") {
 			t.Errorf("got %v", err)
 		}
-	})
-}
-
-func TestCopiedClusterDeletesNothing(t *testing.T) {
-	withColdRows(t, 1, func(original *world) {
-		objects := original.objects()
-		copied := original.copy()
-		defer copied.StopAll()
-		original.Start("n1")
-		original.AwaitHealthy("n1")
-		copied.startUntilReady()
-		copied.dropTable()
-		original.wantKept(objects, 3*grace)
-		for _, w := range []*world{original, copied} {
-			if p := w.awaitProblem("another cluster"); p.Cause != "cold_disputed" {
-				t.Errorf("got %+v", p)
-			}
-		}
-		r := remedytest.FollowStatus(original.Cluster, "stop the cluster that was started from copied disks, and run")
-		copied.Stop("n1")
-		if printed := r.Run("nyala unsafe claim-cold"); strings.Count(printed.Stderr, "now owns its objects") != 1 {
-			t.Errorf("got %s", printed)
-		}
-		original.AwaitHealthy("n1")
-		original.awaitGone(original.replaceOldestObjects())
-		original.wantRowsAfter(r)
-	})
-}
-
-// A purge waits for no grace, so only the age of the claim gives the original time to object. The copy
-// starts first here, because it would otherwise find the original's claim.
-func TestPurgeInACopiedClusterDeletesNothing(t *testing.T) {
-	withColdRows(t, 1, func(original *world) {
-		objects := original.objects()
-		copied := original.copy()
-		defer copied.StopAll()
-		copied.startUntilReady()
-		var purge sync.WaitGroup
-		purge.Go(func() {
-			q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", idOn(0, 1))}, Purge: true}
-			d, err := clustertest.RequestDelete(copied.T.Context(), copied.AsAdmin("n1", true), "events", q)
-			if d.Complete || !strings.Contains(fmt.Sprint(d.Remaining, err), "another cluster") {
-				copied.T.Errorf("got %+v, %v, want a purge that the dispute stops", d, err)
-			}
-		})
-		time.Sleep(30 * time.Second)
-		original.startUntilReady()
-		purge.Wait()
-		original.wantKept(objects, 0)
-		original.wantRows()
 	})
 }
 

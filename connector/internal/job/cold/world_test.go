@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net/http"
 	"os"
 	"path"
 	"slices"
@@ -58,22 +57,6 @@ func newWorld(t *testing.T, nodes int, seed uint64) *world {
 	c.AllowVault()
 	c.WrapCold, c.SleepAfter = w.faults.Wrap, 10*time.Second
 	return w
-}
-
-// copy stops the only node, and returns another cluster with a copy of its disk and the same cold storage.
-func (w *world) copy() *world {
-	w.Stop("n1")
-	disk := w.Disks["n1"].Mem
-	other := newWorld(w.T, 1, 2)
-	other.Shared = w.Shared
-	w.Disks["n1"], other.Disks["n1"] = clustertest.NewDisk(disk.Crash(w.Rand, 1)), clustertest.NewDisk(disk.Crash(w.Rand, 1))
-	return other
-}
-
-// startUntilReady does not wait for a healthy status, which a dispute would prevent.
-func (w *world) startUntilReady() {
-	w.Start("n1")
-	w.AwaitThat("the node is ready", func() bool { return w.Request("n1", http.MethodGet, "/ready").Code == http.StatusOK })
 }
 
 // withRows runs a test on a cluster that has rows of today and of the old days.

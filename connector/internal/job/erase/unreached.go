@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job/cold"
 	"nyala/internal/kafkaname"
 )
 
@@ -132,6 +133,9 @@ func (r *run) listCopies(context.Context) error {
 	}
 	if to := r.target().ColdDirectory.To; to != "" {
 		r.outOfReach("the objects of other clusters in %s, such as one whose backup was restored here", to)
+	}
+	for _, to := range cold.Forgotten(view, r.target()) {
+		r.outOfReach("the objects that were left in %s when that location was forgotten", view.ColdRoot(to))
 	}
 	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, log messages, " +
 		"and what readers have copied")

@@ -1,0 +1,191 @@
+package cold_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/remedytest"
+	"nyala/store/vfs"
+)
+
+// copy stops all nodes, and returns another cluster with copies of their disks and the same cold storage.
+func (w *world) copy() *world {
+	for _, id := range w.IDs() {
+		w.Stop(id)
+	}
+	return &world{Cluster: w.Copy(), faults: &clustertest.ColdFaults{}, texts: w.texts}
+}
+
+// startUntilReady does not wait for a healthy status, which a dispute would prevent.
+func (w *world) startUntilReady() {
+	w.StartAll()
+	w.AwaitThat("the node is ready", func() bool { return w.Request("n1", http.MethodGet, "/ready").Code == http.StatusOK })
+}
+
+// wantPurgeStopped purges a row of the oldest range, which must leave its objects alone.
+func (w *world) wantPurgeStopped(why string) {
+	q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", idOn(oldDays-1, 1))}, Purge: true}
+	d, err := clustertest.RequestDelete(w.T.Context(), w.AsAdmin("n1", true), "events", q)
+	if d.Complete || !strings.Contains(fmt.Sprint(d.Remaining, err), why) {
+		w.T.Errorf("got %+v, %v, want a purge that stops because of %q", d, err, why)
+	}
+}
+
+func (w *world) wantClaimRejected() {
+	w.T.Helper()
+	got := remedytest.Try(w.Cluster, "unsafe", "claim-cold", "--yes")
+	if !strings.Contains(got.Stderr, "is running, and needs its objects") {
+		w.T.Fatalf("got %s, want a rejected claim", got)
+	}
+}
+
+func TestCopyAtOtherAddressesDeletesNothing(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		objects := original.objects()
+		copied := original.copy()
+		defer copied.StopAll()
+		copied.Readdress("n1")
+
+		copied.startUntilReady()
+		copied.wantPurgeStopped("this cluster is a copy")
+		copied.dropTable()
+		original.wantKept(objects, 3*grace)
+		if p := copied.awaitProblem("it runs at n1:7402"); p.Cause != "cold_copied" {
+			t.Errorf("got %+v", p)
+		}
+
+		original.Start("n1")
+		copied.wantClaimRejected()
+		original.wantKept(objects, 2*grace)
+		original.AwaitStatusText(true, "this cluster is the original, and a copy of it at n1:7402")
+		original.awaitGone(original.replaceOldestObjects())
+		original.wantRows()
+	})
+}
+
+// A single node usually has the address 127.0.0.1, and so has its copy.
+func TestCopyOnAnotherMachineDeletesNothing(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		copied := original.copy()
+		defer copied.StopAll()
+		copied.Must(vfs.MakeDir(copied.Disks["n1"], "/etc"))
+		copied.Must(vfs.ReplaceFile(copied.Disks["n1"], "/etc/machine-id", []byte("staging")))
+
+		copied.startUntilReady()
+		copied.wantPurgeStopped("on machine")
+	})
+}
+
+// The catalog of the copy still has the original's address of n3.
+func TestCopyWithoutOneNodeDeletesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
+	withColdRows(t, 3, func(original *world) {
+		objects := original.objects()
+		copied := original.copy()
+		defer copied.StopAll()
+		copied.Readdress("n1", "n2")
+		copied.Start("n1")
+		copied.Start("n2")
+
+		copied.awaitProblem("this cluster is a copy")
+		copied.dropTable()
+		original.wantKept(objects, 2*grace)
+		original.StartAll()
+		original.AwaitHealthy("n1")
+	})
+}
+
+func TestMovedClusterContinues(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		replaced := w.replaceOldestObjects()
+		abandoned := w.copy()
+		defer abandoned.StopAll()
+		w.Readdress("n1")
+		w.startUntilReady()
+
+		r := remedytest.FollowStatus(w.Cluster, "only if the cluster has moved, and the old nodes will never run again, run")
+		r.Run("nyala unsafe claim-cold")
+		w.AwaitHealthy("n1")
+		w.awaitGone(replaced)
+		w.wantRowsAfter(r)
+
+		abandoned.startUntilReady()
+		abandoned.awaitProblem("this is the original, and the copy at n1:7402")
+		w.awaitProblem("this is the copy, which has claimed the objects")
+	})
+}
+
+func TestNodesMoveOneByOneWithoutACommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test-long runs it")
+	}
+	withColdRows(t, 3, func(w *world) {
+		for _, id := range w.IDs() {
+			w.Readdress(id)
+			w.restart()
+			w.AwaitHealthy("n1")
+			time.Sleep(20 * time.Second)
+		}
+		if d := w.purge(idOn(0, 1)); !d.Complete {
+			t.Errorf("got %+v", d)
+		}
+	})
+}
+
+func TestCopyWithTheSameAddressesDeletesNothing(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		objects := original.objects()
+		copied := original.copy()
+		defer copied.StopAll()
+		original.Start("n1")
+		original.AwaitHealthy("n1")
+		copied.startUntilReady()
+		copied.dropTable()
+		original.wantKept(objects, 3*grace)
+		for _, w := range []*world{original, copied} {
+			if p := w.awaitProblem("it had the same addresses"); p.Cause != "cold_disputed" {
+				t.Errorf("got %+v", p)
+			}
+		}
+		copied.wantClaimRejected()
+
+		// What the original replaces during the dispute is still its own garbage.
+		replaced := original.oldestObjects()
+		original.wantPurgeStopped("another cluster")
+		delete(original.texts, idOn(oldDays-1, 1))
+		r := remedytest.FollowStatus(original.Cluster, "stop the cluster that was started from copied disks, and run")
+		copied.Stop("n1")
+		if printed := r.Run("nyala unsafe claim-cold"); strings.Count(printed.Stderr, "now owns its objects") != 1 {
+			t.Errorf("got %s", printed)
+		}
+		original.AwaitHealthy("n1")
+		original.awaitGone(replaced)
+		original.wantRowsAfter(r)
+	})
+}
+
+// A purge waits for no grace, so only the age of the claim gives the original time to object. The copy
+// starts first here, because it would otherwise find the original's claim.
+func TestPurgeInACopiedClusterDeletesNothing(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		objects := original.objects()
+		copied := original.copy()
+		defer copied.StopAll()
+		copied.startUntilReady()
+		var purge sync.WaitGroup
+		purge.Go(func() { copied.wantPurgeStopped("another cluster") })
+		time.Sleep(30 * time.Second)
+		original.startUntilReady()
+		purge.Wait()
+		original.wantKept(objects, 0)
+		original.wantRows()
+	})
+}
