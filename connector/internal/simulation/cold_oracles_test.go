@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"path"
 	"slices"
 	"strconv"
@@ -35,6 +34,7 @@ func (s *simulation) checkColdObjects() []string {
 			s.T.Fatalf("the catalog has %s", clustertest.JSON(known))
 		}
 	}
+	s.checkLastCopies(view)
 	listed, err := s.CheckColdObjects(view)
 	s.Must(err)
 	s.compared["cold objects"] += len(listed)
@@ -156,7 +156,7 @@ func awaitsTombstone(view *catalog.Snapshot, object string) bool {
 	return exists && view.IsDropped(t)
 }
 
-// noteColdRecovery follows nyala unsafe recover. The cluster has forgotten some of its uploads and claims.
+// noteColdRecovery follows nyala unsafe recover, or a return to an older state. The cluster has forgotten some of its uploads and claims.
 func (s *simulation) noteColdRecovery() {
 	if s.cold != nil {
 		s.cold.AwaitLate()
@@ -168,7 +168,7 @@ func (s *simulation) noteColdRecovery() {
 func (s *simulation) claimAfterRecovery() {
 	disputed := slices.ContainsFunc(s.witness.newestView().ColdStores, func(c *catalog.ColdStore) bool { return c.Disputed })
 	if s.cold.recovered && disputed && s.Nodes["n1"] != nil {
-		s.note("claim the cold storage: %v", s.CallNode("n1", http.MethodPost, "/api/v1/cold/claim", nil, nil))
+		s.note("claim the cold storage: %v", postCold(s.Cluster, "claim", nil))
 	}
 }
 
@@ -177,6 +177,7 @@ func (s *simulation) loseColdObjects() {
 	if s.cold == nil {
 		return
 	}
+	s.cold.lastCopies = nil
 	for _, name := range s.ColdObjects(clustertest.ColdTo) {
 		_ = s.Shared.Remove(name) // an unfinished upload has another name
 	}

@@ -33,13 +33,14 @@ var coldSetting = configs.Cold{After: time.Minute, To: clustertest.ColdTo, Grace
 // coldRanges is the state of cold storage, and of its operator.
 type coldRanges struct {
 	clustertest.ColdFaults
-	none      bool           // the newest definition has cold: none
-	requests  sync.WaitGroup // of the operator
-	healed    time.Time      // when the last fault ended; zero during one
-	release   func()         // ends the requests that hang
-	recovered bool           // the cluster has returned to an older catalog
-	orphans   []string       // the objects at that time, which it may not be able to explain
-	mu        struct {
+	none       bool           // the newest definition has cold: none
+	requests   sync.WaitGroup // of the operator
+	healed     time.Time      // when the last fault ended; zero during one
+	release    func()         // ends the requests that hang
+	recovered  bool           // the cluster has returned to an older catalog
+	orphans    []string       // the objects at that time, which it may not be able to explain
+	lastCopies []string       // the objects with a direct write that the cluster has lost
+	mu         struct {
 		sync.Mutex
 		rng     *rand.Rand           // selects the requests that fail
 		arrived map[string]time.Time // when late uploads have, by path
@@ -116,6 +117,7 @@ func (s *simulation) useCold(step int) {
 		return
 	}
 	s.claimAfterRecovery()
+	s.forkHistory(step)
 	switch n := s.Rand.IntN(2 * len(coldFaults)); {
 	case n < len(coldFaults):
 		s.breakCold(coldFaults[n])

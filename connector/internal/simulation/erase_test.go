@@ -157,6 +157,8 @@ func (s *simulation) checkErasures() {
 			time.Sleep(time.Hour) // the table's history, as docs/operate/delete.md says
 			s.snapshots = nil     // their history has passed too
 			s.moments.forget()
+		} else if err != nil {
+			s.deleteUnknownObjects()
 		}
 	}
 	var want []string

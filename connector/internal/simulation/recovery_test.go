@@ -22,24 +22,7 @@ import (
 // a quorum of the replicas loses its disks, and the operator runs `nyala unsafe recover`. Kafka
 // still has the records, so all oracles hold afterwards, except those for monotonicity.
 func (s *simulation) loseQuorum(left string) {
-	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
-		return
-	}
-	s.finishIncrements() // a recovery cancels their sources
-	s.finishSettings()
-	if s.replaying != nil {
-		s.replaying.wg.Wait()
-	}
-	s.awaitTruth() // no settings change is pending, and the node has everything that snapshots have seen
-	if s.orders != nil {
-		s.awaitOrders()
-	}
-	s.readHistory()   // the moments are forgotten below
-	s.checkErasures() // a recovery may lose a delete
-	if s.seeks != nil {
-		s.awaitSeekCaughtUp()
-	}
-	if !s.soon(func() bool { return s.Nodes[left].Catalog.Snapshot().Format == catalog.NewestFormat }) || !s.healthyAgain() {
+	if !s.prepareLoss(left) {
 		return
 	}
 	others := slices.DeleteFunc(s.IDs(), func(id string) bool { return id == left })
@@ -72,12 +55,40 @@ func (s *simulation) loseQuorum(left string) {
 	if s.lostRows {
 		return
 	}
-	clear(s.marks)
-	clear(s.ledgers)
-	s.moments.forget() // the history at those moments is lost
 	if doubtful != nil {
 		doubtful.before = -1 // the runbook says to send it again
 	}
+	s.continueAfterLoss()
+}
+
+// prepareLoss ends the work whose models cannot follow a loss of history. It reports whether the seed can have one
+// now. The node left must keep its disk.
+func (s *simulation) prepareLoss(left string) bool {
+	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
+		return false
+	}
+	s.finishIncrements() // a recovery cancels their sources
+	s.finishSettings()
+	if s.replaying != nil {
+		s.replaying.wg.Wait()
+	}
+	s.awaitTruth() // no settings change is pending, and the node has everything that snapshots have seen
+	if s.orders != nil {
+		s.awaitOrders()
+	}
+	s.readHistory()   // the moments are forgotten below
+	s.checkErasures() // a recovery may lose a delete
+	if s.seeks != nil {
+		s.awaitSeekCaughtUp()
+	}
+	return s.soon(func() bool { return s.Nodes[left].Catalog.Snapshot().Format == catalog.NewestFormat }) && s.healthyAgain()
+}
+
+// continueAfterLoss forgets what was seen of the lost history, and waits until Kafka has been read again.
+func (s *simulation) continueAfterLoss() {
+	clear(s.marks)
+	clear(s.ledgers)
+	s.moments.forget() // the history at those moments is lost
 	s.healAll()
 	s.await(time.Now().Add(endLimit), func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), readLimit)

@@ -44,7 +44,7 @@ func ingestionSeeds() seedSet {
 	}
 	set.features = append(set.features, failoverFeatures...)
 	set.rare = slices.Concat(set.rare, failoverEvents, []string{"expired rows"})
-	set.rare = slices.Concat(set.rare, coldEvents, cold.Points())
+	set.rare = slices.Concat(set.rare, coldEvents, historyEvents, cold.Points())
 	for _, f := range coldFaults {
 		set.rare = append(set.rare, f.name)
 	}
