@@ -39,7 +39,7 @@ func (c *start) lowestPosition(topic catalog.KnownTopic, partition int32) int64 
 	if checkpoint, begun := c.System.Catalog.Checkpoint(own); begun {
 		return checkpoint
 	}
-	if c.connector.StartFrom.At == configs.StartLatest {
+	if c.connector.StartFrom.At == configs.StartLatest && !c.hasOwnStart() { // another program's commits come first
 		return math.MaxInt64
 	}
 	for _, listed := range startoffsets.Split(c.connector.StartFrom.Offsets) {

@@ -220,6 +220,14 @@ func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
 			r.WantRows("events", "position,at", rightReadings...)
 		})
 	})
+	t.Run("also if another program's group may decide the start", func(t *testing.T) {
+		withUser(t, readings, func(u user) {
+			u.send(inSeconds, inSeconds)
+			u.Wires["n1"].Set(true)
+			file := u.edited("name: app", "name: renamed", "start_from: earliest", "start_from: latest", "nyala-app", "etl", inMillis, inOwn)
+			u.wantText(u.rejected("apply", file, "--yes"), "may store records of table events twice")
+		})
+	})
 	t.Run("also if it was corrected earlier", func(t *testing.T) {
 		withUser(t, readings, func(u user) {
 			u.send(inSeconds, inSeconds)
