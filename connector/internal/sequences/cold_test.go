@@ -13,6 +13,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/read"
@@ -98,6 +100,9 @@ func (s *sequence) outage(t *rapid.T) {
 func (s *sequence) sweep(t *rapid.T) {
 	if s.cold == "" {
 		t.Skip("the table has no cold ranges")
+	}
+	if s.movesRanges() && len(s.steps)%2 == 0 {
+		s.step("move all nodes to other addresses, and back", (*cluster).moveAndReturn)
 	}
 	s.step("wait until cold storage has no garbage", (*cluster).awaitSweep, catalog.JobSweep)
 }
@@ -217,6 +222,32 @@ func (c *cluster) checkCold() []string {
 	listed, err := c.CheckColdObjects(c.view())
 	check(err)
 	return listed
+}
+
+// moveAndReturn claims the objects after each move. They are all from the cluster's own history, so none may be unknown.
+func (c *cluster) moveAndReturn() {
+	c.await("the destinations are claimed", func() bool {
+		return !slices.ContainsFunc(c.view().ColdStoresInUse(), func(s *catalog.ColdStore) bool { return s.Written.Number == 0 })
+	})
+
+	home := c.Config
+	c.Readdress(c.IDs()...)
+	for _, file := range []*configs.Config{c.Config, home} {
+		for _, id := range c.IDs() {
+			c.Stop(id)
+		}
+		c.Config = file
+		c.StartAll()
+		c.awaitReady()
+
+		var claim api.ColdClaim
+		var swept api.ColdSweep
+		c.call(http.MethodPost, "cold/claim", "", &claim)
+		c.call(http.MethodPost, "cold/sweep", "", &swept)
+		if len(claim.Claimed) == 0 || len(swept.Unknown) > 0 {
+			check(fmt.Errorf("got the claim %+v, and then %+v", claim, swept))
+		}
+	}
 }
 
 func (c *cluster) awaitSweep() {
