@@ -247,8 +247,8 @@ bench-lake: ## files, bytes and DuckDB's CPU time after 200 Iceberg exports, and
 	$(GOTEST) -tags foreign -run '^$$' -bench 'AgedExport|ExportOfOneRow' -benchtime 1x -timeout 1h ./test/interop/engines $(ARGS)
 
 .PHONY: test-cold bench-cold
-test-cold: ## cold ranges with MinIO and DuckDB, through outages; needs python3 with venv, micromamba and unshare; ARGS='-run /lost'
-	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 10 -timeout 30m -v ./test/interop/s3 $(ARGS)
+test-cold: ## cold ranges with MinIO, SeaweedFS and DuckDB, through outages and purges; needs git, python3 with venv, micromamba and unshare; ARGS='-run /lost'
+	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 20 -timeout 30m -v ./test/interop/s3 $(ARGS)
 
 bench-cold: ## scans of a cold range with 30 ms of latency, against a local range; needs python3 with venv and micromamba
 	$(GOTEST) -tags foreign -run '^$$' -bench ColdScan -benchtime 1x -timeout 30m ./test/interop/s3 $(ARGS)

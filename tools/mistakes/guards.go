@@ -26,7 +26,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	healthGuards(), totalGuards(), verdictGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
 	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
-	gatewayGuards(), duckDBGuards(), coldGuards(), lakeGuards())
+	gatewayGuards(), duckDBGuards(), coldGuards(), bucketGuards(), lakeGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

@@ -26,6 +26,8 @@ type stored struct {
 	isDeleteMarker bool
 }
 
+func (v stored) hasID() bool { return v.version != "" && v.version != nullVersion }
+
 // listObjects returns what a listing has below a directory.
 func (s *s3) listObjects(ctx context.Context, dir string, o minio.ListObjectsOptions) (found []stored, _ error) {
 	o.Prefix = s.below(dir)
@@ -39,7 +41,8 @@ func (s *s3) listObjects(ctx context.Context, dir string, o minio.ListObjectsOpt
 				continue
 			}
 			e := Entry{Name: strings.TrimPrefix(object.Key, o.Prefix), Size: object.Size, Archived: isArchived(object)}
-			e.Old = o.WithVersions && !object.IsLatest
+			followsNewer := len(found) > 0 && found[len(found)-1].Name == e.Name // SeaweedFS always calls the version null the latest
+			e.Old = o.WithVersions && (!object.IsLatest || followsNewer)
 			found = append(found, stored{e, object.VersionID, object.IsDeleteMarker})
 		}
 		return ctx.Err() // the iterator ends without an error
@@ -111,7 +114,7 @@ func (s *s3) takeInventory(ctx context.Context, dir string, recursive bool) (in 
 	}
 	in.isGuess = err != nil
 	in.isVersioned = configuration.Enabled() || configuration.Suspended() || (in.isGuess && s.sawVersion.Load())
-	if !in.isVersioned {
+	if !in.isVersioned && !in.isGuess {
 		return in, nil
 	}
 
@@ -119,7 +122,10 @@ func (s *s3) takeInventory(ctx context.Context, dir string, recursive bool) (in 
 	if isTemporary(ctx, err) {
 		return in, s.failed("list the versions in", dir, err)
 	}
-	if err != nil {
+
+	// While versioning is suspended, MinIO sends no ids, and only this listing shows the earlier versions.
+	in.isVersioned = in.isVersioned || slices.ContainsFunc(in.versions, func(v stored) bool { return v.Old || v.hasID() })
+	if err != nil && in.isVersioned {
 		in.hidden = fmt.Errorf("%w (%v): the credentials need the permission ListBucketVersions", ErrVersionsHidden, err)
 	}
 	return in, nil

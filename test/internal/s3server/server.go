@@ -1,11 +1,13 @@
 package s3server
 
-// Finds MinIO, and starts it.
+// Finds a server, and starts it.
 
 import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,38 +27,78 @@ const (
 
 const minioVersion = "2025.01.20.14.49.07"
 
-// Server is a running MinIO.
+// Options choose a server and its bucket. The zero value is MinIO without versioning.
+type Options struct {
+	SeaweedFS bool
+	Versioned bool
+	Locked    bool // Object Lock retains each version for a day; it needs Versioned
+}
+
+// Server is a running server.
 type Server struct {
 	*rig.Server
 	Client *minio.Client
 }
 
-// Start runs a server with its files in dir until the test ends, and waits until it has the bucket.
+// Start runs MinIO with its files in dir until the test ends, and waits until it has the bucket.
 // A server that starts in the directory of an earlier one has its objects.
 func Start(t testing.TB, dir, address string) *Server {
 	t.Helper()
-	cmd := exec.Command(program(t), "server", "--address", address, "--certs-dir", filepath.Join(dir, "certs"), filepath.Join(dir, "minio"))
-	cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off")
-	s := &Server{Server: rig.StartServer(t, "MinIO", cmd)}
+	return StartWith(t, dir, address, Options{})
+}
+
+// StartWith is Start for any server.
+func StartWith(t testing.TB, dir, address string, o Options) *Server {
+	t.Helper()
+	name, command := "MinIO", minIO
+	if o.SeaweedFS {
+		name, command = "SeaweedFS", seaweedFS
+	}
+	s := &Server{Server: rig.StartServer(t, name, command(t, dir, address))}
 	s.Client = rig.Must(minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(AccessKey, SecretKey, "")}))
 	s.Await(t, 3*time.Minute, func() error {
-		err := s.Client.MakeBucket(t.Context(), Bucket, minio.MakeBucketOptions{})
-		if minio.ToErrorResponse(err).Code == "BucketAlreadyOwnedByYou" {
+		err := s.Client.MakeBucket(t.Context(), Bucket, minio.MakeBucketOptions{ObjectLocking: o.Locked})
+		if code := minio.ToErrorResponse(err).Code; code == minio.BucketAlreadyOwnedByYou || code == minio.BucketAlreadyExists {
 			return nil
 		}
 		return err
 	})
+
+	if o.SeaweedFS { // it has the bucket before its volume server can store anything
+		s.Await(t, 3*time.Minute, func() error {
+			_, err := s.Client.PutObject(t.Context(), Bucket, "ready", strings.NewReader("x"), 1, minio.PutObjectOptions{})
+			return err
+		})
+	}
+	if o.Versioned {
+		rig.Check(t, s.Client.EnableVersioning(t.Context(), Bucket))
+	}
+	if o.Locked {
+		rig.Check(t, s.Client.SetObjectLockConfig(t.Context(), Bucket, new(minio.Governance), new(uint(1)), new(minio.Days)))
+	}
 	return s
 }
 
-// program returns the minio on the PATH, or installs it once from conda-forge.
-func program(t testing.TB) string {
-	if found, err := exec.LookPath("minio"); err == nil {
+func minIO(t testing.TB, dir, address string) *exec.Cmd {
+	cmd := exec.Command(program(t, "minio-server", minioVersion, "minio"),
+		"server", "--address", address, "--certs-dir", filepath.Join(dir, "certs"), filepath.Join(dir, "minio"))
+	cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off")
+	return cmd
+}
+
+// installing keeps parallel tests from installing into the same directory.
+var installing sync.Mutex
+
+// program returns a program on the PATH, or installs its package once from conda-forge.
+func program(t testing.TB, pkg, version, name string) string {
+	if found, err := exec.LookPath(name); err == nil {
 		return found
 	}
-	installed, err := foreign.Conda("minio-server", minioVersion, "minio")
+	installing.Lock()
+	defer installing.Unlock()
+	installed, err := foreign.Conda(pkg, version, name)
 	if err != nil {
-		t.Fatalf("there is no minio on the PATH: %v", err)
+		t.Fatalf("there is no %s on the PATH: %v", name, err)
 	}
 	return installed
 }

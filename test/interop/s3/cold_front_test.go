@@ -40,7 +40,9 @@ type front struct {
 		servers  map[string]*http.Server // by node
 		outage   outage
 		latency  time.Duration
-		requests []*request // since the last take
+		requests []*request    // since the last take
+		uploaded []string      // the keys of all multipart uploads
+		holding  chan struct{} // see holdSecondPart; nil otherwise
 	}
 }
 
@@ -105,11 +107,32 @@ func (f *front) delay(latency time.Duration) {
 	f.mu.latency = latency
 }
 
+// holdSecondPart lets the next second part of an upload hang. It closes the channel when that arrives.
+func (f *front) holdSecondPart() <-chan struct{} {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.holding = make(chan struct{})
+	return f.mu.holding
+}
+
+func (f *front) uploadedKeys() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.mu.uploaded)
+}
+
 func (f *front) serve(node string, w http.ResponseWriter, r *http.Request) {
 	q := &request{node: node, method: r.Method, key: strings.Trim(strings.TrimPrefix(r.URL.Path, "/lake"), "/"), began: time.Now()}
 	f.mu.Lock()
 	f.mu.requests = append(f.mu.requests, q)
 	outage, latency := f.mu.outage, f.mu.latency
+	if r.Method == http.MethodPost && r.URL.Query().Has("uploads") && isColdFile(q.key) && !slices.Contains(f.mu.uploaded, q.key) {
+		f.mu.uploaded = append(f.mu.uploaded, q.key)
+	}
+	if f.mu.holding != nil && r.URL.Query().Get("partNumber") == "2" {
+		close(f.mu.holding)
+		f.mu.holding, outage = nil, hanging
+	}
 	f.mu.Unlock()
 	switch outage {
 	case hanging:

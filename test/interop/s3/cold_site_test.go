@@ -21,25 +21,28 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"nyala/connector/api"
 	"nyala/internal/wait"
 	"nyala/test/foreign"
 	"nyala/test/internal/rig"
+	"nyala/test/internal/s3server"
 	"nyala/test/internal/self"
 )
 
 // lake is the S3 server that the tests of cold ranges share. Each test has its own prefix.
 type lake struct {
 	*minio.Client
+	server  *s3server.Server
+	options s3server.Options
+	dir     string
 	address string
 	binary  string
 	duckDB  []string // the environment of nyala sql, which has neither the address nor the keys of S3
 }
 
 func startLake(t testing.TB) *lake {
-	l := &lake{address: rig.Loopback(rig.FreePort(t)), binary: self.Binary(t)}
+	l := (&lake{binary: self.Binary(t)}).another(t, s3server.Options{})
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	isKey := func(variable string) bool {
 		return strings.HasPrefix(variable, "AWS_") && !strings.HasPrefix(variable, "AWS_EC2_")
@@ -49,9 +52,20 @@ func startLake(t testing.TB) *lake {
 		"AWS_REGION": "us-east-1", "AWS_ENDPOINT_URL_S3": "http://" + l.address} {
 		t.Setenv(name, value)
 	}
-	startS3(t, t.TempDir(), l.address)
-	l.Client = rig.Must(minio.New(l.address, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")}))
 	return l
+}
+
+// another starts a server for a test that needs its own.
+func (l *lake) another(t testing.TB, o s3server.Options) *lake {
+	other := &lake{options: o, dir: t.TempDir(), address: rig.Loopback(rig.FreePort(t)), binary: l.binary, duckDB: l.duckDB}
+	other.server = s3server.StartWith(t, other.dir, other.address, o)
+	other.Client = other.server.Client
+	return other
+}
+
+func (l *lake) restart(t testing.TB) {
+	l.server.Kill()
+	l.server = s3server.StartWith(t, l.dir, l.address, l.options)
 }
 
 // coldSite is a cluster behind a front, with a model of its table events.

@@ -5,7 +5,6 @@ package s3
 import (
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"sync"
@@ -57,7 +56,7 @@ func (l *lake) testTableLargerThanTheDisk(t *testing.T) {
 	rig.Check(t, s.scan(t.Context(), s.Nodes[0], 0, oldest))
 
 	s.measureDisk("the purge", func() { t.Log(s.run("delete events --purge --yes --where", "note = 'note3'")) })
-	maps.DeleteFunc(s.rows, func(_ int, r row) bool { return r["note"] == "note3" })
+	s.wantPurged("note3")
 	for key := range s.objects() {
 		if _, old := before[key]; old {
 			t.Errorf("the purge has left %s", key)

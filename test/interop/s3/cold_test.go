@@ -12,13 +12,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+
 	"nyala/connector/api"
 	"nyala/test/internal/rig"
+	"nyala/test/internal/s3server"
 )
 
 // TestColdRanges runs its parts in parallel, because most of them wait for minutes.
 func TestColdRanges(t *testing.T) {
 	l := startLake(t)
+	on := func(o s3server.Options, test func(*lake, *testing.T)) func(*testing.T) {
+		return func(t *testing.T) { test(l.another(t, o), t) }
+	}
 	for name, test := range map[string]func(*testing.T){
 		"changes":  l.testChanges,
 		"requests": l.testRequests,
@@ -30,6 +36,17 @@ func TestColdRanges(t *testing.T) {
 		"restored": l.testRestoredCluster,
 		"copied":   l.testCopiedCluster,
 		"large":    l.testTableLargerThanTheDisk,
+
+		"purge-MinIO":                 on(s3server.Options{}, (*lake).testPurge),
+		"purge-MinIO-versioned":       on(s3server.Options{Versioned: true}, (*lake).testPurge),
+		"purge-SeaweedFS":             on(s3server.Options{SeaweedFS: true}, (*lake).testPurge),
+		"purge-SeaweedFS-versioned":   on(s3server.Options{SeaweedFS: true, Versioned: true}, (*lake).testPurge),
+		"changes-SeaweedFS-versioned": on(s3server.Options{SeaweedFS: true, Versioned: true}, (*lake).testChanges),
+		"restored-SeaweedFS":          on(s3server.Options{SeaweedFS: true}, (*lake).testRestoredCluster),
+		"versioning-MinIO":            on(s3server.Options{}, (*lake).testVersioning),
+		"versioning-SeaweedFS":        on(s3server.Options{SeaweedFS: true}, (*lake).testVersioning),
+		"locked":                      on(s3server.Options{Versioned: true, Locked: true}, (*lake).testLockedBucket),
+		"adopted":                     on(s3server.Options{Versioned: true}, (*lake).testAdoption),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,7 +126,10 @@ func (l *lake) testChanges(t *testing.T) {
 	s.check("at the end")
 
 	s.apply(regexp.MustCompile(`cold: \{.*?\}`).ReplaceAllString(definition, "cold: none") + "    dropped_columns: [payload]\n")
-	s.Await(s, "the deletion of all objects", func() error { return rig.Expect(len(s.objects()) == 0, "%d are left", len(s.objects())) })
+	s.Await(s, "the deletion of all objects", func() error {
+		left := slices.DeleteFunc(s.versions(), func(v minio.ObjectInfo) bool { return !isColdFile(v.Key) })
+		return rig.Expect(len(left) == 0, "%d are left", len(left))
+	})
 	s.restart()
 	s.check("after the rows have returned")
 }

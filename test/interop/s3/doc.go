@@ -2,8 +2,9 @@
 // that injects S3 errors. DuckDB and PyIceberg read the result, and pandas, Polars and pyarrow read
 // rows over HTTP. Everything listens on loopback.
 //
-// The files cold_* test cold ranges with the same server, behind a proxy that counts, delays or fails
-// the requests. Run them with make test-cold, and their benchmark with make bench-cold. One of them
+// The files cold_* test cold ranges with the same server and with SeaweedFS, also in versioned
+// buckets, behind a proxy that counts, delays or fails the requests.
+// Run them with make test-cold, and their benchmark with make bench-cold. One of them
 // needs unshare, to give a node a small file system.
 //
 // The tests have the build tag foreign. They require python3 with venv, and minio or micromamba on
