@@ -8,10 +8,8 @@ import (
 	"fmt"
 )
 
-const (
-	reportedMax = 3 // errors of one sweep
-	outagesMax  = 3 // each has taken many retries, and the remaining files would fare no better
-)
+// outagesMax ends a sweep. Each such failure has taken many retries, and the remaining files would fare no better.
+const outagesMax = 3
 
 // removeEach calls remove for each item, so that a file that cannot be deleted does not keep the others.
 // Its error wraps ErrVersionStays only if nothing else has failed.
@@ -33,13 +31,13 @@ func removeEach[T any](ctx context.Context, items []T, remove func(T) error) err
 		}
 	}
 
-	count := len(failed) + len(versionStays)
-	if failed == nil {
-		failed = versionStays
+	// The failures mostly have the same cause, so the first one stands for all.
+	switch all := append(failed, versionStays...); len(all) {
+	case 0:
+		return nil
+	case 1:
+		return all[0]
+	default:
+		return fmt.Errorf("%d deletions have failed, such as: %w", len(all), all[0])
 	}
-	failed = failed[:min(len(failed), reportedMax)]
-	if more := count - len(failed); more > 0 {
-		failed = append(failed, fmt.Errorf("and %d more", more))
-	}
-	return errors.Join(failed...)
 }
