@@ -45,6 +45,17 @@ func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
 	return true
 }
 
+// SaveIfIdle makes a tablet without rows in memory write its manifest soon, however recent its last entry is. It
+// does not wait, and returns false for any other tablet.
+func (t *Tablet) SaveIfIdle() bool {
+	if s := t.stateNow(); !s.onDisk() {
+		return false
+	}
+	t.savesSoon.Store(true)
+	t.wake()
+	return true
+}
+
 // maintainIdle writes the manifest as of the last entry if the tablet has been idle. If dead rows
 // are many or old, the leader also advances the horizon so that a compaction can drop them.
 func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) error {
@@ -52,7 +63,8 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 	if s.closed > s.durable.Index {
 		last = s.closed // entries from reads must not keep a closed tablet awake
 	}
-	if !t.idle.due(last, t.quietFor(s), now) || !t.manager.options.Merges() {
+	isDue, isWanted := t.idle.due(last, t.quietFor(s), now), t.savesSoon.Swap(false)
+	if (!isDue && !isWanted) || !t.manager.options.Merges() {
 		return nil
 	}
 	saved, err := t.saveIdle()

@@ -59,6 +59,15 @@ func TestIdleTabletBecomesDurable(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		want("after many reads", 3603)
+		if _, err := g.propose(context.Background(), 0, AdvanceEntry(0)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		for _, tb := range g.tablets {
+			tb.SaveIfIdle()
+		}
+		synctest.Wait()
+		want("on request", 3604)
 	})
 }
 

@@ -92,6 +92,7 @@ type Tablet struct {
 	compacted  *compaction     // the last one that this node wrote, until it is executed; guarded by disk
 
 	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
+	savesSoon      atomic.Bool                        // set by SaveIfIdle; reset by maintainIdle
 	proposalCancel atomic.Pointer[context.CancelFunc] // cancels the proposal that proposeOwn is waiting for
 	kick           chan struct{}                      // wakes the tablet's goroutine
 	closing        context.Context                    // done when the tablet is being closed

@@ -28,6 +28,7 @@ import (
 const (
 	coldGrowth  = 5  // the cold bytes, as a multiple of a node's space
 	daysInSpace = 48 // so that the days of logs that are due exceed coldGrowth
+	segmentMiB  = 64 // the unit in which a node's log grows
 	coldTo      = "s3://" + s3server.Bucket + "/cold"
 )
 
@@ -72,7 +73,7 @@ func testCold(t *testing.T) {
 // for the last ones.
 func (c *coldRun) writeDays() (levelMiB float64) {
 	const (
-		dayAtLeast  = 5400 * time.Millisecond // the log keeps one or two minutes of records in any case
+		dayAtLeast  = 2 * time.Second
 		movesAtOnce = 4
 		leftToNodes = 2 // days
 	)
@@ -96,9 +97,22 @@ func (c *coldRun) writeDays() (levelMiB float64) {
 			levelMiB, _ = c.history.highest()
 		}
 		wait.Sleep(c.t.Context(), time.Until(end))
+		c.await("the truncation of the logs", c.hasShortLogs)
 		c.batch = 300 // the wide rows must fit in Kafka's limit too
 	}
 	return levelMiB
+}
+
+// hasShortLogs returns nil if no node's log pins more than a quarter of its space. The days come as fast as that
+// allows, because any fixed pace would have to suit the slowest machine.
+func (c *coldRun) hasShortLogs() error {
+	var most float64
+	c.eachMetric(func(line string) {
+		if value, ok := strings.CutPrefix(line, "nyala_wal_pinned_bytes "); ok {
+			most = max(most, rig.Must(strconv.ParseFloat(value, 64))/mib)
+		}
+	})
+	return rig.Expect(most <= max(float64(c.spaceMiB)/4, 3*segmentMiB), "a log pins %.0f MiB", most)
 }
 
 func (c *coldRun) grow() {
@@ -107,7 +121,7 @@ func (c *coldRun) grow() {
 	end := c.sample()
 	peak, _ := c.history.highest()
 	c.check(end.coldMiB >= coldGrowth*float64(c.spaceMiB), "%.0f MiB are cold, and a node may use %d", end.coldMiB, c.spaceMiB)
-	c.atMost(fmt.Sprintf("peak disk MiB, after %.0f while the table grew to twice the space", level), peak, 1.25*level)
+	c.atMost(fmt.Sprintf("peak disk MiB, after %.0f while the table grew to twice the space", level), peak, level+3*segmentMiB)
 	c.eventually("the tablets have only the warm days, and 2 % of the cold ones", c.tabletsBelow(1.05*warmDays*dayMiB+0.02*end.coldMiB))
 
 	tablets := c.tablets()
@@ -226,7 +240,7 @@ func (c *coldRun) listObjects() (count, bytes int64, _ error) {
 		if o.Err != nil {
 			return 0, 0, o.Err
 		}
-		if !strings.Contains(o.Key, "/owner/") {
+		if suffix := filepath.Ext(o.Key); suffix == ".parquet" || suffix == ".keys" {
 			count, bytes = count+1, bytes+o.Size
 		}
 	}
@@ -248,6 +262,18 @@ type coldUsage struct{ operations, bytes map[string]float64 }
 func (c *coldRun) usage() coldUsage {
 	u := coldUsage{map[string]float64{}, map[string]float64{}}
 	counters := map[string]map[string]float64{"nyala_cold_operations_total": u.operations, "nyala_cold_bytes_total": u.bytes}
+	c.eachMetric(func(line string) {
+		name, rest, _ := strings.Cut(line, `{operation="`)
+		operation, value, _ := strings.Cut(rest, `"} `)
+		if counters[name] != nil {
+			counters[name][operation] += rig.Must(strconv.ParseFloat(value, 64))
+		}
+	})
+	return u
+}
+
+// eachMetric visits the lines of the running nodes' metrics.
+func (c *coldRun) eachMetric(visit func(line string)) {
 	for _, n := range c.Nodes {
 		if !n.Running() {
 			continue
@@ -255,15 +281,10 @@ func (c *coldRun) usage() coldUsage {
 		response, err := n.Client().Do(c.t.Context(), http.MethodGet, "/metrics", nil, nil)
 		rig.Check(c.t, err)
 		for lines := bufio.NewScanner(response.Body); lines.Scan(); {
-			name, rest, _ := strings.Cut(lines.Text(), `{operation="`)
-			operation, value, _ := strings.Cut(rest, `"} `)
-			if counters[name] != nil {
-				counters[name][operation] += rig.Must(strconv.ParseFloat(value, 64))
-			}
+			visit(lines.Text())
 		}
 		rig.Check(c.t, response.Body.Close())
 	}
-	return u
 }
 
 // measure logs and returns what the nodes request during some work.

@@ -77,6 +77,7 @@ type Set struct {
 
 	began       time.Time // when Run started
 	sparesUntil time.Time // when spare files expire; zero if none; owned by the Run goroutine
+	pinsChecked time.Time // by releaseIdlePins; owned by the Run goroutine
 	reused      int64     // bytes reused from spare files, as of Run's last check
 
 	mu struct {
@@ -231,6 +232,7 @@ func (r *Set) Run(ctx context.Context) {
 		r.holdStaged()
 		r.deleteUnplaced(ctx, view)
 		r.closeIdle()
+		r.releaseIdlePins()
 		view.Pace(ctx)
 		select {
 		case <-view.Superseded():
