@@ -34,9 +34,7 @@ func (w *sweep) judge(ctx context.Context) {
 			w.bury(f, objects, w.known.Tombstones[tombstone])
 		case w.view.Stages(f.tablet), w.isOfOtherDestination(f):
 		default:
-			for _, o := range objects {
-				w.addUnknown(f, o)
-			}
+			w.addUnknownFolder(f, objects)
 		}
 	}
 }
@@ -46,10 +44,35 @@ func (w *sweep) addUnknown(f folder, o object) {
 	w.unknown = append(w.unknown, o)
 }
 
+// addStray is addUnknown for an object that could later be taken for garbage.
+func (w *sweep) addStray(f folder, o object) {
+	account := w.accountOf(f.directory)
+	account.Strays = append(account.Strays, keyOf(f, o.name))
+	w.addUnknown(f, o)
+}
+
+// addUnknownFolder adds the objects of a tablet that the catalog lacks. In the directory of a table they are
+// strays, because a catalog that has returned to an older state gives the tablet's id to another one.
+func (w *sweep) addUnknownFolder(f folder, objects []object) {
+	isOfTable := slices.ContainsFunc(w.view.TablesIn(w.known), func(t *catalog.Table) bool { return t.ColdDirectory.Name == f.directory })
+	for _, o := range objects {
+		if isOfTable {
+			w.addStray(f, o)
+		} else {
+			w.addUnknown(f, o)
+		}
+	}
+}
+
 func (w *sweep) bury(f folder, objects []object, t catalog.Tombstone) {
 	for _, o := range objects {
+		if w.remembered.strays[keyOf(f, o.name)] { // the tombstone is only for the rows that the table had
+			w.addStray(f, o)
+			continue
+		}
+
 		g := &garbage{object: o, since: t.At, due: t.At + catalog.Micros(t.Grace.Microseconds()), buried: true}
-		g.proven = w.impatient || t.IsDue(w.at)
+		g.proven = w.isPurged(f) || t.IsDue(w.at)
 		if !g.proven && g.due <= w.at.Timestamp {
 			g.doubt = "the retention clock is behind"
 		}
@@ -59,13 +82,14 @@ func (w *sweep) bury(f folder, objects []object, t catalog.Tombstone) {
 
 // judgeTablet judges the objects of a tablet that exists.
 func (w *sweep) judgeTablet(ctx context.Context, f folder, objects []object) {
-	v, account := w.surveys[f.tablet], w.accountOf(f.directory)
+	v := w.surveys[f.tablet]
 	table, _ := w.view.TableByID(v.tablet.Table)
 	grace := catalog.Micros(table.ColdDirectory.Grace.Microseconds())
 
 	isSilent := len(v.answers) == 0
 	hasDiverged := w.known.AwaitsMarks() || w.remembered.unmarked[f.tablet]
 	if isSilent && hasDiverged {
+		account := w.accountOf(f.directory)
 		account.Unmarked = append(account.Unmarked, f.tablet)
 	}
 
@@ -84,10 +108,9 @@ func (w *sweep) judgeTablet(ctx context.Context, f folder, objects []object) {
 		case isListed && !isReplaced:
 			continue
 		case !isListed && (isForeign || w.remembered.strays[key]):
-			account.Strays = append(account.Strays, key)
-			w.addUnknown(f, o)
+			w.addStray(f, o)
 			continue
-		case isSilent && !wasReplaced && !w.impatient: // it was in use, as far as anybody knows
+		case isSilent && !wasReplaced && !w.isPurged(f): // it was in use, as far as anybody knows
 			continue
 		case !wasReplaced || since > w.at.Timestamp: // the latter after a clock was corrected
 			since = w.at.Timestamp
@@ -95,7 +118,7 @@ func (w *sweep) judgeTablet(ctx context.Context, f folder, objects []object) {
 
 		g := &garbage{object: o, since: since, due: since + grace}
 		w.garbage[f] = append(w.garbage[f], g)
-		if w.impatient || g.due <= w.at.Timestamp {
+		if w.isPurged(f) || g.due <= w.at.Timestamp {
 			due = append(due, g)
 		}
 	}

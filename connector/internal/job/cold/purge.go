@@ -29,16 +29,17 @@ func (s *Service) Purge(ctx context.Context, table *catalog.Table) (remaining []
 		view = s.Catalog.Snapshot() // the sweep fails too, and says why
 	}
 	for _, known := range view.ColdStoresInUse() {
-		directories := directoriesOf(view, known, table)
+		own := directoriesOf(view, known, table)
+		o := sweepOptions{directories: own, purged: own}
 
 		// Nobody knows whose rows an unknown object has. It may be from a copy of the table that a recovery has lost.
 		if known.Unknown.Count > 0 || known.AwaitsMarks() {
-			directories = nil
-		} else if len(directories) == 0 {
+			o.directories = nil
+		} else if len(own) == 0 {
 			continue
 		}
 
-		w, err := s.purgeDirectories(ctx, known.To, directories)
+		w, err := s.purgeDirectories(ctx, known.To, o)
 		if err != nil {
 			remaining = append(remaining, fmt.Sprintf("the replaced objects in %s, because %v: %s", known.To, err, repeatPurge))
 		} else {
@@ -80,13 +81,13 @@ func directoriesOf(view *catalog.Snapshot, known *catalog.ColdStore, table *cata
 }
 
 // purgeDirectories sweeps until the replicas agree on the garbage, or until purgeLimit.
-func (s *Service) purgeDirectories(ctx context.Context, to string, directories []string) (*sweep, error) {
+func (s *Service) purgeDirectories(ctx context.Context, to string, o sweepOptions) (*sweep, error) {
 	if _, err := s.checkOwner(ctx, to); err != nil { // it fails sooner than a listing
 		return nil, err
 	}
 	var began time.Time
 	for {
-		w, err := s.sweepDestination(ctx, to, sweepOptions{directories: directories, impatient: true})
+		w, err := s.sweepDestination(ctx, to, o)
 		if err == nil {
 			err = w.stopped
 		}
@@ -103,8 +104,8 @@ func (s *Service) purgeDirectories(ctx context.Context, to string, directories [
 }
 
 func (w *sweep) hasDoubts() bool {
-	for _, left := range w.garbage {
-		if slices.ContainsFunc(left, func(g *garbage) bool { return g.doubt != "" }) {
+	for f, left := range w.garbage {
+		if w.isPurged(f) && slices.ContainsFunc(left, func(g *garbage) bool { return g.doubt != "" }) {
 			return true
 		}
 	}
@@ -114,6 +115,9 @@ func (w *sweep) hasDoubts() bool {
 // describeRest says what a purge's sweep has not deleted, with one line for each tablet.
 func (w *sweep) describeRest() (remaining []string) {
 	for _, f := range slices.SortedFunc(maps.Keys(w.garbage), folder.compare) {
+		if !w.isPurged(f) {
+			continue
+		}
 		left := w.garbage[f]
 		what := english.Plural(len(left), "replaced object", "")
 		if !slices.ContainsFunc(left, func(g *garbage) bool { return !g.onlyOld }) {

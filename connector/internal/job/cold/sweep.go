@@ -52,9 +52,11 @@ func between(from, to catalog.Micros) time.Duration { return time.Duration(to-fr
 
 type sweepOptions struct {
 	directories []string // of the tables to sweep; nil means the entire destination
-	impatient   bool     // for a purge, which waits for no grace
+	purged      []string // the directories whose garbage gets no grace
 	keeps       bool     // nothing is deleted
 }
+
+func (o sweepOptions) isPurged(f folder) bool { return slices.Contains(o.purged, f.directory) }
 
 // sweep is one pass over a destination, or over some of its directories. Its steps fill the groups of fields
 // in turn.

@@ -138,10 +138,20 @@ func TestUnknownObjectsStayAndAreReported(t *testing.T) {
 		w.WantWarning("n1", "has 3 objects")
 
 		// Even an object in another directory may have the rows of this table.
-		w.Must(w.Shared.Remove(unknown[0]))
-		w.Must(w.Shared.Remove(unknown[2]))
+		for _, name := range []string{unknown[0], unknown[2]} {
+			w.Must(w.Shared.Rename(name, "/lake/"+path.Base(name)))
+		}
 		if d := w.purge(idOn(0, 1)); d.Complete {
 			t.Errorf("got %+v, want an incomplete purge", d)
 		}
+
+		for _, name := range []string{unknown[0], unknown[2]} {
+			w.Must(w.Shared.Rename("/lake/"+path.Base(name), name))
+		}
+		remedytest.Nyala(w.Cluster, "tablet", "sweep")
+		own := w.oldestObjects()
+		w.dropTable()
+		w.awaitGone(slices.DeleteFunc(own, func(name string) bool { return slices.Contains(unknown, name) }))
+		w.wantKept(unknown[:2], 0)
 	})
 }

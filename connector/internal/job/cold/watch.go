@@ -77,7 +77,7 @@ func (s *Service) pauseUnlessMoved(ctx context.Context, checked *catalog.Snapsho
 
 // confirm returns an error unless this node sees the cluster's own claims at a destination, or a dispute.
 func (s *Service) confirm(ctx context.Context, view *catalog.Snapshot, known *catalog.ColdStore) (err error) {
-	if s.claimsAt(known.To).first.IsZero() || s.isHomeOutdated(view, known) {
+	if s.claimsAt(known.To).first.IsZero() || known.Recovered || s.isHomeOutdated(view, known) {
 		err = s.claim(ctx, known.To)
 	} else {
 		_, err = s.checkOwner(ctx, known.To)
