@@ -33,7 +33,7 @@ func commands() []Command {
 		SetDuties{[]Schedule{{ScrubOf(m), 1}}}, NoteDuties{[]Success{{ScrubOf(m), 1}}}, HoldExpiry{1, 2, 3},
 		NoteComplete{[]Completeness{{Input{"app", 0, 1, "f00d"}, 1}}}, NoteDelivery{ScrubOf(m), Delivery{1, 2, 1, 1}},
 		NoteFailure{ScrubOf(m), Failure{1, "full"}},
-		GiveUpRowSet{1, [2]string{"/a.parquet", "/a.keys"}, 3},
+		GiveUpRowSet{1, [2]string{"/a.parquet", "/a.keys"}, 3}, NoteManifest{1, ManifestMark{2, 1}},
 		NoteSymptoms{Table: 1, Symptoms: Symptoms{Shares: []InputShare{{Symptom: Symptom{Kind: SymptomIgnored}, Current: Fraction{1, 1}}}}},
 		HoldTable{Node: "n1", Table: 1, At: 1, Until: 1 << 60},
 		ReportKafka{"n1", "west", "a"}, AdoptKafka{"app", 0, "a"}, NoteDivergence{"app", 0, Divergence{Exact: true}},

@@ -154,6 +154,7 @@ const (
 // The kinds of FeatureLostRows.
 const (
 	KindGiveUpRowSet Kind = iota + 204
+	KindNoteManifest
 )
 
 // KindNoteSymptoms is the kind of FeatureSymptoms.
@@ -274,6 +275,7 @@ var kinds = map[Kind]struct {
 	KindForgetCold:        {"forget_cold", parseJSON[ForgetCold]},
 	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
 	KindGiveUpRowSet:      {"give_up_rowset", parseJSON[GiveUpRowSet]},
+	KindNoteManifest:      {"note_manifest", parseJSON[NoteManifest]},
 	KindNoteSymptoms:      {"note_symptoms", parseJSON[NoteSymptoms]},
 	KindNoteDelivery:      {"note_delivery", parseJSON[NoteDelivery]},
 	KindNoteFailure:       {"note_failure", parseJSON[NoteFailure]},

@@ -111,6 +111,7 @@ var featureOfKind = map[Kind]Feature{
 	KindForgetCold:     FeatureColdAccounts,
 	KindNoteComplete:   FeatureCompleteness,
 	KindGiveUpRowSet:   FeatureLostRows,
+	KindNoteManifest:   FeatureLostRows,
 	KindNoteSymptoms:   FeatureSymptoms,
 	KindNoteDelivery:   FeatureCompleteness,
 	KindNoteFailure:    FeatureCompleteness,

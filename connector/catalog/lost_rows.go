@@ -8,13 +8,10 @@ import "slices"
 // manifest in cold storage.
 const FeatureLostRows Feature = "incomplete backups, dropped rowsets and manifests in cold storage"
 
-// HasLostAllReplicas reports whether each node with a replica of a tablet has returned without its data, or
-// was removed. A node that is only down may still return with it.
+// HasLostAllReplicas reports whether each replica of a tablet is on a member that is gone. A node that is only
+// down may still return with its data.
 func (s *Snapshot) HasLostAllReplicas(t *Tablet) bool {
-	return !slices.ContainsFunc(t.Replicas, func(r Replica) bool {
-		n, exists := s.Node(r.Node)
-		return r.Voter && exists && n.Member() == r.Member
-	})
+	return !slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.Voter && !s.IsGone(r.Member) })
 }
 
 // Loss is a rowset that a table has given up, because one of its objects in cold storage was lost. It has

@@ -254,6 +254,8 @@ type Tablet struct {
 	Recovered *Recovered `json:"recovered,omitempty"`
 	// Offloaded is set while the tablet may have rowsets in cold storage (cold.go).
 	Offloaded *OffloadPermit `json:"offloaded,omitempty"`
+	// Manifest is the state that its manifest in cold storage describes. NoteManifest writes it.
+	Manifest ManifestMark `json:"manifest,omitzero"`
 }
 
 // Replica finds the replica of that member.

@@ -31,6 +31,9 @@ func (p *program) loadCommand() *cobra.Command {
 compressed with gzip, zstd or bzip2. FILE may also be the directory of an export, or - for standard
 input. A directory such as region=eu in a file's path fills the column region if the file lacks it.
 
+FILE may also be the directory of a table or a tablet in cold storage, on this machine or in S3. That
+gets its rows back after all replicas are lost. Such directories are loaded before the other files.
+
 Each file is validated before any of its rows is written. After an interruption, run the same
 command again to resume. A file that was already loaded is skipped.
 
@@ -50,7 +53,8 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 			return arguments("TABLE", "FILE")(c, args[:min(len(args), 2)])
 		},
 	}
-	o.Connect = p.target(c).client
+	t := p.target(c)
+	o.Connect = t.client
 	f := c.Flags()
 	f.StringVar(&o.Op, "op", "upsert", "operation for each row: upsert, insert (new keys only), update (the file's columns only), "+
 		"merge (update or insert) or delete")
@@ -74,7 +78,7 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		if _, err := decode.ParseUnit(o.TimestampUnit); err != nil {
 			return usageError("got --timestamp-unit %q, want s, ms, us or ns", o.TimestampUnit)
 		}
-		files, err := filesToLoad(args[1:])
+		files, err := filesToLoad(slices.DeleteFunc(slices.Clone(args[1:]), p.isColdDirectory))
 		if err != nil {
 			return usageError("%v", err)
 		}
@@ -91,6 +95,13 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		err = p.confirmOldRows(c.Context(), l, yes)
 		if err == nil {
 			err = p.confirmOverwrite(c.Context(), l, clearing.confirmed)
+		}
+		for _, name := range args[1:] {
+			if err == nil && p.isColdDirectory(name) {
+				err = p.loadCold(c.Context(), name, t.config, func(name string, file *io.SectionReader) error {
+					return p.loadOpened(c.Context(), l, name, file, yes, clearing)
+				})
+			}
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = p.loadFile(c.Context(), l, files[i], yes, clearing)
@@ -226,7 +237,12 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes
 	} else if l.File.Path, err = filepath.Abs(name); err != nil {
 		return err
 	}
-	if err := p.confirmClearing(ctx, l, name, io.NewSectionReader(file, 0, size), clearing); err != nil {
+	return p.loadOpened(ctx, l, name, io.NewSectionReader(file, 0, size), yes, clearing)
+}
+
+func (p *program) loadOpened(ctx context.Context, l *load.Loader, name string, file *io.SectionReader, yes bool,
+	clearing *clearedColumns) error {
+	if err := p.confirmClearing(ctx, l, name, io.NewSectionReader(file, 0, file.Size()), clearing); err != nil {
 		return err
 	}
 	line := &progressLine{p: p}
@@ -245,7 +261,7 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string, yes
 		}
 		return p.confirm(ctx, "Continue?")
 	}
-	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
+	r, err := l.Load(ctx, file)
 	line.end()
 	text := plural(r.Rows, "row")
 	row, _ := errors.AsType[*load.RowError](err)

@@ -60,6 +60,8 @@ func coldGuards() []guard {
 		}}, jobs[:len(jobs)-1], "TestDroppedRowSetIsAGapAndTheTableWorksAgain", "want status 2"},
 		one("a replica that has ignored a rowset keeps its own rows", "store/commit.go", `t.differsWithoutRowSet()`, never,
 			"TestDropRowSetWhileApplyWaits", "differ"),
+		one("a load from cold storage has the dead rows", "store/cold_contents.go", `!d.anyDeadBy(at)`, always,
+			"TestColdRowsAreLoadedAfterTheirOnlyReplicaIsLost", "got|table saved has"),
 		inStore("a backup has only the stubs", "image.go", `d.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
 		inStore("a later rowset is garbage", "cold_inventory.go", `id&indexMask <= i.Durable`, always, proof, "a later rowset"),
 		inStore("an id is taken for an index", "cold_inventory.go", `!i.Lists(name)`, `$code && (!$broken || id <= i.Durable)`, proof,

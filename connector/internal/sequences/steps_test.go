@@ -167,6 +167,7 @@ func (c *cluster) replay() {
 func (c *cluster) backUp() { c.call(http.MethodPost, "backups?to="+clustertest.Vault, "", nil) }
 
 func (c *cluster) restore(dropped, coldTo string) {
+	c.loseColdRows(dropped)
 	c.drop(dropped)
 	request := api.RestoreRequest{From: clustertest.Vault, Table: c.want.table, ColdTo: coldTo}
 	if c.want.on["hash_columns"] {

@@ -76,10 +76,11 @@ var workKinds = map[string]WorkKind{
 		"its rows cannot be read or changed: check its storage class, its encryption key and its permissions"},
 	store.WorkColdRead: {"reading cold rows for a write to tablet", time.Minute, time.Minute,
 		"the tablet waits, and keeps the node's log from being truncated: " + checkColdStorage},
-	coldstore.WorkClaim:   {"claiming the cold storage at", time.Minute, 2 * time.Minute, checkColdStorage},
-	coldstore.WorkOffload: {"moving the old ranges of", time.Minute, 15 * time.Minute, "they fill the disks: " + checkColdStorage},
-	coldstore.WorkRecall:  {"bringing back the cold rows of", time.Minute, 15 * time.Minute, "they stay cold until then"},
-	coldstore.WorkSweep:   {"deleting the garbage in", 10 * time.Minute, 30 * time.Minute, checkColdStorage},
+	coldstore.WorkClaim:    {"claiming the cold storage at", time.Minute, 2 * time.Minute, checkColdStorage},
+	coldstore.WorkOffload:  {"moving the old ranges of", time.Minute, 15 * time.Minute, "they fill the disks: " + checkColdStorage},
+	coldstore.WorkManifest: {"writing the cold manifests of", 10 * time.Minute, 30 * time.Minute, checkColdStorage},
+	coldstore.WorkRecall:   {"bringing back the cold rows of", time.Minute, 15 * time.Minute, "they stay cold until then"},
+	coldstore.WorkSweep:    {"deleting the garbage in", 10 * time.Minute, 30 * time.Minute, checkColdStorage},
 
 	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, CheckDisk},
 	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
@@ -217,7 +218,8 @@ func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}}
 	case coldstore.WorkRead, coldstore.WorkObject:
 		return Cause{Kind: CauseCold}, nil
-	case store.WorkColdRead, coldstore.WorkClaim, coldstore.WorkOffload, coldstore.WorkRecall, coldstore.WorkSweep, WorkWriteRows:
+	case store.WorkColdRead, coldstore.WorkClaim, coldstore.WorkOffload, coldstore.WorkRecall, coldstore.WorkSweep, coldstore.WorkManifest,
+		WorkWriteRows:
 		return Cause{CauseWork, kind}, AnyOf(CauseNoQuorum, CauseDiskFull, CauseLink, CauseCold)
 	case ingest.WorkLogin:
 		return Cause{Kind: CauseKafkaLogin}, nil

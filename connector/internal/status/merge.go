@@ -220,7 +220,13 @@ func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api
 		s.Report(Finding{Cause: Cause{CauseReplicas, fmt.Sprint(because)}, Text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
 			Of: OfTablet(out.ID), Remedy: remedy, Because: because})
 	}
-	if len(out.Replicas) == 1 && out.Replicas[0].State == api.ReplicaDamaged {
+	isBeyondRepair := len(out.Replicas) == 1 && out.Replicas[0].State == api.ReplicaDamaged
+	switch {
+	case table.ColdDirectory.To != "" && (isBeyondRepair || s.View.HasLostAllReplicas(t)):
+		remedy = "it has no intact replica left: do not drop the table yet, but see " + NoReplicaRunbook
+	case t.Offloaded != nil && healthy == 0:
+		remedy = "wait for its nodes; if their disks are lost, do not drop the table, but see " + NoReplicaRunbook
+	case isBeyondRepair:
 		remedy = "a file of its only replica is damaged, so only a backup can help: " +
 			"run nyala table drop " + table.Name + ", and then nyala restore"
 	}

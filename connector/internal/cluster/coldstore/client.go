@@ -27,12 +27,13 @@ import (
 
 // The kinds of work whose failures the status reports. Their subject is a destination, an object or a table.
 const (
-	WorkRead    = "read cold storage"
-	WorkObject  = "read cold object"
-	WorkClaim   = "claim cold storage"
-	WorkOffload = "offload"
-	WorkRecall  = "recall"
-	WorkSweep   = "sweep cold storage"
+	WorkRead     = "read cold storage"
+	WorkObject   = "read cold object"
+	WorkClaim    = "claim cold storage"
+	WorkOffload  = "offload"
+	WorkManifest = "write cold manifests"
+	WorkRecall   = "recall"
+	WorkSweep    = "sweep cold storage"
 )
 
 const (

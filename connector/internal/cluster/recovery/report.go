@@ -40,7 +40,8 @@ func noReplicaLeft(table string) string {
 	if strings.HasPrefix(table, "nyala.") {
 		return loss
 	}
-	return loss + ": restore a backup with nyala restore --from DIR --table TABLE --as NEW_NAME, and drop the old table"
+	return loss + ": restore a backup with nyala restore --from DIR --table TABLE --as NEW_NAME, and drop the old table" +
+		"; if it has cold ranges, first see docs/operate/cold.md#all-replicas-of-a-tablet-are-lost, because a drop deletes their objects"
 }
 
 // union appends the texts that list does not have.

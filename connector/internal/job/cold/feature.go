@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 
 	"nyala/connector/api"
@@ -42,7 +43,9 @@ func New(h *feature.Host) *Service {
 func (s *Service) Parts() feature.Parts {
 	return feature.Parts{
 		Routes: s.routes(),
-		Jobs:   func(view *catalog.Snapshot) []job.Spec { return append(s.moveJobs(view), s.sweepJobs(view)...) },
+		Jobs: func(view *catalog.Snapshot) []job.Spec {
+			return slices.Concat(s.moveJobs(view), s.manifestJobs(view), s.sweepJobs(view))
+		},
 		Loops:  []feature.Loop{{From: feature.CaughtUp, Run: s.watch}},
 		Status: status.Source{Check: s.checkStatus, ClusterMetrics: clusterMetrics},
 	}
@@ -74,7 +77,7 @@ func (s *Service) routes() []feature.Route {
 			Details: "The objects that the cluster has left there are not deleted.",
 			Event:   "forget a location of cold storage",
 		}),
-		s.dropRowSetRoute(), rowSetCall.route(s),
+		s.dropRowSetRoute(), rowSetCall.route(s), contentsCall.route(s),
 		uploadCall.route(s), touchCall.route(s), executedCall.route(s), inventoryCall.route(s),
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/coldmanifest"
 	"nyala/store"
 )
 
@@ -32,7 +33,7 @@ func (f folder) compare(o folder) int {
 func (f folder) String() string { return fmt.Sprint(f.directory, "/", f.tablet) }
 
 // manifestFile describes the objects beside it.
-const manifestFile = "manifest"
+const manifestFile = coldmanifest.Name
 
 // object is all that a listing shows under one name: a file, its old versions, and its unfinished uploads.
 type object struct {

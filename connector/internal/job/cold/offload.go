@@ -197,6 +197,7 @@ func (s *Service) offload(ctx context.Context, id catalog.TabletID, awaited bool
 	}
 	s.reached(PointOffloaded)
 	done.Done, done.After = true, s.awaitReplicas(ctx, nodes, executedRequest{id, index})
+	s.describeMoved(ctx, view, t, index)
 	s.close(ctx, id, wakes)
 	return done, nil
 }

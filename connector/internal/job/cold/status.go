@@ -37,6 +37,7 @@ func (s *Service) checkStatus(b *status.Builder) {
 				english.Plural(len(b.View.Offloaded(t)), "tablet", ""))
 		}
 	}
+	checkReplicas(b)
 	checkAwake(b)
 }
 

@@ -1,0 +1,104 @@
+package store
+
+// Describes the cold rowsets of a tablet, so that their objects can be read without any replica.
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"path"
+
+	"nyala/store/rowset"
+)
+
+// ColdContents says which rows of a tablet's objects are live. It has no key or other value of a row.
+// Its JSON is stored in cold storage, so its fields never change.
+type ColdContents struct {
+	AsOf      Timestamp      `json:"as_of"` // that of the tablet's last entry
+	RowSets   []StoredRowSet `json:"rowsets"`
+	LocalRows int64          `json:"local_rows"` // the live rows that only the replicas have
+}
+
+// StoredRowSet is a cold rowset with its dead rows.
+type StoredRowSet struct {
+	Parquet NamedObject `json:"parquet"`
+	Keys    NamedObject `json:"keys"`
+	Rows    int64       `json:"rows"` // including the dead ones
+	// Dead has the runs of dead rows, in order. Each is two uvarints: the number of live rows since the
+	// previous run, and its length.
+	Dead []byte `json:"dead,omitempty"`
+}
+
+// NamedObject is an object with its name in the tablet's directory.
+type NamedObject struct {
+	Name string `json:"name"`
+	Object
+}
+
+// ColdContents reads only local files.
+func (t *Tablet) ColdContents() (ColdContents, error) {
+	t.mu.RLock()
+	s := t.mu.state
+	disks := s.holdRowSets(idsOf(s.disks))
+	t.mu.RUnlock()
+	defer releaseAll(disks)
+	if err := cmp.Or(s.failed, s.checkNotGivingUp()); err != nil {
+		return ColdContents{}, err
+	}
+
+	out := ColdContents{AsOf: s.last, LocalRows: t.Brief().Rows}
+	for _, d := range disks {
+		if !d.isCold() {
+			continue
+		}
+		files := d.coldFiles(d.cold.directory)
+		runs, dead, err := d.deadRuns(s.last)
+		if err != nil {
+			return ColdContents{}, err
+		}
+		out.RowSets = append(out.RowSets, StoredRowSet{files[0].named(), files[1].named(), int64(d.rows), runs})
+		out.LocalRows = max(0, out.LocalRows-(int64(d.rows)-dead))
+	}
+	return out, nil
+}
+
+func (f ColdFile) named() NamedObject { return NamedObject{path.Base(f.Location), f.Object} }
+
+// deadRuns returns StoredRowSet.Dead as of a time, and the number of those rows.
+func (d *diskRowSet) deadRuns(at Timestamp) (runs []byte, count int64, _ error) {
+	if !d.anyDeadBy(at) {
+		return nil, 0, nil
+	}
+	dead, end := d.deadAt(at), uint64(0)
+	for row := uint64(0); row < d.rows; row++ {
+		first := row
+		for row < d.rows && dead.has(uint32(row)) {
+			row++
+		}
+		if row > first {
+			runs = binary.AppendUvarint(binary.AppendUvarint(runs, first-end), row-first)
+			count += int64(row - first)
+			end = row
+		}
+	}
+	return runs, count, dead.err
+}
+
+// Mask returns the rowset.ScanOptions.Mask that leaves the dead rows out.
+func (s *StoredRowSet) Mask() (func(first int, selection []uint64), error) {
+	if s.Rows < 0 || s.Rows > rowsMax {
+		return nil, errors.Join(errors.New("store: the number of rows is invalid"), rowset.ErrCorrupt)
+	}
+	bits, r := make([]uint64, (s.Rows+63)/64), &reader{b: s.Dead}
+	for row, rows := uint64(0), uint64(s.Rows); len(r.b) > 0; {
+		live, dead := r.uvarint(), r.uvarint()
+		if r.err != nil || live > rows-row || dead > rows-row-live {
+			return nil, errors.Join(errors.New("store: the list of dead rows is invalid"), rowset.ErrCorrupt)
+		}
+		for row += live; dead > 0; dead-- {
+			bits[row/64] |= 1 << (row % 64)
+			row++
+		}
+	}
+	return func(first int, selection []uint64) { clearBits(selection, bits, -first) }, nil
+}
