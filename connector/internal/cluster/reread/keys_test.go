@@ -224,7 +224,8 @@ func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
 		withUser(t, readings, func(u user) {
 			u.send(inSeconds, inSeconds)
 			u.Wires["n1"].Set(true)
-			file := u.edited("name: app", "name: renamed", "start_from: earliest", "start_from: latest", "nyala-app", "etl", inMillis, inOwn)
+			file := u.edited("name: app", "name: renamed", "start_from: earliest", "start_from: latest", "nyala-app", "etl",
+				inMillis, inOwn)
 			u.wantText(u.rejected("apply", file, "--yes"), "may store records of table events twice")
 		})
 	})
