@@ -6,6 +6,7 @@ package s3
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -17,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/parquet-go/parquet-go"
 
+	"nyala/connector/api"
 	"nyala/test/internal/rig"
 )
 
@@ -64,7 +66,8 @@ func (s *coldSite) killInUpload() {
 	if !s.lake.options.SeaweedFS {
 		s.lake.restart(s)
 	}
-	if len(s.unfinishedUploads()) == 0 {
+	s.interrupted = s.unfinishedUploads()
+	if len(s.interrupted) == 0 {
 		s.Fatal("the kill has left no unfinished upload")
 	}
 	s.start()
@@ -107,7 +110,12 @@ func (l *lake) testAdoption(t *testing.T) {
 	s.Binary = l.binary
 	s.start()
 	s.AwaitHealthy(t)
-	s.purge("note3") // it is complete only if no object is unknown
+	var swept api.ColdSweep
+	rig.Check(t, json.Unmarshal([]byte(s.run("tablet sweep --json")), &swept))
+	if len(swept.Destinations) != 1 || len(swept.Unknown) > 0 {
+		t.Errorf("got %+v, want one destination without unknown objects", swept)
+	}
+	s.purge("note3")
 	s.purge("note4")
 	s.check("after the upgrade")
 	s.AwaitHealthy(t)
@@ -129,11 +137,17 @@ func (s *coldSite) wantPurged(note string) {
 	if found := s.search(note); len(found) > 0 {
 		s.Fatalf("after the purge, %s is still in %q", note, found)
 	}
+
+	// Any other upload may be a running one, of a file that the purge has rewritten.
+	s.Await(s, "the end of all uploads", func() error {
+		left := s.unfinishedUploads()
+		return rig.Expect(len(left) == 0, "got %q", left)
+	})
 }
 
-// search returns the versions that have a value, and all unfinished uploads, whose parts S3 cannot return.
+// search returns the versions that have a value, and the interrupted uploads, whose parts S3 cannot return.
 func (s *coldSite) search(value string) []string {
-	found := s.unfinishedUploads()
+	found := slices.DeleteFunc(s.unfinishedUploads(), func(upload string) bool { return !slices.Contains(s.interrupted, upload) })
 	for _, v := range s.versions() {
 		if !strings.HasSuffix(v.Key, ".parquet") {
 			continue
@@ -164,7 +178,7 @@ func (s *coldSite) unfinishedUploads() (found []string) {
 	for _, key := range s.front.uploadedKeys() {
 		page := rig.Must(minio.Core{Client: s.lake.Client}.ListMultipartUploads(s.Context(), "lake", key, "", "", "", 1000))
 		for _, u := range page.Uploads {
-			found = append(found, "an unfinished upload of "+u.Key)
+			found = append(found, "upload "+u.UploadID+" of "+u.Key)
 		}
 	}
 	return found

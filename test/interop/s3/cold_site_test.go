@@ -77,6 +77,8 @@ type coldSite struct {
 
 	rows    map[int]row // by id
 	columns []string    // those that are compared
+
+	interrupted []string // the unfinished uploads as of the last killInUpload
 }
 
 // eventsTable is the start of a definition. COLD stands for the test's prefix of cold files.
