@@ -12,7 +12,7 @@ func bucketGuards() []guard {
 	return []guard{
 		one("old versions are not looked for", place+"s3_list.go", `if !s.erases {`, `if !s.erases || $broken {`,
 			"TestSweepRemovesAllVersions", "got"),
-		one("versioning is known only from the configuration", place+"s3_list.go", `(in.isGuess && s.sawVersion.Load())`, never,
+		one("versioning is known only from the configuration", place+"s3_list.go", `n.saw.Store(true)`, `n.saw.Store(!$broken)`,
 			"TestVersionsThatCannotBeListedAreReported", "want an error"),
 		one("an upload has no mark", client+"objects.go", `c.options.Catalog().Supports(catalog.FeatureUploadMarks)`, never,
 			uploads, "got the entries"),
