@@ -3,6 +3,7 @@ package coldstore
 // The requests of the jobs: uploads, verifications, listings, deletions, and the small files of claims.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -188,9 +189,11 @@ func (c *Client) PutNew(ctx context.Context, to, name string, content []byte) er
 	return c.request(ctx, to, "claim", readLimit, func(ctx context.Context, p place.Place) error { return p.PutNew(ctx, name, content) })
 }
 
-// PutSmall creates or replaces a small file.
-func (c *Client) PutSmall(ctx context.Context, to, name string, content []byte) error {
-	return c.request(ctx, to, "claim", readLimit, func(ctx context.Context, p place.Place) error { return p.Put(ctx, name, content) })
+// Replace creates a file that is no rowset's, or replaces it atomically.
+func (c *Client) Replace(ctx context.Context, to, name string, content []byte) error {
+	return c.request(ctx, to, "write", stallLimit, func(ctx context.Context, p place.Place) error {
+		return place.Write(ctx, p, name, bytes.NewReader(content))
+	})
 }
 
 // Walk lists the files below a directory, which is depth levels above those of rowsets. It includes old

@@ -21,6 +21,7 @@ import (
 	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/openapi"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
 	"nyala/internal/wait"
@@ -47,11 +48,12 @@ func notDropped(format string, args ...any) error {
 }
 
 func (s *Service) serveDropRowSet(w http.ResponseWriter, r *http.Request) error {
-	ctx, object := r.Context(), r.URL.Query().Get("object")
-	dryRun, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("dry_run"), "false"))
-	if err != nil {
-		return web.BadRequest("dry_run: %v", err)
+	ctx, q := r.Context(), params.Of(r.URL.Query())
+	object, dryRun := q.Get("object"), q.Bool("dry_run")
+	if q.Err != nil {
+		return q.Err
 	}
+
 	id, _ := strconv.ParseUint(path.Base(path.Dir(object)), 10, 64) // no tablet has the id 0
 	view, table, t, err := s.find(ctx, catalog.TabletID(id))
 	switch {

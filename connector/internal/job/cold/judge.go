@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/coldmanifest"
 )
 
 // garbage is an object that was replaced or dropped.
@@ -29,7 +30,7 @@ func (w *sweep) judge(ctx context.Context) {
 		tombstone := slices.IndexFunc(w.known.Tombstones, func(t catalog.Tombstone) bool { return t.Covers(f.directory, f.tablet) })
 		switch {
 		case w.belongs(f):
-			w.judgeTablet(ctx, f, slices.DeleteFunc(objects, func(o object) bool { return o.name == manifestFile }))
+			w.judgeTablet(ctx, f, slices.DeleteFunc(objects, func(o object) bool { return o.name == coldmanifest.Name }))
 		case tombstone >= 0:
 			w.bury(f, objects, w.known.Tombstones[tombstone])
 		case w.view.Stages(f.tablet), w.isOfOtherDestination(f):

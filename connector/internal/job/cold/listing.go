@@ -32,9 +32,6 @@ func (f folder) compare(o folder) int {
 // String is the path below the cluster's prefix.
 func (f folder) String() string { return fmt.Sprint(f.directory, "/", f.tablet) }
 
-// manifestFile describes the objects beside it.
-const manifestFile = coldmanifest.Name
-
 // object is all that a listing shows under one name: a file, its old versions, and its unfinished uploads.
 type object struct {
 	name    string
@@ -70,7 +67,7 @@ func (w *sweep) list(ctx context.Context, directory string) error {
 		parts := strings.Split(e.Name, "/")
 		switch {
 		case parts[0] == "owner":
-		case len(parts) == 3 && isTabletID(parts[1]) && (store.IsColdFile(parts[2]) || parts[2] == manifestFile):
+		case len(parts) == 3 && isTabletID(parts[1]) && (store.IsColdFile(parts[2]) || parts[2] == coldmanifest.Name):
 			id, _ := strconv.ParseUint(parts[1], 10, 64)
 			f := folder{parts[0], catalog.TabletID(id)}
 			e.Name = parts[2]

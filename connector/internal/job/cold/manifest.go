@@ -100,7 +100,8 @@ func (s *Service) writeManifest(ctx context.Context, view *catalog.Snapshot, t *
 	if _, err := s.checkOwner(ctx, table.ColdDirectory.To); err != nil {
 		return destinationError{err}
 	}
-	return s.Cold.Replace(ctx, view.ColdLocation(table, t.ID)+"/"+coldmanifest.Name, content)
+	to, name := coldstore.Split(view.ColdLocation(table, t.ID) + "/" + coldmanifest.Name)
+	return s.Cold.Replace(ctx, to, name, content)
 }
 
 // describeMoved writes a manifest right after an Offload. The tablet may not sleep for a long time, and a

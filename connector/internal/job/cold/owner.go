@@ -66,7 +66,7 @@ func (s *Service) readNote(ctx context.Context, to, file string) (note, error) {
 
 // writeNote creates or replaces a file that is no claim.
 func (s *Service) writeNote(ctx context.Context, to, file, text string) error {
-	return s.Cold.PutSmall(ctx, to, s.ownerDirectory()+"/"+file, encodeNote(text, s.site(s.Catalog.Snapshot())))
+	return s.Cold.Replace(ctx, to, s.ownerDirectory()+"/"+file, encodeNote(text, s.site(s.Catalog.Snapshot())))
 }
 
 func (s *Service) removeNote(ctx context.Context, to, file string) error {
