@@ -22,7 +22,8 @@ type ColdStore struct {
 	Written ColdToken `json:"written,omitzero"`
 
 	// Home is where the cluster ran at its last claim. Only a node at one of those addresses may write the
-	// next claim, unless it is forced. It is nil before FeatureColdAccounts, and is reset with Written.
+	// next claim, unless it is forced. It is nil before FeatureColdAccounts. It is never reset, because a copy
+	// could otherwise become the owner by leaving the destination, and using it again.
 	Home *ColdSite `json:"home,omitempty"`
 	// MovedFrom is the Home that a forced claim from other addresses has replaced.
 	MovedFrom *ColdSite `json:"movedFrom,omitempty"`
@@ -205,7 +206,7 @@ func (cmd NoteCold) apply(c *change) Result {
 		s.Listed, s.Unknown = min(cmd.Listed, c.now), cmd.Unknown
 		s.Tombstones = without(s.Tombstones, func(t Tombstone) bool { return slices.Contains(cmd.Forget, t.ID) })
 		if !c.view().uses(s) { // the prefix may be deleted now, and be used again later
-			s.Written, s.Home = ColdToken{}, nil
+			s.Written = ColdToken{}
 		}
 		return true
 	})
@@ -222,7 +223,7 @@ func (cmd ForgetCold) apply(c *change) Result {
 		s.Forgotten = true
 
 		// As after the last deletion, the location may be empty when a table uses it again.
-		s.Written, s.Home = ColdToken{}, nil
+		s.Written = ColdToken{}
 		s.Listed, s.Lost = 0, nil
 		return changed
 	})

@@ -69,6 +69,22 @@ func TestCopyAtOtherAddressesDeletesNothing(t *testing.T) {
 	})
 }
 
+func TestCopyStaysACopyAfterItHasForgottenTheLocation(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		objects := original.objects()
+		copied := original.copy()
+		defer copied.StopAll()
+		copied.Readdress("n1")
+		copied.startUntilReady()
+
+		copied.Apply(withRange("cold: none"))
+		copied.AwaitThat("the rows have returned", func() bool { return !copied.EventsTable().Recalls() })
+		remedytest.Nyala(copied.Cluster, "unsafe", "forget-cold", clustertest.ColdTo, "--yes")
+		copied.Apply(withRange("cold: " + setting))
+		original.wantKept(objects, 3*grace)
+	})
+}
+
 // A single node usually has the address 127.0.0.1, and so has its copy.
 func TestCopyOnAnotherMachineDeletesNothing(t *testing.T) {
 	withColdRows(t, 1, func(original *world) {
