@@ -115,8 +115,11 @@ func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wante
 // objects expire.
 func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
 	to, every := Micros(0), retentionSaved
-	if w.LettersExpire || w.BackupsExpire || len(s.ColdStoresInUse()) > 0 {
+	if w.LettersExpire || w.BackupsExpire {
 		to = at.Retention
+	}
+	for _, store := range s.ColdStoresInUse() { // what a restart loses must not outlast a short grace
+		to, every = at.Retention, min(every, Micros(s.ListEvery(store).Microseconds())/4)
 	}
 	for _, t := range s.Tables {
 		if t.floorAbove(max(at.Now, at.Retention)) {
