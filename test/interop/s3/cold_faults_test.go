@@ -98,13 +98,8 @@ func (l *lake) testCrashInAnOutage(t *testing.T) {
 			rig.Check(t, s.get(t.Context(), n, 0, 1))
 		}
 	})
-	// An engine needs the files of all tablets, whatever its condition is. So it cannot read warm ranges either.
-	res, err := s.Any().Client().Do(t.Context(), http.MethodGet, "/iceberg/v1/namespaces/main/tables/events", nil, nil)
-	if err == nil {
-		res.Body.Close()
-	}
-	if err == nil || !strings.Contains(err.Error(), "cold storage is unavailable") {
-		t.Errorf("loading the table: got %v, want an error that names cold storage", err)
+	for _, n := range s.Nodes { // an engine loads the table too, and skips the tablet that waits
+		rig.Check(t, readers["DuckDB"](s, t.Context(), n, 0, 1))
 	}
 	s.awaitReason("cold storage", "has not responded")
 	s.front.fail(working)
@@ -259,8 +254,10 @@ func (l *lake) testCopiedCluster(t *testing.T) {
 	original.Nodes[0].Thaw()
 	copied.start()
 	copied.run("table drop events --yes")
-	original.awaitReason("another cluster")
-	copied.awaitReason("another cluster")
+	copied.awaitReason("this cluster is a copy")
+	if out, err := copied.try("unsafe claim-cold --yes"); err == nil {
+		t.Errorf("the copy has claimed the objects of the running original: %s", out)
+	}
 
 	// The copy lists the prefix once in each grace. The third listing is later than the table's history
 	// and grace, and the fourth shows that the third's sweep has ended.
@@ -274,17 +271,13 @@ func (l *lake) testCopiedCluster(t *testing.T) {
 	if deletes := all.where(func(q request) bool { return q.method == http.MethodDelete }); len(deletes) > 0 {
 		t.Errorf("the copy has deleted %+v", deletes)
 	}
+	original.AwaitStatus(t, "healthy, and aware of its copy", func(status api.Status) bool {
+		return status.Healthy && strings.Contains(strings.Join(status.Warnings, "\n"), "this cluster is the original")
+	})
 	original.checkIntact(objects)
 	original.fill(12, 2000, 100)
-	if out, err := original.try("tablet offload events"); err == nil {
-		t.Errorf("an offload succeeds during the dispute: %s", out)
-	}
-
-	copied.Kill(t, copied.Nodes...)
-	original.run("unsafe claim-cold --yes")
 	original.offload()
-	original.AwaitHealthy(t)
-	original.check("after the dispute")
+	original.check("beside its copy")
 }
 
 // listings counts the listings that are at least ten seconds apart, because each has several requests.

@@ -128,7 +128,8 @@ func (l *lake) testChanges(t *testing.T) {
 	s.apply(regexp.MustCompile(`cold: \{.*?\}`).ReplaceAllString(definition, "cold: none") + "    dropped_columns: [payload]\n")
 	s.Await(s, "the deletion of all objects", func() error {
 		left := slices.DeleteFunc(s.versions(), func(v minio.ObjectInfo) bool { return !isColdFile(v.Key) })
-		return rig.Expect(len(left) == 0, "%d are left", len(left))
+		status, _ := s.Any().Run(s.Context(), "status")
+		return rig.Expect(len(left) == 0, "%d are left; the status is:\n%s", len(left), status)
 	})
 	s.restart()
 	s.check("after the rows have returned")
