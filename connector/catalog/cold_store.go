@@ -123,8 +123,9 @@ func (s *Snapshot) ColdStoresInUse() []*ColdStore {
 }
 
 func (s *Snapshot) uses(store *ColdStore) bool {
-	hasGarbage := len(store.Tombstones) > 0 && !store.Forgotten
-	return hasGarbage || s.ColdUser(store) != nil
+	hasUnknown := store.Unknown.Count > 0 && s.Supports(FeatureColdAccounts)
+	hasObjects := len(store.Tombstones) > 0 || hasUnknown
+	return (hasObjects && !store.Forgotten) || s.ColdUser(store) != nil
 }
 
 // ColdUser returns a table that has a directory at a destination, or is being restored there, or nil.

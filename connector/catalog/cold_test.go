@@ -108,3 +108,30 @@ func TestFewColdTabletsAreCleanedAtOnce(t *testing.T) {
 		t.Errorf("got %d awake, want %d", awake, coldRewritesMax)
 	}
 }
+
+// Otherwise the status and the purges would lose sight of them a day after the last table is gone.
+func TestUnknownObjectsKeepALocationInUse(t *testing.T) {
+	r, table, _ := newColdReplica(t)
+	r.want(Done, SetCold{table.ID, Cold{None: true}})
+	r.want(Conflict, ForgetCold{lake})
+	r.want(Done, FinishRecall{table.ID})
+	r.want(Done, NoteCold{To: lake, Listed: 1, Unknown: UnknownObjects{Count: 1}, Forget: []uint64{r.lake().Tombstones[0].ID}})
+	if len(r.Snapshot().ColdStoresInUse()) != 1 {
+		t.Errorf("got %+v, which is not in use", r.lake())
+	}
+	r.want(Done, ForgetCold{lake})
+	if len(r.Snapshot().ColdStoresInUse()) != 0 {
+		t.Errorf("got %+v, which is still in use", r.lake())
+	}
+}
+
+// A restart of all nodes would otherwise delay the deletion of dropped objects by many times their grace.
+func TestShortGraceStoresTheRetentionClockOften(t *testing.T) {
+	r, table, _ := newColdReplica(t)
+	r.want(Done, SetCold{table.ID, Cold{After: time.Hour, To: lake, Grace: time.Minute}})
+	r.want(Done, SetRetentionClock{To: Micros(day(1)), Confirmed: true})
+	later := TimesAt(Micros(day(1)) + Micros((20 * time.Second).Microseconds()))
+	if got := r.Snapshot().PlanClocks(later); len(got) != 1 {
+		t.Errorf("got the commands %v, want one that stores the clock", got)
+	}
+}

@@ -17,6 +17,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/export/place"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/coldstore"
 	"nyala/connector/internal/feature"
@@ -133,7 +134,22 @@ func (s *Service) proveLost(ctx context.Context, view *catalog.Snapshot, t *cata
 	if problem == "" {
 		return nil, "", notDropped("it is not certain that the object is lost: %v", err)
 	}
-	return lost, problem, nil
+	return lost, problem, s.checkNoOldVersion(ctx, file)
+}
+
+// checkNoOldVersion returns an error if a versioned bucket may still have a lost object's content. The sweep
+// would delete that version with the rowset.
+func (s *Service) checkNoOldVersion(ctx context.Context, f store.ColdFile) error {
+	to, name := coldstore.Split(f.Location)
+	entries, err := s.Cold.Walk(ctx, to, path.Dir(name), 0)
+	if err != nil && !errors.Is(err, place.ErrVersionsHidden) {
+		return notDropped("it is not certain that the object is lost: %v", err)
+	}
+	isIntact := func(e place.Entry) bool { return e.Old && e.Name == path.Base(name) && e.Size == f.Size }
+	if slices.ContainsFunc(entries, isIntact) {
+		return notDropped("the bucket keeps an old version of %s: make that the current version, or delete it if it is damaged", f.Location)
+	}
+	return nil
 }
 
 func (s *Service) describeRowSet(ctx context.Context, o catalog.LostObject) (*store.ColdRowSet, error) {

@@ -92,6 +92,17 @@ func TestListingFindsAnArchivedObject(t *testing.T) {
 	})
 }
 
+func TestPurgeNamesTheObjectsOfDroppedTables(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		w.Apply(clustertest.Replacing("tables: [{name: saved, columns: [{name: id, type: int64}], primary_key: [id]}]"))
+		w.DropNow("n1", "events")
+		printed := remedytest.Nyala(w.Cluster, "delete", "saved", "--where", "id = 1", "--purge", "--yes").String()
+		if !strings.Contains(printed, "of dropped tables, until their grace has passed: events") {
+			w.T.Errorf("got %s", printed)
+		}
+	})
+}
+
 func TestForgottenLocationIsLeftAlone(t *testing.T) {
 	withColdRows(t, 1, func(w *world) {
 		forget := []string{"unsafe", "forget-cold", clustertest.ColdTo, "--yes"}

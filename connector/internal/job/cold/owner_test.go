@@ -134,8 +134,8 @@ func TestMovedClusterContinues(t *testing.T) {
 		w.wantRowsAfter(r)
 
 		abandoned.startUntilReady()
-		abandoned.awaitProblem("this is the original, and the copy at n1:7402")
-		w.awaitProblem("this is the copy, which has claimed the objects")
+		abandoned.awaitProblem("this is the original, and a copy or the moved cluster at n1:7402")
+		w.awaitProblem("this is the copy or the moved cluster, which has claimed the objects")
 	})
 }
 
@@ -177,7 +177,7 @@ func TestCopyWithTheSameAddressesDeletesNothing(t *testing.T) {
 		replaced := original.oldestObjects()
 		original.wantPurgeStopped("another cluster")
 		delete(original.texts, idOn(oldDays-1, 1))
-		r := remedytest.FollowStatus(original.Cluster, "stop the cluster that was started from copied disks, and run")
+		r := remedytest.FollowStatus(original.Cluster, "stop the cluster that you do not keep, if there is another one, and run")
 		copied.Stop("n1")
 		if printed := r.Run("nyala unsafe claim-cold"); strings.Count(printed.Stderr, "now owns its objects") != 1 {
 			t.Errorf("got %s", printed)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -51,14 +52,27 @@ func (s *Service) Purge(ctx context.Context, table *catalog.Table) (remaining []
 
 const repeatPurge = "repeat the command afterwards"
 
-// Forgotten lists the destinations that had objects of a table when the operator gave them up.
-func Forgotten(view *catalog.Snapshot, table *catalog.Table) (destinations []string) {
+// OutOfReach describes the objects that may have rows of a table, and that its purge leaves alone.
+func OutOfReach(view *catalog.Snapshot, table *catalog.Table) (places []string) {
 	for _, known := range view.ColdStores {
-		if known.Forgotten && len(directoriesOf(view, known, table)) > 0 {
-			destinations = append(destinations, known.To)
+		own := directoriesOf(view, known, table)
+		if known.Forgotten && len(own) > 0 {
+			places = append(places, fmt.Sprintf("the objects that were left in %s when that location was forgotten", view.ColdRoot(known.To)))
+		}
+
+		// Such a table may have been loaded into this one, and cannot be purged itself any more.
+		var dropped []string
+		for _, t := range known.Tombstones {
+			if _, exists := view.Table(t.Table); !exists && !slices.Contains(own, t.Directory) {
+				dropped = append(dropped, t.Table)
+			}
+		}
+		if dropped = slices.Compact(slices.Sorted(slices.Values(dropped))); len(dropped) > 0 {
+			places = append(places, fmt.Sprintf("the objects in %s of dropped tables, until their grace has passed: %s", known.To,
+				strings.Join(dropped, ", ")))
 		}
 	}
-	return destinations
+	return places
 }
 
 // directoriesOf lists the directories at a destination that may have garbage with rows of a table.

@@ -17,7 +17,7 @@ func (s *Service) checkSides(b *status.Builder, known *catalog.ColdStore) {
 	case known.Disputed:
 		b.Report(status.Finding{
 			Cause: status.Cause{Kind: causeDisputed, Subject: known.To}, Text: fmt.Sprint(known.Dispute(), "; ", describeSide(known)),
-			Remedy:  "stop the cluster that was started from copied disks, and run nyala unsafe claim-cold on the one that stays",
+			Remedy:  "stop the cluster that you do not keep, if there is another one, and run nyala unsafe claim-cold on the one that stays",
 			Runbook: sidesRunbook,
 		})
 	case s.isElsewhere(b.View, known):
@@ -43,9 +43,11 @@ func describeSide(known *catalog.ColdStore) string {
 	case other == nil || known.Home == nil:
 		return "its addresses are unknown, and it may also be this cluster before it returned to an older state"
 	case known.MovedFrom != nil && known.MovedFrom.Overlaps(other):
-		return fmt.Sprintf("this is the copy, which has claimed the objects, and the original has started again at %s", other)
+		return fmt.Sprintf("this is the copy or the moved cluster, which has claimed the objects, and the original has started again at %s",
+			other)
 	case !known.Home.Overlaps(other):
-		return fmt.Sprintf("this is the original, and the copy at %s has claimed the objects at %s", other, timeText(other.At))
+		return fmt.Sprintf("this is the original, and a copy or the moved cluster at %s has claimed the objects at %s", other,
+			timeText(other.At))
 	}
 	return fmt.Sprintf("it had the same addresses at %s, so it is in another network, or it is this cluster before it returned to "+
 		"an older state", timeText(known.Other.At))

@@ -134,8 +134,8 @@ func (r *run) listCopies(context.Context) error {
 	if to := r.target().ColdDirectory.To; to != "" {
 		r.outOfReach("the objects of other clusters in %s, such as one whose backup was restored here", to)
 	}
-	for _, to := range cold.Forgotten(view, r.target()) {
-		r.outOfReach("the objects that were left in %s when that location was forgotten", view.ColdRoot(to))
+	for _, what := range cold.OutOfReach(view, r.target()) {
+		r.outOfReach("%s", what)
 	}
 	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, log messages, " +
 		"and what readers have copied")
