@@ -121,7 +121,7 @@ func (c *coldRun) grow() {
 	end := c.sample()
 	peak, _ := c.history.highest()
 	c.check(end.coldMiB >= coldGrowth*float64(c.spaceMiB), "%.0f MiB are cold, and a node may use %d", end.coldMiB, c.spaceMiB)
-	c.atMost(fmt.Sprintf("peak disk MiB, after %.0f while the table grew to twice the space", level), peak, level+3*segmentMiB)
+	c.atMost(fmt.Sprintf("peak disk MiB, after %.0f while the table grew to twice the space", level), peak, 1.25*level)
 	c.eventually("the tablets have only the warm days, and 2 % of the cold ones", c.tabletsBelow(1.05*warmDays*dayMiB+0.02*end.coldMiB))
 
 	tablets := c.tablets()
