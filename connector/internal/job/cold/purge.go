@@ -57,7 +57,7 @@ func OutOfReach(view *catalog.Snapshot, table *catalog.Table) (places []string) 
 	for _, known := range view.ColdStores {
 		own := directoriesOf(view, known, table)
 		if known.Forgotten && len(own) > 0 {
-			places = append(places, fmt.Sprintf("the objects that were left in %s when that location was forgotten", view.ColdRoot(known.To)))
+			places = append(places, "the objects that were left in "+view.ColdRoot(known.To)+" when that location was forgotten")
 		}
 
 		// Such a table may have been loaded into this one, and cannot be purged itself any more.
@@ -67,7 +67,8 @@ func OutOfReach(view *catalog.Snapshot, table *catalog.Table) (places []string) 
 				dropped = append(dropped, t.Table)
 			}
 		}
-		if dropped = slices.Compact(slices.Sorted(slices.Values(dropped))); len(dropped) > 0 {
+		dropped = slices.Compact(slices.Sorted(slices.Values(dropped)))
+		if len(dropped) > 0 {
 			places = append(places, fmt.Sprintf("the objects in %s of dropped tables, until their grace has passed: %s", known.To,
 				strings.Join(dropped, ", ")))
 		}

@@ -17,7 +17,8 @@ func (s *Service) checkSides(b *status.Builder, known *catalog.ColdStore) {
 	case known.Disputed:
 		b.Report(status.Finding{
 			Cause: status.Cause{Kind: causeDisputed, Subject: known.To}, Text: fmt.Sprint(known.Dispute(), "; ", describeSide(known)),
-			Remedy:  "stop the cluster that you do not keep, if there is another one, and run nyala unsafe claim-cold on the one that stays",
+			Remedy: "stop the cluster that you do not keep, if there is another one, and run nyala unsafe claim-cold " +
+				"on the one that stays",
 			Runbook: sidesRunbook,
 		})
 	case s.isElsewhere(b.View, known):
