@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,7 +119,9 @@ func TestDropRowSetWhileApplyWaits(t *testing.T) {
 		restarts bool
 	}{"all replicas wait": {1, true}, "only the followers wait": {3, false}} {
 		t.Run(name, func(t *testing.T) {
-			withColdRows(t, c.nodes, func(w *world) {
+			var copies copyLog
+			withRows(t, c.nodes, func(w *world) { w.Log = slog.NewTextHandler(&copies, nil) }, func(w *world) {
+				w.AwaitCold("events", oldDays)
 				object, id := w.objectOf(oldDays-1), idOn(oldDays-1, 1)
 				leader := w.OldestTablet("n1").Leader
 				w.faults.Set(func(_ context.Context, r clustertest.ColdRequest) error {
@@ -145,7 +149,20 @@ func TestDropRowSetWhileApplyWaits(t *testing.T) {
 				w.wantRowsAfter(r)
 				w.AwaitHealthy("n1")
 				w.wantRows()
+				if !c.restarts && !copies.seen.Load() {
+					w.T.Error("no follower has copied the tablet, although only the leader could apply the update")
+				}
 			})
 		})
 	}
+}
+
+// copyLog looks for the log message of a replica that must copy its tablet.
+type copyLog struct{ seen atomic.Bool }
+
+func (l *copyLog) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), "another replica has other rows") {
+		l.seen.Store(true)
+	}
+	return len(line), nil
 }

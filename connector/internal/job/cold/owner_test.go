@@ -41,7 +41,7 @@ func (w *world) wantClaimRejected() {
 	w.T.Helper()
 	got := remedytest.Try(w.Cluster, "unsafe", "claim-cold", "--yes")
 	if !strings.Contains(got.Stderr, "is running, and needs its objects") {
-		w.T.Fatalf("got %s, want a rejected claim", got)
+		w.T.Fatalf("want a rejected claim, got %s", got)
 	}
 }
 
