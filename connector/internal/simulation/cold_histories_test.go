@@ -147,9 +147,13 @@ func (s *simulation) returnToOlderState() {
 
 // moveLastCopy writes a row directly, and moves it and the other late rows.
 func (s *simulation) moveLastCopy() {
-	row := fmt.Sprintf(`{%s,"email":%q}`, clustertest.OrderKey(3, 1000), lastCopyText)
-	s.soon(func() bool {
-		return s.Serve(s.T.Context(), "n1", http.MethodPost, "/api/v1/tables/"+peopleTable+"/rows?op=upsert", row).Code == http.StatusOK
+	row := fmt.Sprintf(`{%s,"email":%q,"kafka_offset":0}`, clustertest.OrderKey(3, 1000), lastCopyText)
+	s.await(time.Now().Add(endLimit), func() error {
+		res := s.Serve(s.T.Context(), "n1", http.MethodPost, "/api/v1/tables/"+peopleTable+"/rows?op=upsert", row)
+		if res.Code != http.StatusOK {
+			return fmt.Errorf("the write that is to be lost: %s", res.Body)
+		}
+		return nil
 	})
 
 	view := s.Nodes["n1"].Catalog.Snapshot()
