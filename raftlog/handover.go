@@ -180,7 +180,7 @@ func (g *Group) failProposals() {
 	all := slices.Collect(maps.Keys(g.mu.open))
 	g.mu.Unlock()
 	for _, p := range all {
-		if p.state.CompareAndSwap(proposalWaits, proposalWithdrawn) {
+		if p.withdraw() {
 			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnavailable, errSlow))
 			continue
 		}

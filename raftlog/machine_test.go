@@ -10,6 +10,7 @@ import (
 	"hash/fnv"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/store/vfs"
@@ -40,7 +41,10 @@ type chainMachine struct {
 	delay time.Duration
 	gate  chan struct{} // if non-nil, Apply waits until it is closed
 	disk  chan struct{} // holds an element while the manifest is being replaced
-	mu    struct {
+
+	prefetch atomic.Pointer[func() error] // nil means that Prefetch succeeds
+
+	mu struct {
 		sync.Mutex
 		dead      bool // its node crashed
 		cur       image
@@ -68,6 +72,13 @@ func openMachine(node string, fsys vfs.FS, dir string, tr *truth) (*chainMachine
 }
 
 func (m *chainMachine) Stamp(data []byte) { m.truth.stamp(data) }
+
+func (m *chainMachine) Prefetch([]byte) error {
+	if prefetch := m.prefetch.Load(); prefetch != nil {
+		return (*prefetch)()
+	}
+	return nil
+}
 
 func (m *chainMachine) Apply(entries []Entry) [][]byte {
 	if m.gate != nil {

@@ -38,8 +38,15 @@ type proposal struct {
 const (
 	proposalWaits     = 0
 	proposalTaken     = 1 // the proposer has dequeued it, and raft decides its outcome
-	proposalWithdrawn = 2 // the caller gave up, and it will never be proposed
+	proposalWithdrawn = 2 // it will never be proposed
 )
+
+// withdraw reports whether the proposal will never be proposed. Otherwise the proposer has taken it, and will
+// close stamped. The caller, the proposer and a slow disk may each withdraw a proposal, also at the same time.
+func (p *proposal) withdraw() bool {
+	p.state.CompareAndSwap(proposalWaits, proposalWithdrawn)
+	return p.state.Load() == proposalWithdrawn
+}
 
 // Propose replicates an entry, and returns the result of the leader's StateMachine.Apply. If
 // another node leads the group, the entry is forwarded to it. Propose blocks until the entry is
@@ -90,7 +97,7 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 	g.mu.Lock()
 	delete(g.mu.open, p)
 	g.mu.Unlock()
-	if p.state.CompareAndSwap(proposalWaits, proposalWithdrawn) {
+	if p.withdraw() {
 		return nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnavailable, ctx.Err())
 	}
 	<-p.stamped
@@ -168,9 +175,8 @@ func (g *Group) proposeOne(p *proposal) {
 	}
 	g.throttle(p)
 	if err := g.prefetch(p); err != nil {
-		if p.state.CompareAndSwap(proposalWaits, proposalWithdrawn) {
-			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
-		}
+		p.withdraw()
+		g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
 		return
 	}
 	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
