@@ -98,6 +98,7 @@ func (h *healer) empty(nodes []*nodeLoad, stuck string) {
 			lost++
 		case old.isJoining() && (to == nil || h.givesQuorum(t, old.Member, to)): // the replica that it was to replace may stay
 			h.do(t, RemoveReplica{t.ID, old.Member})
+		case h.awaitsSuccessor(t, old.Member): // for a moment, which is not worth a note
 		case better != nil:
 			awaited[better]++
 		case to != nil:
@@ -119,6 +120,18 @@ func (h *healer) empty(nodes []*nodeLoad, stuck string) {
 			h.wait(repairOf(c), stuck, c.Name, english.Plural(n, "replica", ""))
 		}
 	}
+}
+
+// awaitsSuccessor reports whether the node that the operator chose to replace old is silent, but not down yet.
+// It may be restarting. And a new leader of the system group has heard from no node at first, which a drain of the
+// former leader always causes.
+func (h *healer) awaitsSuccessor(t *Tablet, old Member) bool {
+	from := h.nodeLoad(old.Node)
+	if from == nil {
+		return false
+	}
+	next := h.nodeLoad(from.Successor)
+	return next != nil && next.silent > 0 && next.silent < downAfter && !t.hasReplicaOn(next.Name)
 }
 
 // drain moves the replicas of drained nodes to other nodes. It needs no grace period, because these

@@ -143,6 +143,33 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// TestReplacementWaitsForItsSuccessor: a node is silent while it restarts, and also until a new leader of the
+// system group has heard from it.
+func TestReplacementWaitsForItsSuccessor(t *testing.T) {
+	for _, silence := range []time.Duration{1, downAfter - 1, downAfter} {
+		h := newHealed(t, 5, 0, 3, 3)
+		h.converge()
+		h.silent["n5"] = silence
+		h.moved = func(before, after *Tablet) {
+			if silence < downAfter && !after.hasReplicaOn("n5") {
+				t.Errorf("silent for %v: tablet %d went to %s, want n5", silence, after.ID, replicasText(after.Replicas))
+			}
+		}
+
+		h.want(Done, ReplaceNode{"n2", "00000002", "n5"})
+		h.converge()
+		if loads, _ := h.loads(); (loads["n2"] > 0) != (silence < downAfter) {
+			t.Errorf("silent for %v: n2 has %d replicas left", silence, loads["n2"])
+		}
+
+		clear(h.silent)
+		h.converge()
+		if loads, _ := h.loads(); loads["n2"] > 0 {
+			t.Errorf("silent for %v: n2 has %d replicas left after n5 has responded", silence, loads["n2"])
+		}
+	}
+}
+
 // TestNumberOfReplicasFollows: 1 to 3 to 5 and back.
 func TestNumberOfReplicasFollows(t *testing.T) {
 	h := newHealed(t, 5, 0, 3, 1)

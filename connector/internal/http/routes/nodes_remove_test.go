@@ -2,6 +2,7 @@ package routes_test
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"slices"
 	"testing"
@@ -25,24 +26,32 @@ func TestReplaceNode(t *testing.T) {
 		c.Await("n1", 300)
 		c.AwaitHealthy("n1")
 		c.AwaitFormat("n1")
-		before := c.Nodes["n1"].Catalog.Snapshot().ReplicasOn(c.Nodes["n2"].Member())
-		var expected []catalog.TabletID // n5 has the others already
-		for _, tablet := range before {
-			if _, has := tablet.Replica(c.Nodes["n5"].Member()); !has {
-				expected = append(expected, tablet.ID)
-			}
+
+		// The first tablets are on three nodes. A replica that is already leaving n2 for the balance does not go to n5.
+		c.AwaitPlaced("n1", func(loads map[string]int) bool {
+			counts := slices.Collect(maps.Values(loads))
+			return len(counts) == 5 && slices.Max(counts)-slices.Min(counts) <= 2
+		})
+		isOnSuccessor := func(before *catalog.Tablet) bool {
+			now, _ := c.Nodes["n1"].Catalog.Snapshot().Tablet(before.ID)
+			_, has := now.Replica(c.Nodes["n5"].Member())
+			return has
 		}
+		expected := slices.DeleteFunc(c.Nodes["n1"].Catalog.Snapshot().ReplicasOn(c.Nodes["n2"].Member()), isOnSuccessor)
+		if len(expected) == 0 {
+			t.Fatal("n5 has all tablets of n2 already")
+		}
+
 		if _, err := c.NodeRequest(http.MethodPost, "n2/replace?by=n5"); err != nil {
 			t.Fatal(err)
 		}
 		c.Produce(300, 600)
+		c.AwaitThat("n5 has got each replica of n2", func() bool { // the balancing may then move it on
+			expected = slices.DeleteFunc(expected, isOnSuccessor)
+			return len(expected) == 0
+		})
 		c.AwaitEmpty("n2")
-		for _, id := range expected {
-			tablet, _ := c.Nodes["n1"].Catalog.Snapshot().Tablet(id)
-			if _, has := tablet.Replica(c.Nodes["n5"].Member()); !has {
-				t.Errorf("tablet %d of n2 went to %v, want n5", id, tablet.Replicas)
-			}
-		}
+
 		if _, err := c.NodeRequest(http.MethodDelete, "n2"); err != nil {
 			t.Fatal(err)
 		}
