@@ -147,6 +147,28 @@ func TestStatusTellsNoBackupFromAnUnknownOne(t *testing.T) {
 	})
 }
 
+// The manifest may be that of an incomplete backup.
+func TestUnreadableBackupDoesNotCountAsComplete(t *testing.T) {
+	clustertest.WithBackups(t, 1, func(c *clustertest.Cluster) {
+		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: time.Hour, Keep: time.Hour}}
+	}, func(c *clustertest.Cluster) {
+		schedule := func() api.BackupSchedule { return c.Nodes["n1"].Cluster.Status(c.T.Context()).Backups[0] }
+		c.AwaitThat("there is a backup", func() bool { return schedule().Last != "" })
+		taken := schedule().Last
+
+		c.Stop("n1")
+		repair := c.Shared.Add(vfs.Rule{Op: vfs.OpOpen, Err: errors.New("denied")})
+		c.Start("n1")
+		c.AwaitThat("the status names the error", func() bool { return strings.Contains(schedule().Reason, "denied") })
+		if b := schedule(); b.Last != "" || b.None {
+			c.T.Errorf("got %+v, want an unknown last backup", b)
+		}
+
+		repair()
+		c.AwaitThat("the backup is found", func() bool { return schedule().Last == taken && schedule().State == api.ExportWaiting })
+	})
+}
+
 func TestNewestBackupOfALostClusterStays(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
 		last := c.BackUp(clustertest.Vault).Backup.ID

@@ -146,12 +146,20 @@ func (s *Service) step(ctx context.Context, b configs.Backup, p *job.Progress) e
 	if err != nil {
 		return err
 	}
-	s.findComplete(ctx, v, b.To, ids)
+
+	// An unreadable manifest leaves the last backup unknown, but must not prevent the next one.
+	unread := s.findComplete(ctx, v, b.To, ids)
 	interval := s.Clocks.Now().Truncate(b.Every)
-	seen := s.note(b.To, func(l *listing) { l.at, l.interval = time.Now(), interval })
-	if seen.newest != "" && !seen.newest.Time().Before(interval.Truncate(time.Second)) {
-		return cmp.Or(seen.lacks, seen.expiry)
+	seen := s.note(b.To, func(l *listing) {
+		l.interval = interval
+		if unread == nil {
+			l.at = time.Now()
+		}
+	})
+	if len(ids) > 0 && !ids[len(ids)-1].Time().Before(interval.Truncate(time.Second)) {
+		return cmp.Or(unread, seen.lacks, seen.expiry)
 	}
+
 	done, err := s.Create(ctx, b.To, p)
 	if err != nil {
 		return err
@@ -160,28 +168,29 @@ func (s *Service) step(ctx context.Context, b configs.Backup, p *job.Progress) e
 }
 
 // findComplete notes the newest of a destination's backups, and the newest complete one. It reads
-// manifests only if those have changed.
-func (s *Service) findComplete(ctx context.Context, v *vault.Vault, to string, ids []vault.ID) {
+// manifests only if those have changed, and fails if it cannot read the newest.
+func (s *Service) findComplete(ctx context.Context, v *vault.Vault, to string, ids []vault.ID) error {
 	seen := s.note(to, func(*listing) {})
 	if len(ids) > 0 && ids[len(ids)-1] == seen.newest && (seen.last == "" || slices.Contains(ids, seen.last)) {
-		return
+		return nil
 	}
 
 	var now listing
 	for _, id := range slices.Backward(ids) {
-		var lacks error
-		if m, err := v.Read(ctx, id); err == nil { // the next expiry reports an unreadable one
-			lacks = incomplete(m)
-		}
+		m, err := v.Read(ctx, id)
 		if now.newest == "" {
-			now.newest, now.lacks = id, lacks
+			if err != nil {
+				return err
+			}
+			now.found(m)
 		}
-		if lacks == nil {
+		if err == nil && len(m.Lacks) == 0 { // the next expiry reports an older one that is unreadable
 			now.last = id
 			break
 		}
 	}
 	s.note(to, func(l *listing) { l.newest, l.lacks, l.last = now.newest, now.lacks, now.last })
+	return nil
 }
 
 // noteDone returns the error of a complete backup's expiry. That stays in the status until the next backup.
