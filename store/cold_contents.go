@@ -42,7 +42,7 @@ func (t *Tablet) ColdContents() (ColdContents, error) {
 	disks := s.holdRowSets(idsOf(s.disks))
 	t.mu.RUnlock()
 	defer releaseAll(disks)
-	if err := cmp.Or(s.failed, s.checkNotGivingUp()); err != nil {
+	if err := cmp.Or(s.failed, t.checkNotGivingUp(&s)); err != nil {
 		return ColdContents{}, err
 	}
 

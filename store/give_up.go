@@ -123,10 +123,15 @@ func (t *Tablet) nextDropStep(s *state) []byte {
 	return nil
 }
 
-// checkNotGivingUp fails whatever reads the rowsets while one of them is being given up.
-func (s *state) checkNotGivingUp() error {
-	if len(s.givenUp) > 0 {
-		return cold.Unavailable(fmt.Errorf("the lost rowset %s is being dropped", rowSetName(s.givenUp[0].id)))
+// checkNotGivingUp fails whatever reads the rowsets of s while one of them is being given up. The state alone
+// does not show that: after a power cut, a tablet may open before the node's catalog has the decision again.
+func (t *Tablet) checkNotGivingUp(s *state) error {
+	list := s.givenUp
+	if len(list) == 0 && s.anyCold != nil {
+		list = t.givenUpAmong(s.disks)
+	}
+	if len(list) > 0 {
+		return cold.Unavailable(fmt.Errorf("the lost rowset %s is being dropped", rowSetName(list[0].id)))
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (t *Tablet) Pin() (*Pin, error) {
 	t.files.use(p.names...)
 	t.files.addPins(1)
 	t.mu.RUnlock()
-	if err := cmp.Or(s.failed, s.checkNotGivingUp()); err != nil {
+	if err := cmp.Or(s.failed, t.checkNotGivingUp(&s)); err != nil {
 		p.Release()
 		return nil, err
 	}

@@ -256,7 +256,7 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w",
 			t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
-	if err := t.mu.checkNotGivingUp(); err != nil {
+	if err := t.checkNotGivingUp(&t.mu.state); err != nil {
 		return nil, err
 	}
 	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions, t.mu.mem})
