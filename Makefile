@@ -155,7 +155,7 @@ test-long: ## in full, the long tests, which -short skips or shortens
 	GOGC=300 .ci/go-test long invariants '$(PACKAGES)' -vet=off -cpu 1 -count 1 -timeout 10m $(ARGS)
 
 test-seeds: ## the simulation with fixed seeds that cover every feature
-	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 9m -run '^Test(Healing|Lasting)?Simulation$$' $(SIMULATION) $(ARGS)
+	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 9m -run '^Test(Healing|Lasting|LostObject)?Simulation$$' $(SIMULATION) $(ARGS)
 
 test-full: ## the tests of the three targets above in one run, each on all cores
 	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 30m $(PACKAGES) $(ARGS)
@@ -365,9 +365,12 @@ soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestHealingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
-.PHONY: soak-lasting
+.PHONY: soak-lasting soak-lost
 soak-lasting: ## the same with faults that do not heal; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestLastingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+
+soak-lost: ## the same with objects that cold storage loses; SEEDS=1000 FROM=1
+	$(SOAK) -test.run '^TestLostObjectSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
 	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all

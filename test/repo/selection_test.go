@@ -50,6 +50,7 @@ func usesShort(decl ast.Decl) bool {
 //
 //nyala:slow
 func TestLongTestsAreThoseThatShortChanges(t *testing.T) {
+	seeded := []string{"TestSimulation", "TestHealingSimulation", "TestLastingSimulation", "TestLostObjectSimulation"} // make test-seeds
 	files, set := sourceFiles(t)
 	var want []string
 	for _, f := range files {
@@ -58,7 +59,7 @@ func TestLongTestsAreThoseThatShortChanges(t *testing.T) {
 			case !usesShort(decl):
 			case name == "" || buildConstraint(f) != nil:
 				t.Errorf("%s: call testing.Short only in the body of a test, in a file without build tags", set.Position(decl.Pos()))
-			case !slices.Contains([]string{"TestSimulation", "TestHealingSimulation", "TestLastingSimulation"}, name): // make test-seeds
+			case !slices.Contains(seeded, name):
 				want = append(want, path.Join(module, f.dir())+" "+name)
 			}
 		}

@@ -25,7 +25,7 @@ import (
 // a recovery can make a cluster take its own claims for those of another.
 func (s *simulation) checkColdObjects() []string {
 	s.T.Helper()
-	if s.cold == nil || s.witness.newestView() == nil {
+	if s.cold == nil || s.cold.losing || s.witness.newestView() == nil {
 		return nil
 	}
 	view := s.witness.newestView()

@@ -38,6 +38,7 @@ type coldRanges struct {
 	healed     time.Time      // when the last fault ended; zero during one
 	release    func()         // ends the requests that hang
 	recovered  bool           // the cluster has returned to an older catalog
+	losing     bool           // an object is missing, and has not been given up yet
 	orphans    []string       // the objects at that time, which it may not be able to explain
 	lastCopies []string       // the objects with a direct write that the cluster has lost
 	mu         struct {

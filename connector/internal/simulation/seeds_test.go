@@ -64,6 +64,8 @@ var lastingSeeds = seedSet{
 	compared: comparisons{"ready nodes": 100, "puts during a restart": 100, "lags of missing records": 3},
 }
 
+var lostObjectSeeds = seedSet{gate: []uint64{1}}
+
 // seedsGiven reports whether the flags select other seeds than the gate's.
 func seedsGiven() bool { return *simSeed != 0 || *simSeeds != 0 }
 

@@ -35,6 +35,8 @@ import (
 //   - No disk here loses synced data, so no node may find its own log or files damaged, and all
 //     produce identical files for a flush.
 type witness struct {
+	excused []string // words in the errors that a simulation expects; set before the nodes start
+
 	mu struct {
 		sync.Mutex
 		nodes     map[string]*node.Node
@@ -101,7 +103,8 @@ var injectedErrors = []string{clustertest.ErrDisk.Error(), vfs.ErrCrashed.Error(
 // Write implements io.Writer for a logger of errors: each call is a line.
 func (w *witness) Write(line []byte) (int, error) {
 	says := func(words string) bool { return strings.Contains(string(line), words) }
-	if slices.ContainsFunc(corruptionMessages, says) && !slices.ContainsFunc(injectedErrors, says) {
+	isExpected := slices.ContainsFunc(injectedErrors, says) || slices.ContainsFunc(w.excused, says)
+	if slices.ContainsFunc(corruptionMessages, says) && !isExpected {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.failLocked("a node complains: %s", strings.TrimSpace(string(line)))
@@ -170,6 +173,12 @@ func (w *witness) manifestLocked(id string, n *node.Node, t *store.Tablet) {
 		w.failLocked("a manifest of tablet %d on %s is %+v, one before was %+v", t.Spec().ID, id, has, last)
 	case d.MembersIndex > d.Index:
 		w.failLocked("a manifest of tablet %d on %s is durable to %d and has the members of %d", t.Spec().ID, id, d.Index, d.MembersIndex)
+	}
+
+	// A replica that ignores a rowset marks none of its rows as deleted, unlike one that has flushed before the decision.
+	isListed := func(object string) bool { return t.ColdRowSetOf(object) != nil }
+	if slices.ContainsFunc(n.Catalog.Snapshot().GivenUp(catalog.TabletID(t.Spec().ID)), isListed) {
+		return
 	}
 	key, now := manifestKey{t.Spec().ID, has}, seenManifest{id, body}
 	was, ok := w.mu.manifests[key]
