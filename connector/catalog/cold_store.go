@@ -122,6 +122,14 @@ func (s *Snapshot) ColdStoresInUse() []*ColdStore {
 	return slices.DeleteFunc(slices.Clone(s.ColdStores), func(store *ColdStore) bool { return !s.uses(store) })
 }
 
+// ColdStoreInUse returns one of ColdStoresInUse, or nil.
+func (s *Snapshot) ColdStoreInUse(to string) *ColdStore {
+	if store, ok := s.ColdStore(to); ok && s.uses(store) {
+		return store
+	}
+	return nil
+}
+
 func (s *Snapshot) uses(store *ColdStore) bool {
 	hasUnknown := store.Unknown.Count > 0 && s.Supports(FeatureColdAccounts)
 	hasObjects := len(store.Tombstones) > 0 || hasUnknown

@@ -37,7 +37,7 @@ func (GiveUpRowSet) Kind() Kind { return KindGiveUpRowSet }
 func (cmd GiveUpRowSet) apply(c *change) Result {
 	t, ok := c.view().Tablet(cmd.Tablet)
 	if !ok || t.ID == SystemTablet {
-		return reject(TabletNotFound, "there is no tablet %d that could give up a rowset", cmd.Tablet)
+		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	table, _ := c.view().TableByID(t.Table)
 	if _, recorded := table.LossOf(cmd.Objects[0]); recorded {

@@ -64,12 +64,12 @@ type Options struct {
 // Client implements store.ColdStorage. It is safe for concurrent use.
 type Client struct {
 	options Options
+	putting wait.Semaphores // by location: held while Put has the object
 	mu      struct {
 		sync.Mutex
 		destinations map[string]*destination
-		lost         []catalog.LostObject     // until TakeLost
-		puts         map[string]chan struct{} // the running ones, by location; each is closed when it ends
-		failed       []string                 // the objects whose last read has failed, up to failedMax
+		lost         []catalog.LostObject // until TakeLost
+		failed       []string             // the objects whose last read has failed, up to failedMax
 	}
 }
 
@@ -89,7 +89,7 @@ type destination struct {
 // New returns a Client, which the caller must close.
 func New(o Options) *Client {
 	c := &Client{options: o}
-	c.mu.destinations, c.mu.puts = map[string]*destination{}, map[string]chan struct{}{}
+	c.mu.destinations = map[string]*destination{}
 	return c
 }
 

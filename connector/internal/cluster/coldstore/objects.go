@@ -27,11 +27,13 @@ const (
 // Put creates an object, and reads it back. It does not call open if the object is there already, as after
 // an interrupted upload.
 func (c *Client) Put(ctx context.Context, f store.ColdFile, open func(context.Context) (io.ReadCloser, error)) error {
-	end, err := c.beginPut(ctx, f.Location)
-	if err != nil {
-		return err
+	// The job and a request often move the same tablet together, and both would find its objects missing.
+	release := c.putting.Acquire(ctx, f.Location, 1)
+	if release == nil {
+		return context.Cause(ctx)
 	}
-	defer end()
+	defer release()
+
 	to, _ := Split(f.Location)
 	d, err := c.open(to)
 	if err != nil {
@@ -95,34 +97,6 @@ func (c *Client) verifyOnce(ctx context.Context, d *destination, f store.ColdFil
 		delete(d.verified, f.Location)
 	}
 	return err
-}
-
-// beginPut waits until no other Put of this node has the location. The job and a request often move
-// the same tablet together, and both would find its objects missing.
-func (c *Client) beginPut(ctx context.Context, location string) (end func(), _ error) {
-	own := make(chan struct{})
-	for {
-		c.mu.Lock()
-		other := c.mu.puts[location]
-		if other == nil {
-			c.mu.puts[location] = own
-		}
-		c.mu.Unlock()
-		if other == nil {
-			break
-		}
-		select {
-		case <-other:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.mu.puts, location)
-		close(own)
-	}, nil
 }
 
 // progressing counts each read as progress, because a directory reports none.

@@ -14,21 +14,21 @@ import (
 	"nyala/connector/web"
 )
 
-// viewWithAccounts returns the latest view, or the error for a request that needs FeatureColdAccounts.
-func (s *Service) viewWithAccounts(ctx context.Context) (*catalog.Snapshot, error) {
+// viewWith returns the latest view, or the error for a request that needs a feature.
+func (s *Service) viewWith(ctx context.Context, needed catalog.Feature) (*catalog.Snapshot, error) {
 	view, err := s.latest(ctx)
 	switch {
 	case err != nil:
 		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "%v", err)
-	case !view.Supports(catalog.FeatureColdAccounts):
+	case !view.Supports(needed):
 		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
-			"this needs data format %d: finish the upgrade of all nodes", catalog.FeatureColdAccounts.Format())
+			"this needs data format %d: finish the upgrade of all nodes", needed.Format())
 	}
 	return view, nil
 }
 
 func (s *Service) serveSweep(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.viewWithAccounts(r.Context())
+	view, err := s.viewWith(r.Context(), catalog.FeatureColdAccounts)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *Service) serveForget(w http.ResponseWriter, r *http.Request) error {
 	if q.Err != nil {
 		return q.Err
 	}
-	view, err := s.viewWithAccounts(r.Context())
+	view, err := s.viewWith(r.Context(), catalog.FeatureColdAccounts)
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,10 @@ func notDropped(format string, args ...any) error {
 	return web.Errorf(http.StatusConflict, "object_not_lost", "nothing was dropped: "+format, args...)
 }
 
+func unknownObject(object string) error {
+	return notDropped("no table has the object %q: pass the entire path that nyala status names", object)
+}
+
 func (s *Service) serveDropRowSet(w http.ResponseWriter, r *http.Request) error {
 	ctx, q := r.Context(), params.Of(r.URL.Query())
 	object, dryRun := q.Get("object"), q.Bool("dry_run")
@@ -55,15 +59,15 @@ func (s *Service) serveDropRowSet(w http.ResponseWriter, r *http.Request) error 
 		return q.Err
 	}
 
+	if _, err := s.viewWith(ctx, catalog.FeatureLostRows); err != nil {
+		return err
+	}
 	id, _ := strconv.ParseUint(path.Base(path.Dir(object)), 10, 64) // no tablet has the id 0
 	view, table, t, err := s.find(ctx, catalog.TabletID(id))
-	switch {
-	case errors.Is(err, errGone):
-		return notDropped("no table has the object %q: pass the entire path that nyala status names", object)
-	case err != nil:
+	if errors.Is(err, errGone) {
+		return unknownObject(object)
+	} else if err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "%v", err)
-	case !view.Supports(catalog.FeatureLostRows):
-		return notDropped("that needs data format %d: finish the upgrade of all nodes", catalog.FeatureLostRows.Format())
 	}
 
 	out := api.DroppedRowSet{Table: table.Name, Tablet: status.TabletID(t.ID), Bucket: t.Bucket}
@@ -117,7 +121,7 @@ func (s *Service) proveLost(ctx context.Context, view *catalog.Snapshot, t *cata
 	if err != nil {
 		return nil, "", unavailable(fmt.Errorf("tablet %d: %w", t.ID, err))
 	} else if lost == nil {
-		return nil, "", notDropped("no table has the object %q: pass the entire path that nyala status names", object)
+		return nil, "", unknownObject(object)
 	}
 
 	// In a location that is not the cluster's, every object is missing.

@@ -22,6 +22,14 @@ func (w *world) copy() *world {
 	return &world{Cluster: w.Copy(), faults: &clustertest.ColdFaults{}, texts: w.texts}
 }
 
+// copyElsewhere starts a copy of a single node at other addresses. The original stays stopped.
+func (w *world) copyElsewhere() *world {
+	copied := w.copy()
+	copied.Readdress("n1")
+	copied.startUntilReady()
+	return copied
+}
+
 // startUntilReady does not wait for a healthy status, which a dispute would prevent.
 func (w *world) startUntilReady() {
 	w.StartAll()
@@ -48,11 +56,9 @@ func (w *world) wantClaimRejected() {
 func TestCopyAtOtherAddressesDeletesNothing(t *testing.T) {
 	withColdRows(t, 1, func(original *world) {
 		objects := original.objects()
-		copied := original.copy()
+		copied := original.copyElsewhere()
 		defer copied.StopAll()
-		copied.Readdress("n1")
 
-		copied.startUntilReady()
 		copied.wantPurgeStopped("this cluster is a copy")
 		copied.dropTable()
 		original.wantKept(objects, 3*grace)
@@ -72,10 +78,8 @@ func TestCopyAtOtherAddressesDeletesNothing(t *testing.T) {
 func TestCopyStaysACopyAfterItHasForgottenTheLocation(t *testing.T) {
 	withColdRows(t, 1, func(original *world) {
 		objects := original.objects()
-		copied := original.copy()
+		copied := original.copyElsewhere()
 		defer copied.StopAll()
-		copied.Readdress("n1")
-		copied.startUntilReady()
 
 		copied.Apply(withRange("cold: none"))
 		copied.AwaitThat("the rows have returned", func() bool { return !copied.EventsTable().Recalls() })

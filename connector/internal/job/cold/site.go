@@ -48,7 +48,7 @@ func (s *Service) site(view *catalog.Snapshot) *catalog.ColdSite {
 }
 
 // errElsewhere is wrapped by the error of a cluster that runs at none of the addresses of its last claim.
-var errElsewhere = errors.New("so nothing is uploaded or deleted there")
+var errElsewhere = errors.New("so nothing is uploaded or deleted there; first see nyala status")
 
 // checkHome returns an error unless this node is at one of the addresses of the last claim.
 //

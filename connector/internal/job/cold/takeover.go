@@ -28,7 +28,7 @@ func (s *Service) answerQuestions(ctx context.Context, to string) {
 	var handled string
 	for ; ctx.Err() == nil; wait.Sleep(ctx, checkEvery) {
 		view := s.Catalog.Snapshot()
-		known := inUse(view, to)
+		known := view.ColdStoreInUse(to)
 		if known == nil || s.isElsewhere(view, known) { // such a copy must not keep the original from continuing
 			continue
 		}

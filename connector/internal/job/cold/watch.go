@@ -38,20 +38,12 @@ func (s *Service) watch(ctx context.Context) {
 	}
 }
 
-// inUse returns the state of a destination, or nil if the cluster has nothing there.
-func inUse(view *catalog.Snapshot, to string) *catalog.ColdStore {
-	if known, _ := view.ColdStore(to); slices.Contains(view.ColdStoresInUse(), known) {
-		return known
-	}
-	return nil
-}
-
 // watchClaims claims and checks a destination. Its requests also reveal an outage while nobody reads cold rows.
 func (s *Service) watchClaims(ctx context.Context, to string) {
 	for ctx.Err() == nil {
 		view := s.Catalog.Snapshot()
 		var err error
-		switch known := inUse(view, to); {
+		switch known := view.ColdStoreInUse(to); {
 		case known == nil:
 			s.Failures.Attempted(coldstore.WorkRead, to, nil)
 		case known.Disputed || s.isElsewhere(view, known): // the status has that from the catalog
@@ -109,7 +101,7 @@ func (s *Service) watchCopies(ctx context.Context, to string) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, announceEvery) {
 		view, previous := s.Catalog.Snapshot(), last
 		last = nil
-		known := inUse(view, to)
+		known := view.ColdStoreInUse(to)
 		if known == nil || known.Home == nil || !s.System.Leads() {
 			continue
 		}

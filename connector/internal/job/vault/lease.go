@@ -36,8 +36,8 @@ type Lease struct {
 	until   atomic.Pointer[time.Time] // once it has passed, it is never extended
 	stop    context.CancelFunc
 	renewer sync.WaitGroup
-	stored  sync.Map // the hashes of the objects that are reusable or were written
-	adding  sync.Map // by hash: a channel that is locked while Add has the object
+	stored  sync.Map        // the hashes of the objects that are reusable or were written
+	adding  wait.Semaphores // by hash: held while Add has the object
 
 	sizes      map[string]int64 // of the objects when the lease began
 	encryption string           // of what is written now

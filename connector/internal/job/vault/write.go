@@ -55,10 +55,11 @@ func (v *Vault) objectSizes(ctx context.Context) (map[string]int64, error) {
 // damaged content, which all later backups would share.
 func (l *Lease) Add(ctx context.Context, o store.Object, open func(context.Context) (io.ReadCloser, error)) (int64, error) {
 	// Two tablets may have the same object. If the copy of the first is damaged, that of the second is needed.
-	lock, _ := l.adding.LoadOrStore(o.Hash, make(chan struct{}, 1))
-	turn := lock.(chan struct{})
-	turn <- struct{}{}
-	defer func() { <-turn }()
+	release := l.adding.Acquire(ctx, o.Hash, 1)
+	if release == nil {
+		return 0, context.Cause(ctx)
+	}
+	defer release()
 
 	if l.Has(ctx, []store.Object{o}) {
 		return 0, nil
