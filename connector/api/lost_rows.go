@@ -8,7 +8,7 @@ type DroppedRowSet struct {
 	Tablet  string   `json:"tablet"`
 	Range   string   `json:"range"`
 	Bucket  int      `json:"bucket"`
-	Objects []string `json:"objects"` // both files of the rowset
+	Objects []string `json:"objects"` // the rowset's Parquet file, and then its file of keys
 	Rows    int64    `json:"rows"`    // that are lost
 	// FirstKey and LastKey bound the primary keys of those rows. They are absent once the rowset is dropped.
 	FirstKey string `json:"first_key,omitempty"`

@@ -37,7 +37,7 @@ that may only be out of reach, as in an outage. After an interruption, run it ag
 			return err
 		}
 		if !d.Dropped {
-			p.printRowSetLoss(d)
+			p.printRowSetLoss(d, args[0])
 		}
 
 		if !dryRun && !yes && !d.Dropped {
@@ -62,11 +62,15 @@ that may only be out of reach, as in an outage. After an interruption, run it ag
 	return c
 }
 
-func (p *program) printRowSetLoss(d api.DroppedRowSet) {
+func (p *program) printRowSetLoss(d api.DroppedRowSet, lost string) {
 	fmt.Fprintf(p.stderr, "This permanently removes %s from table %s, in the range %s, bucket %d (tablet %s).\n",
 		plural(d.Rows, "row"), d.Table, d.Range, d.Bucket, d.Tablet)
 	fmt.Fprintf(p.stderr, "  first key  %s\n  last key   %s\n", d.FirstKey, d.LastKey)
 	fmt.Fprintln(p.stderr, "Other rows between these keys stay. The table can then no longer be read as of an earlier time.")
+
+	if rows := d.Objects[0]; rows != lost {
+		fmt.Fprintf(p.stderr, "That is the file of keys. %s may still have the rows, but will be deleted too. Copy it first.\n", rows)
+	}
 	for _, to := range d.Exports {
 		fmt.Fprintf(p.stderr, "The export to %s may still have the lost rows, but its next run can remove them. Save them first.\n", to)
 	}

@@ -68,6 +68,15 @@ func TestDropRowSetRejectsWhatIsNotCertainlyLost(t *testing.T) {
 	})
 }
 
+func TestDropRowSetNamesTheFileThatStillHasTheRows(t *testing.T) {
+	withColdRows(t, 1, func(w *world) {
+		files := w.ColdFilesOf("n1", w.OldestTablet("n1").ID)
+		rows, keys := files[0].Location, files[1].Location
+		w.Must(w.Shared.Remove(keys))
+		w.wantOutput(0, "unsafe drop-rowset --dry-run "+keys, rows+" may still have the rows")
+	})
+}
+
 func TestDroppedRowSetIsAGapAndTheTableWorksAgain(t *testing.T) {
 	withRows(t, 1, func(w *world) { w.Config.Tables[0].History = 3 * time.Minute }, func(w *world) {
 		w.AwaitCold("events", oldDays)
