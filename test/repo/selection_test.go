@@ -66,6 +66,9 @@ func TestLongTestsAreThoseThatShortChanges(t *testing.T) {
 	}
 	var got []string
 	for line := range strings.Lines(mustRun(t, ".", ".ci/go-test", "long", "invariants", "./...")) {
+		if strings.HasPrefix(line, "go: downloading ") { // the module cache was empty
+			continue
+		}
 		pkg, names, _ := strings.Cut(strings.TrimSuffix(line, ")$\n"), " -run=^(")
 		for name := range strings.SplitSeq(names, "|") {
 			got = append(got, pkg+" "+name)
