@@ -55,7 +55,7 @@ func TestBackupLacksOnlyTheDamagedTable(t *testing.T) {
 		w.DropNow("n1", "second")
 		w.AwaitThat("the dead letters are deleted", func() bool { return len(w.Nodes["n1"].Catalog.Snapshot().Clearing()) == 0 })
 		rejected := w.wantOutput(1, "restore --yes"+from, lacks)
-		r := remedytest.Follow(w.Cluster, rejected.String(), "To restore its other tables, run nyala restore --from %s --backup %s")
+		r := remedytest.Follow(w.Cluster, rejected.String(), "other tables of this one, run nyala restore --from %s --backup %s")
 		others := r.Run("nyala restore")
 		var ids []string
 		for _, text := range w.texts {

@@ -76,8 +76,8 @@ func (p *plan) checkComplete(found *catalog.Table) error {
 	case p.request.Table != "":
 		return rejected("backup %s has no table %q, and is incomplete: %s", p.ID, p.request.Table, p.LacksText())
 	case p.request.Backup == "":
-		return rejected("the newest backup is incomplete: %s. To restore its other tables, run nyala restore --from %s --backup %s",
-			p.LacksText(), p.request.From, p.ID)
+		return rejected("the newest backup is incomplete: %s. nyala backup list shows whether an older one is complete. "+
+			"To restore the other tables of this one, run nyala restore --from %s --backup %s", p.LacksText(), p.request.From, p.ID)
 	}
 	for _, t := range p.Lacks {
 		p.warn("table %s is not restored, because backup %s lacks it: %s. To restore it from an older backup, if there is one, "+
