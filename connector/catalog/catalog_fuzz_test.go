@@ -51,6 +51,7 @@ func commands() []Command {
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
 		SetCold{1, toLake}, PermitOffload{2, 0, "1-9"}, NoteRecalled{2, 9}, FinishRecall{1}, ForgetCold{lake}, AskCold{lake, "a"},
 		ClaimCold{lake, ColdToken{1, "a"}, true, &ColdSite{Addresses: []string{"n1:7401"}}, true}, NoteColdCopy{To: lake},
+		YieldCold{lake, ColdSite{Addresses: []string{"n2:7401"}}},
 		AccountCold{To: lake, Accounts: []ColdAccount{{Directory: "1-9", Strays: []string{"a"}}}},
 		DisputeCold{To: lake, Newest: 1}, NoteCold{To: lake, Lost: []LostObject{{Tablet: 2}}, Listed: 1, Forget: []uint64{9}},
 		AddNode{"n4", "n4:7401", ":7481", "a"},

@@ -70,6 +70,13 @@ type DisputeCold struct {
 	Other  *ColdSite `json:"other,omitempty"` // nil if unknown; it needs FeatureColdAccounts
 }
 
+// YieldCold records that another cluster with the same id was the first to claim a destination. Nothing
+// happens if this cluster has claimed it too.
+type YieldCold struct {
+	To    string   `json:"to"`
+	Owner ColdSite `json:"owner"`
+}
+
 // AskCold records a question for signs of life before it is written.
 type AskCold struct {
 	To       string `json:"to"`
@@ -85,6 +92,7 @@ type NoteColdCopy struct {
 // Kind implements Command.
 func (ClaimCold) Kind() Kind    { return KindClaimCold }
 func (DisputeCold) Kind() Kind  { return KindDisputeCold }
+func (YieldCold) Kind() Kind    { return KindYieldCold }
 func (AskCold) Kind() Kind      { return KindAskCold }
 func (NoteColdCopy) Kind() Kind { return KindNoteColdCopy }
 
@@ -95,6 +103,9 @@ func (s *ColdStore) NewestToken() uint64 {
 	}
 	return s.Tokens[len(s.Tokens)-1].Number
 }
+
+// IsUnclaimed reports whether the cluster has no claim of the destination, and knows of none.
+func (s *ColdStore) IsUnclaimed() bool { return s.Home == nil && len(s.Tokens) == 0 && !s.Disputed }
 
 // Dispute explains why nothing is uploaded or deleted.
 func (s *ColdStore) Dispute() error {
@@ -155,6 +166,16 @@ func (cmd DisputeCold) apply(c *change) Result {
 		s.Disputed, s.Other = true, cmd.Other
 		s.Recovered = false
 		c.diverge(s)
+		return true
+	})
+}
+
+func (cmd YieldCold) apply(c *change) Result {
+	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
+		if !s.IsUnclaimed() {
+			return false
+		}
+		s.Home = &cmd.Owner
 		return true
 	})
 }

@@ -21,9 +21,10 @@ type ColdStore struct {
 	// the objects, as when a directory is not mounted. It is zero once the cluster has nothing there.
 	Written ColdToken `json:"written,omitzero"`
 
-	// Home is where the cluster ran at its last claim. Only a node at one of those addresses may write the
-	// next claim, unless it is forced. It is nil before FeatureColdAccounts. It is never reset, because a copy
-	// could otherwise become the owner by leaving the destination, and using it again.
+	// Home is where the cluster ran at its last claim, or else the owner that it has yielded to. Only a node at
+	// one of those addresses may write the next claim, unless it is forced. It is nil before
+	// FeatureColdAccounts. It is never reset, because a copy could otherwise become the owner by leaving the
+	// destination, and using it again.
 	Home *ColdSite `json:"home,omitempty"`
 	// MovedFrom is the Home that a forced claim from other addresses has replaced.
 	MovedFrom *ColdSite `json:"movedFrom,omitempty"`

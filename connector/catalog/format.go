@@ -109,6 +109,7 @@ var featureOfKind = map[Kind]Feature{
 	KindNoteColdCopy:   FeatureColdAccounts,
 	KindAccountCold:    FeatureColdAccounts,
 	KindForgetCold:     FeatureColdAccounts,
+	KindYieldCold:      FeatureColdAccounts,
 	KindNoteComplete:   FeatureCompleteness,
 	KindGiveUpRowSet:   FeatureLostRows,
 	KindNoteManifest:   FeatureLostRows,

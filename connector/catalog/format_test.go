@@ -57,7 +57,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 		},
 		10: {
 			NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}, AskCold{}, NoteColdCopy{}, AccountCold{}, ForgetCold{},
-			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{}, NoteManifest{},
+			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{}, NoteManifest{}, YieldCold{},
 		},
 	} {
 		r := newReplica(t, vfs.NewMem())

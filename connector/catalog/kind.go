@@ -149,6 +149,7 @@ const (
 	KindNoteColdCopy
 	KindAccountCold
 	KindForgetCold
+	KindYieldCold
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -256,6 +257,7 @@ var kinds = map[Kind]struct {
 	KindNoteColdCopy:      {"note_cold_copy", parseJSON[NoteColdCopy]},
 	KindAccountCold:       {"account_cold", parseJSON[AccountCold]},
 	KindForgetCold:        {"forget_cold", parseJSON[ForgetCold]},
+	KindYieldCold:         {"yield_cold", parseJSON[YieldCold]},
 	KindNoteComplete:      {"note_complete", parseJSON[NoteComplete]},
 	KindGiveUpRowSet:      {"give_up_rowset", parseJSON[GiveUpRowSet]},
 	KindNoteManifest:      {"note_manifest", parseJSON[NoteManifest]},

@@ -39,6 +39,8 @@ func coldGuards() []guard {
 			return 0,`, "if $broken {\nreturn known.NewestToken() + 9, nil\n}\n$code", "TestCopyWithTheSameAddressesDeletesNothing", kept),
 		one("a copy at other addresses claims", jobs+"site.go", `known.Home.Overlaps(own)`, always,
 			"TestCopyAtOtherAddressesDeletesNothing", "want a purge that stops"),
+		one("a copy without a claim stops the original", jobs+"owner.go", `now.IsUnclaimed()`, never,
+			"TestCopyFromBeforeTheFirstClaimLeavesTheOriginalAlone", "cold_disputed"),
 		one("a sign of life is ignored", jobs+"takeover.go", `answer.text == question`, never,
 			"TestCopyAtOtherAddressesDeletesNothing", "want a rejected claim"),
 		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing",

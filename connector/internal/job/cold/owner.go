@@ -21,7 +21,8 @@ import (
 // then creates owner/N+1 with it.
 //
 // A copy at other addresses writes no claim, so it neither uploads nor deletes, and the original continues
-// (site.go). It stays so until an operator takes the destination over for it (takeover.go).
+// (site.go). It stays so until an operator takes the destination over for it (takeover.go). If the copy was
+// taken before the first claim, it learns the original's addresses from that claim.
 //
 // A copy may also have the original's addresses, in another network. But it does not know the later tokens of
 // the original, nor the original those of the copy. The first to find an unknown token creates owner/disputed,
@@ -131,7 +132,14 @@ func (s *Service) checkOwner(ctx context.Context, to string) (next uint64, err e
 		if now.Recovered {
 			return 0, fmt.Errorf("%s has later claims: %w", to, errRecovered)
 		}
-		if view, err = s.dispute(ctx, now, foreign.site); err != nil {
+
+		// A cluster that has never claimed has no objects there, so there is no reason to stop the other one.
+		if now.IsUnclaimed() && view.Supports(catalog.FeatureColdAccounts) && s.runsApartFrom(view, foreign.site) {
+			view, err = s.commit(ctx, catalog.YieldCold{To: to, Owner: *foreign.site})
+		} else {
+			view, err = s.dispute(ctx, now, foreign.site)
+		}
+		if err != nil {
 			return 0, err
 		}
 	}

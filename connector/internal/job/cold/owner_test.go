@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
@@ -86,6 +87,64 @@ func TestCopyStaysACopyAfterItHasForgottenTheLocation(t *testing.T) {
 		remedytest.Nyala(copied.Cluster, "unsafe", "forget-cold", clustertest.ColdTo, "--yes")
 		copied.Apply(withRange("cold: " + setting))
 		original.wantKept(objects, 3*grace)
+	})
+}
+
+// The catalog of such a copy has no claim, so only the bucket can tell it where the original runs.
+func TestCopyFromBeforeTheFirstClaimLeavesTheOriginalAlone(t *testing.T) {
+	withRows(t, 1, func(w *world) { w.Config.Tables[0].Range.Cold = configs.Cold{} }, func(original *world) {
+		copied := original.copyElsewhere()
+		defer copied.StopAll()
+		original.startUntilReady()
+		original.Apply(withRange("cold: " + setting))
+		original.AwaitCold("events", oldDays)
+		objects := original.objects()
+
+		copied.Apply(withRange("cold: " + setting))
+		if p := copied.awaitProblem("this cluster's id"); p.Cause != "cold_copied" {
+			t.Errorf("got %+v", p)
+		}
+		copied.wantClaimRejected()
+		original.wantKept(objects, 3*grace)
+		original.AwaitHealthy("n1")
+		original.awaitGone(original.replaceOldestObjects())
+
+		// The roles may be the other way round, so the second one can still take over.
+		objects = original.objects()
+		original.Stop("n1")
+		remedytest.Nyala(copied.Cluster, "unsafe", "claim-cold", "--yes")
+		copied.AwaitCold("events", oldDays)
+		original.wantKept(objects, 3*grace)
+	})
+}
+
+func TestCopyIsNotAdvisedToRepairTheOriginalsObjects(t *testing.T) {
+	withColdRows(t, 1, func(original *world) {
+		copied := original.copyElsewhere()
+		defer copied.StopAll()
+		original.startUntilReady()
+		original.awaitGone(original.replaceOldestObjects())
+
+		if p := copied.awaitProblem("is missing"); !strings.Contains(p.Remedy, "the other cluster may have deleted it") {
+			t.Errorf("got the remedy %q", p.Remedy)
+		}
+	})
+}
+
+// The cluster that has moved needs the objects that its old nodes do not know.
+func TestDisputeGivesNoAdviceToDeleteObjects(t *testing.T) {
+	withColdRows(t, 1, func(abandoned *world) {
+		moved := abandoned.copyElsewhere()
+		defer moved.StopAll()
+		remedytest.Nyala(moved.Cluster, "unsafe", "claim-cold", "--yes")
+		moved.moveLostRow()
+
+		abandoned.startUntilReady()
+		abandoned.AwaitStatusText(false, "that no tablet explains")
+		notes := strings.Join(abandoned.Nodes["n1"].Cluster.Status(abandoned.T.Context()).Warnings, "\n")
+		if strings.Contains(notes, "delete them by hand") || !strings.Contains(notes, "the other cluster may need them") {
+			t.Errorf("got the notes %q", notes)
+		}
 	})
 }
 

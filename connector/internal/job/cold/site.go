@@ -67,13 +67,18 @@ func (s *Service) checkHome(view *catalog.Snapshot, known *catalog.ColdStore) er
 
 // isElsewhere reports whether no running node is at an address of the last claim.
 func (s *Service) isElsewhere(view *catalog.Snapshot, known *catalog.ColdStore) bool {
+	return s.runsApartFrom(view, known.Home)
+}
+
+// runsApartFrom reports whether a site is known, and no running node is at one of its addresses.
+func (s *Service) runsApartFrom(view *catalog.Snapshot, site *catalog.ColdSite) bool {
 	running := s.site(view)
 	for _, n := range view.Nodes {
 		if n.State == catalog.NodeDown && n.Name != s.Self.ID {
 			running.Addresses = slices.DeleteFunc(running.Addresses, func(address string) bool { return address == n.Peer })
 		}
 	}
-	return known.Home != nil && !known.Home.Overlaps(running)
+	return site != nil && !site.Overlaps(running)
 }
 
 // isHomeOutdated reports whether the next claim would have other addresses than the last.
@@ -85,6 +90,10 @@ func (s *Service) isHomeOutdated(view *catalog.Snapshot, known *catalog.ColdStor
 }
 
 func (s *Service) describeCopy(view *catalog.Snapshot, known *catalog.ColdStore) string {
+	if len(known.Tokens) == 0 {
+		return fmt.Sprintf("this cluster is a copy, or has been copied: it runs at %s, but the objects in %s belong to the cluster "+
+			"with this cluster's id at %s", s.site(view), known.To, known.Home)
+	}
 	return fmt.Sprintf("this cluster is a copy, or has moved: it runs at %s, but its objects in %s belong to the cluster at %s",
 		s.site(view), known.To, known.Home)
 }

@@ -28,8 +28,8 @@ const awakeLimit = 2 * time.Hour
 func (s *Service) checkStatus(b *status.Builder) {
 	for _, known := range b.View.ColdStoresInUse() {
 		s.checkSides(b, known)
-		checkLost(b, known)
-		checkGarbage(b, known)
+		s.checkLost(b, known)
+		s.checkGarbage(b, known)
 	}
 	for _, t := range b.View.Tables {
 		if t.Recalls() {
@@ -41,13 +41,13 @@ func (s *Service) checkStatus(b *status.Builder) {
 	checkAwake(b)
 }
 
-func checkLost(s *status.Builder, known *catalog.ColdStore) {
+func (s *Service) checkLost(b *status.Builder, known *catalog.ColdStore) {
 	for _, o := range known.Lost {
-		t, exists := s.View.Tablet(o.Tablet)
+		t, exists := b.View.Tablet(o.Tablet)
 		if !exists {
 			continue
 		}
-		table, _ := s.View.TableByID(t.Table)
+		table, _ := b.View.TableByID(t.Table)
 		f := status.Finding{
 			Cause: status.Cause{Kind: causeLost, Subject: table.Name}, Of: status.OfTable(table.Name), Severity: api.SeverityDown,
 			Text: fmt.Sprintf("table %s: the object %s %s, so the range %s cannot be read or written completely", table.Name, o.Location,
@@ -56,10 +56,14 @@ func checkLost(s *status.Builder, known *catalog.ColdStore) {
 				"if no backup has its rows, give them up with nyala unsafe drop-rowset " + o.Location,
 			Runbook: status.ColdRunbook + "#a-lost-object",
 		}
-		if o.Problem == objectArchived {
+		switch {
+		case s.isShared(b.View, known):
+			f.Remedy = "the other cluster may have deleted it, so write nothing there by hand until one of the two owns " + known.To
+			f.Runbook = sidesRunbook
+		case o.Problem == objectArchived:
 			f.Remedy = "remove the bucket's lifecycle rule, and copy the object back to a storage class that can be read"
 		}
-		s.Report(f)
+		b.Report(f)
 	}
 }
 

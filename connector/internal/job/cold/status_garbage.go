@@ -62,7 +62,7 @@ func describeDestination(known *catalog.ColdStore, now catalog.Micros) api.ColdD
 	return out
 }
 
-func checkGarbage(b *status.Builder, known *catalog.ColdStore) {
+func (s *Service) checkGarbage(b *status.Builder, known *catalog.ColdStore) {
 	described := describeDestination(known, b.Times.Timestamp)
 	if !b.View.Supports(catalog.FeatureColdAccounts) {
 		described = api.ColdDestination{To: known.To} // the garbage is not recorded yet
@@ -80,8 +80,12 @@ func checkGarbage(b *status.Builder, known *catalog.ColdStore) {
 	}
 
 	if known.Unknown.Count > 0 {
+		advice, runbook := deleteUnknown, unknownRunbook
+		if s.isShared(b.View, known) {
+			advice, runbook = "leave them alone, because the other cluster may need them", sidesRunbook
+		}
 		b.Warn("%s; they are never deleted, and keep purges from being complete: %s (%s)", describeUnknown(b.View, known.To, known.Unknown),
-			deleteUnknown, unknownRunbook)
+			advice, runbook)
 	}
 	if b.View.ColdUser(known) == nil && len(known.Tombstones) > 0 {
 		//nyala:noremedy it is about objects that belong to no table

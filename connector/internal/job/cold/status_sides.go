@@ -33,9 +33,15 @@ func (s *Service) checkSides(b *status.Builder, known *catalog.ColdStore) {
 	case known.Recovered:
 		b.Warn("the cluster was recovered, and deletes nothing in %s until the lost nodes have had a minute to object", known.To)
 	case known.Other != nil && between(known.Other.At, b.Times.Timestamp) < copyNotedFor:
-		b.Warn("this cluster is the original, and a copy of it at %s reads its objects in %s; the copy uploads and deletes nothing (%s)",
+		b.Warn("this cluster is the original, and a copy of it at %s also uses %s; the copy uploads and deletes nothing (%s)",
 			known.Other, known.To, sidesRunbook)
 	}
+}
+
+// isShared reports whether another cluster with this id may have the better right to a destination. What this
+// cluster knows about the objects there is then no reason to change them.
+func (s *Service) isShared(view *catalog.Snapshot, known *catalog.ColdStore) bool {
+	return known.Disputed || known.Recovered || s.isElsewhere(view, known)
 }
 
 // describeSide says which of the two clusters in a dispute this one is, as far as their addresses tell.
