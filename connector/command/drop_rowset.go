@@ -67,6 +67,7 @@ func (p *program) printRowSetLoss(d api.DroppedRowSet, lost string) {
 		plural(d.Rows, "row"), d.Table, d.Range, d.Bucket, d.Tablet)
 	fmt.Fprintf(p.stderr, "  first key  %s\n  last key   %s\n", d.FirstKey, d.LastKey)
 	fmt.Fprintln(p.stderr, "Other rows between these keys stay. The table can then no longer be read as of an earlier time.")
+	fmt.Fprintln(p.stderr, "Backups were not searched. One that has the object calls it objects/HASH, where HASH is the end of its name.")
 
 	if rows := d.Objects[0]; rows != lost {
 		fmt.Fprintf(p.stderr, "That is the file of keys. %s may still have the rows, but will be deleted too. Copy it first.\n", rows)
