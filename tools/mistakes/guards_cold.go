@@ -40,7 +40,7 @@ func coldGuards() []guard {
 		one("a copy at other addresses claims", jobs+"site.go", `known.Home.Overlaps(own)`, always,
 			"TestCopyAtOtherAddressesDeletesNothing", "want a purge that stops"),
 		one("a copy without a claim stops the original", jobs+"owner.go", `now.IsUnclaimed()`, never,
-			"TestCopyFromBeforeTheFirstClaimLeavesTheOriginalAlone", "cold_disputed"),
+			"TestCopyFromBeforeTheFirstClaimLeavesTheOriginalAlone", "got another cluster with this cluster.s id"),
 		one("a sign of life is ignored", jobs+"takeover.go", `answer.text == question`, never,
 			"TestCopyAtOtherAddressesDeletesNothing", "want a rejected claim"),
 		one("a new claim deletes at once", jobs+"owner.go", `left > 0`, never, "TestPurgeInACopiedClusterDeletesNothing",
