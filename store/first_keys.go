@@ -28,53 +28,63 @@ const deadRowsMax = 1 << 14
 // Add adds the keys of a tablet. All calls must have the same options, except for the time. It adds
 // nothing unless keys alone select the rows, and few of them.
 func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
-	s := &Scanner{}
-	table, err := t.holdAll(s, o.At)
+	scan := &Scanner{}
+	table, err := t.holdAll(scan, o.At)
 	if err != nil {
 		return err
 	}
-	defer releaseAll(s.disks)
-	where, err := s.bindKeys(table, &o)
-	if err != nil || s.keys.Keys != nil || !hasSmallLimit(table, &o, where) || o.After != 0 || o.Deleted || o.Dead || o.Markers {
+	defer releaseAll(scan.disks)
+
+	// Only a short scan of a key range has a useful bound. Any other condition on the rows could
+	// reject the keys that are counted here.
+	where, err := scan.bindKeys(table, &o)
+	if err != nil || scan.keys.Keys != nil || !hasSmallLimit(table, &o, where) || o.After != 0 || o.Deleted || o.Dead || o.Markers {
 		return err
 	}
 	if f.limit == 0 {
-		f.limit, f.descending, f.set = int(o.Limit), o.Descending, s.keys
+		f.limit = int(o.Limit)
+		f.descending = o.Descending
+		f.set = scan.keys
 	}
-	slices.SortFunc(s.disks, func(a, b *diskRowSet) int {
+
+	// The files come in the order of the scan. Once the first ones have filled the limit, the set
+	// is so narrow that later files can be skipped without a read.
+	slices.SortFunc(scan.disks, func(a, b *diskRowSet) int {
 		if f.descending {
 			return bytes.Compare(b.summary.Greatest, a.summary.Greatest)
 		}
 		return bytes.Compare(a.summary.Least, b.summary.Least)
 	})
-	for _, d := range s.disks {
-		if s.seesNothingOf(d) || !f.set.Overlaps(d.summary.Least, d.summary.Greatest) {
+	for _, disk := range scan.disks {
+		if scan.seesNothingOf(disk) || !f.set.Overlaps(disk.summary.Least, disk.summary.Greatest) {
 			continue
 		}
-		if err := f.addFile(d, s.at); err != nil {
+		if err := f.addFile(disk, scan.at); err != nil {
 			return err
 		}
 	}
+
 	// The files have narrowed the set, so few of the unsorted rows are offered.
-	for _, m := range s.mems { // one that was just flushed is left out
-		if len(m.batches) == 0 {
+	for _, mem := range scan.mems { // one that was just flushed is left out
+		if len(mem.batches) == 0 {
 			continue
 		}
-		t.needKeys(m.of)
-		m.of.eachInRange(&f.set, m.endAt(s.at), f.descending, func(row uint32, key []byte) bool {
-			return !m.of.alive(row, s.at) || f.offer(key)
+		t.needKeys(mem.of)
+		mem.of.eachInRange(&f.set, mem.endAt(scan.at), f.descending, func(row uint32, key []byte) bool {
+			return !mem.of.alive(row, scan.at) || f.offer(key)
 		})
 	}
 	return nil
 }
 
-func (f *FirstKeys) addFile(d *diskRowSet, at Timestamp) error {
-	dead, rows := d.deadAt(at), 0
+func (f *FirstKeys) addFile(disk *diskRowSet, at Timestamp) error {
+	dead := disk.deadAt(at)
+	rows := 0
 	skip := func(row uint32) bool {
 		rows++
 		return rows < deadRowsMax && dead.has(row)
 	}
-	return d.EachKey(f.set.From, f.set.To, f.descending, skip, func(key []byte) bool { return rows < deadRowsMax && f.offer(key) })
+	return disk.EachKey(f.set.From, f.set.To, f.descending, skip, func(key []byte) bool { return rows < deadRowsMax && f.offer(key) })
 }
 
 // offer adds a key, and reports whether it is among the first.
@@ -88,7 +98,8 @@ func (f *FirstKeys) offer(key []byte) bool {
 	if found || i == f.limit {
 		return found
 	}
-	f.keys, f.spare = slices.Insert(f.keys, i, append(f.spare[:0], key...)), nil
+	f.keys = slices.Insert(f.keys, i, append(f.spare[:0], key...))
+	f.spare = nil
 	if len(f.keys) > f.limit {
 		f.keys, f.spare = f.keys[:f.limit], f.keys[f.limit]
 	}

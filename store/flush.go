@@ -80,19 +80,24 @@ func (m *Manager) fileWritten(suffix string) {
 // so all replicas write the same bytes: rows that are invisible to all readers as of the Freeze are
 // dropped, and later deletions are ignored.
 func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
-	w, err := t.manager.takeWorker(ctx)
+	encoder, err := t.manager.takeWorker(ctx)
 	if err != nil {
 		return err
 	}
-	defer t.manager.returnWorker(w)
+	defer t.manager.returnWorker(encoder)
 	begin := time.Now()
+
+	// A replica that expected to copy the files may not have stored the keys, which the sort needs.
 	t.needKeys(f.memRowSet)
-	rows, rowOf := w.gather(f.schema, f)
+	rows, rowOf := encoder.gather(f.schema, f)
 	if len(rows.Refs) == 0 {
 		f.encoded = &encoded{rowOf: rowOf}
 		return nil
 	}
-	writer, err := w.writerFor(f.schema, t.manager.fileWritten)
+
+	// The files keep temporary names until the Commit is executed. Their format comes from the
+	// Freeze, because this node's setting may differ from the leader's.
+	writer, err := encoder.writerFor(f.schema, t.manager.fileWritten)
 	if err != nil {
 		return err
 	}
@@ -104,13 +109,17 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	if err := written.Sync(); err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}
+
+	// The writer cannot notice that a spilled value was unreadable. So this check must follow the
+	// write, and precede any use of the files.
 	if err := f.spill.Load().err(); err != nil {
 		return err
 	}
 	t.manager.reached(FilesSynced)
-	a := addedOf(f.freeze, written)
-	f.encoded = &encoded{added: []added{a}, rowOf: rowOf}
-	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", a.fileBytes(),
+
+	rowSet := addedOf(f.freeze, written)
+	f.encoded = &encoded{added: []added{rowSet}, rowOf: rowOf}
+	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", rowSet.fileBytes(),
 		"took", time.Since(begin))
 	return nil
 }
@@ -121,29 +130,37 @@ func addedOf(id uint64, w *rowset.Written) added {
 
 // gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping
 // from MemRowSet rows to file rows.
-func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint32) {
+func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint32) {
+	// A large flush has its own buffers, so that the worker does not keep their memory.
 	buffers := &w.sorting
 	if f.rows > w.keptRows {
 		buffers = &sortBuffers{order: new(batch.Sorter).Sort(f.keys, nil)}
 	} else {
 		buffers.order = buffers.sorter.Sort(f.keys, buffers.order)
 	}
+
+	// The first pass is in arrival order, where the batch of each row is known without a search. It
+	// leaves the index of that batch in rowOf, or noRow for a row that the file omits.
 	rows := &rowset.Rows{}
-	rowOf := make([]uint32, 0, f.rows) // until a row's turn, it has the index of its batch, or noRow
+	rowOf := make([]uint32, 0, f.rows)
 	kept := 0
 	for i := range f.batches {
-		b := &f.batches[i]
-		rows.Batches = append(rows.Batches, withoutDeletes(s, b.rows))
-		rows.Births = append(rows.Births, []int64{b.insertTime})
-		rows.Keys = append(rows.Keys, part(f.keys, int(b.first), b.rows.Rows))
-		for row := b.first; row < b.end(); row++ {
-			if f.isInvisible(row, b.insertTime) {
+		source := &f.batches[i]
+		rows.Batches = append(rows.Batches, withoutDeletes(table, source.rows))
+		rows.Births = append(rows.Births, []int64{source.insertTime})
+		rows.Keys = append(rows.Keys, part(f.keys, int(source.first), source.rows.Rows))
+		for row := source.first; row < source.end(); row++ {
+			if f.isInvisible(row, source.insertTime) {
 				rowOf = append(rowOf, noRow)
 			} else {
-				rowOf, kept = append(rowOf, uint32(i)), kept+1
+				rowOf = append(rowOf, uint32(i))
+				kept++
 			}
 		}
 	}
+
+	// The second pass is in key order, and replaces each of those indexes with the row's position
+	// in the file.
 	rows.Refs = slices.Grow(buffers.refs[:0], kept)
 	for _, row := range buffers.order {
 		if at := rowOf[row]; at != noRow {
@@ -157,8 +174,9 @@ func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint
 
 // isInvisible reports whether no reader can see a row as of the Freeze, so that its file leaves it out.
 func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
-	d := f.deletions.at(row)
-	return d != 0 && (d == insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp
+	deleted := f.deletions.at(row)
+	return deleted != 0 &&
+		((deleted == insertTime && !f.markers.rows.has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp
 }
 
 // part returns a view of the n keys starting at base.

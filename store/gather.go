@@ -18,45 +18,50 @@ const slackBytes = 64
 func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *batch.Batch {
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
-	for i, c := range columns {
-		nulls, sparse, byCell := false, false, false
+	for i, column := range columns {
+		// The loops for each layout need the column in memory in every batch, and only the one for
+		// bytes can read a sparse column. Any other case is copied cell by cell.
+		var hasNulls, isSparse, byCell bool
 		for k, b := range batches {
-			in[k] = b.Find(i, c.ID)
+			in[k] = b.Find(i, column.ID)
 			if in[k] == nil || in[k].Sparse.IsSpilled() {
 				byCell = true
 				continue
 			}
-			nulls, sparse = nulls || in[k].Nulls > 0, sparse || in[k].Sparse != nil
+			hasNulls = hasNulls || in[k].Nulls > 0
+			isSparse = isSparse || in[k].Sparse != nil
 		}
-		o := &out.Columns[i]
-		if byCell || sparse && c.Type.Layout() != schema.Bytes {
-			*o = gatherCells(c, in, refs)
+		to := &out.Columns[i]
+		if byCell || (isSparse && column.Type.Layout() != schema.Bytes) {
+			*to = gatherCells(column, in, refs)
 			continue
 		}
-		*o = batch.Column{ID: c.ID, Type: c.Type, Rows: len(refs)}
-		if nulls {
-			gatherNulls(o, in, refs)
+
+		// The nulls come before the values, because gatherBytes skips the rows that are null.
+		*to = batch.Column{ID: column.ID, Type: column.Type, Rows: len(refs)}
+		if hasNulls {
+			gatherNulls(to, in, refs)
 		}
-		switch c.Type.Layout() {
+		switch column.Type.Layout() {
 		case schema.Bytes:
-			gatherBytes(o, in, refs)
+			gatherBytes(to, in, refs)
 		case schema.Bits:
-			o.Values = make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+slackBytes)
-			for k, r := range refs {
-				if in[r.Batch].Bit(int(r.Row)) {
-					o.Values[k>>3] |= 1 << (k & 7)
+			to.Values = make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+slackBytes)
+			for k, ref := range refs {
+				if in[ref.Batch].Bit(int(ref.Row)) {
+					to.Values[k>>3] |= 1 << (k & 7)
 				}
 			}
 		case schema.Fixed1:
-			o.Values = gatherFixed[int8](in, refs)
+			to.Values = gatherFixed[int8](in, refs)
 		case schema.Fixed2:
-			o.Values = gatherFixed[int16](in, refs)
+			to.Values = gatherFixed[int16](in, refs)
 		case schema.Fixed4:
-			o.Values = gatherFixed[int32](in, refs)
+			to.Values = gatherFixed[int32](in, refs)
 		case schema.Fixed8:
-			o.Values = gatherFixed[int64](in, refs)
+			to.Values = gatherFixed[int64](in, refs)
 		default:
-			o.Values = gatherFixed[[16]byte](in, refs)
+			to.Values = gatherFixed[[16]byte](in, refs)
 		}
 	}
 	return out
@@ -77,7 +82,8 @@ func viewForGather(b *batch.Batch, columns []schema.Column) *batch.Batch {
 // gatheredBytes returns the size of a row in the result of gather.
 func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
 	for i := range b.Columns {
-		c, at := &b.Columns[i], row
+		c := &b.Columns[i]
+		at := row
 		offsets := c.Stored().Offsets
 		if offsets == nil {
 			n += int64(c.Type.Width())
@@ -88,7 +94,8 @@ func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
 			continue
 		}
 		if c.Sparse != nil {
-			at, n = c.Sparse.Index(row), n+int64(len(c.Sparse.Prefix))
+			at = c.Sparse.Index(row)
+			n += int64(len(c.Sparse.Prefix))
 		}
 		n += int64(offsets[at+1] - offsets[at])
 	}
@@ -123,51 +130,57 @@ func gatherFixed[T int8 | int16 | int32 | int64 | [16]byte](in []*batch.Column, 
 	return batch.BytesOf(out)
 }
 
-func gatherNulls(o *batch.Column, in []*batch.Column, refs []batch.Ref) {
+func gatherNulls(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
 	valid := make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+slackBytes)
-	for k, r := range refs {
-		if in[r.Batch].IsNull(int(r.Row)) {
-			o.Nulls++
+	for k, ref := range refs {
+		if in[ref.Batch].IsNull(int(ref.Row)) {
+			to.Nulls++
 		} else {
 			valid[k>>3] |= 1 << (k & 7)
 		}
 	}
-	if o.Nulls > 0 {
-		o.Valid = valid
+	if to.Nulls > 0 {
+		to.Valid = valid
 	}
 }
 
 // gatherBytes finds all values before it copies any, so that their cache misses overlap.
-func gatherBytes(o *batch.Column, in []*batch.Column, refs []batch.Ref) {
+func gatherBytes(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
 	type text struct {
 		offsets        []int32
 		values, prefix []byte
 	}
 	views := make([]text, len(in))
-	for k, c := range in {
-		views[k] = (text{offsets: c.Stored().Offsets, values: c.Stored().Values})
-		if c.Sparse != nil {
-			views[k].prefix = c.Sparse.Prefix
+	for k, column := range in {
+		views[k] = text{offsets: column.Stored().Offsets, values: column.Stored().Values}
+		if column.Sparse != nil {
+			views[k].prefix = column.Sparse.Prefix
 		}
 	}
-	o.Offsets = make([]int32, len(refs)+1)
-	starts, total := make([]int32, len(refs)), int32(0)
-	for k, r := range refs {
-		if !o.IsNull(k) {
-			if s := in[r.Batch].Sparse; s != nil {
-				r.Row = s.Index(r.Row)
+
+	// This pass reads only offsets. It also yields the total size, so the values need one
+	// allocation.
+	to.Offsets = make([]int32, len(refs)+1)
+	starts := make([]int32, len(refs))
+	total := int32(0)
+	for k, ref := range refs {
+		if !to.IsNull(k) {
+			if sparse := in[ref.Batch].Sparse; sparse != nil {
+				ref.Row = sparse.Index(ref.Row)
 			}
-			v := &views[r.Batch]
-			starts[k] = v.offsets[r.Row]
-			total += int32(len(v.prefix)) + v.offsets[r.Row+1] - v.offsets[r.Row]
+			view := &views[ref.Batch]
+			starts[k] = view.offsets[ref.Row]
+			total += int32(len(view.prefix)) + view.offsets[ref.Row+1] - view.offsets[ref.Row]
 		}
-		o.Offsets[k+1] = total
+		to.Offsets[k+1] = total
 	}
+
+	// A sparse column stores the common prefix of its values only once, so each copy gets it back.
 	out := slices.Grow([]byte(nil), int(total)+slackBytes)
-	for k, r := range refs {
-		if v, n := &views[r.Batch], int(o.Offsets[k+1]-o.Offsets[k]); n > 0 {
-			out = append(append(out, v.prefix...), v.values[starts[k]:][:n-len(v.prefix)]...)
+	for k, ref := range refs {
+		if view, n := &views[ref.Batch], int(to.Offsets[k+1]-to.Offsets[k]); n > 0 {
+			out = append(append(out, view.prefix...), view.values[starts[k]:][:n-len(view.prefix)]...)
 		}
 	}
-	o.Values = out
+	to.Values = out
 }

@@ -72,12 +72,13 @@ func (t *Tablet) applyDrop(e Entry, h batch.Header, body []byte, r Result) Resul
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		others := slices.DeleteFunc(slices.Clone(s.givenUp), func(g givenUpRowSet) bool { return g.id == id })
-		s.givenUp = append(others, givenUpRowSet{id, e.Index})
+		s.givenUp = append(others, givenUpRowSet{id: id, dropped: e.Index})
 		s.setSearched()
 		s.horizon = r.Timestamp
 		s.writes++
 	}
-	s.last, s.applied, s.term = r.Timestamp, e.Index, e.Term
+	s.last = r.Timestamp
+	s.applied, s.term = e.Index, e.Term
 	return r
 }
 
@@ -173,7 +174,7 @@ func (t *Tablet) ColdRowSetOf(location string) *ColdRowSet {
 			continue
 		}
 		if files := d.coldFiles(d.cold.directory); files[0].Location == location || files[1].Location == location {
-			return &ColdRowSet{files, int64(d.rows) - d.deadRows(), d.summary.Least, d.summary.Greatest}
+			return &ColdRowSet{Files: files, LiveRows: int64(d.rows) - d.deadRows(), Least: d.summary.Least, Greatest: d.summary.Greatest}
 		}
 	}
 	return nil

@@ -63,7 +63,8 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 	if s.closed > s.durable.Index {
 		last = s.closed // entries from reads must not keep a closed tablet awake
 	}
-	isDue, isWanted := t.idle.due(last, t.quietFor(s), now), t.savesSoon.Swap(false)
+	isDue := t.idle.due(last, t.quietFor(s), now)
+	isWanted := t.savesSoon.Swap(false)
 	if (!isDue && !isWanted) || !t.manager.options.Merges() {
 		return nil
 	}
@@ -88,15 +89,19 @@ func (t *Tablet) hasExpiredDeletions(s *state) bool {
 // never see, such as a new leader's no-op. It does nothing if there are rows in memory or a flush
 // is in progress.
 func (t *Tablet) saveIdle() (saved bool, err error) {
+	// The log is queried without a lock, so its answer holds only if no entry is applied meanwhile.
 	t.mu.RLock()
 	last, term := t.mu.applied, t.mu.term
 	t.mu.RUnlock()
 	applied := last
 	if passed := t.manager.options.Passed; passed != nil {
-		if i, of := passed(t.spec.ID, applied); i > applied {
-			last, term = i, of
+		if index, itsTerm := passed(t.spec.ID, applied); index > applied {
+			last, term = index, itsTerm
 		}
 	}
+
+	// disk keeps a Restore or a Commit from writing another manifest until this one is in memory.
+	// turn is held only to copy the state, so that Apply does not wait for the sync.
 	t.lockDisk()
 	defer t.unlockDisk()
 	t.lockTurn()
@@ -105,18 +110,25 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 		t.unlockTurn()
 		return false, nil
 	}
-	m := t.manifestOf(&s, s.last)
+	next := t.manifestOf(&s, s.last)
 	t.unlockTurn()
-	m.durable.Index, m.durable.Term, m.committed = last, term, s.committed
-	m.deletionFiles = s.saved.deletionFiles
-	if err := t.manifest.add(m.withRowSets(s.disks)); err != nil {
+
+	next.durable.Index, next.durable.Term = last, term
+	next.committed = s.committed
+	next.deletionFiles = s.saved.deletionFiles
+	if err := t.manifest.add(next.withRowSets(s.disks)); err != nil {
 		return false, err
 	}
+
+	// The new durable index lets the log be truncated, so it is published only after the sync.
+	// Writes that arrived during the sync still need a flush, and a Freeze has reset the count
+	// itself.
 	t.lockTurn()
 	defer t.unlockTurn()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.durable, t.mu.saved = m.durable, &m
+	t.mu.durable = next.durable
+	t.mu.saved = &next
 	if t.mu.lastFreeze == s.lastFreeze {
 		t.mu.writes -= s.writes
 	}

@@ -58,37 +58,52 @@ type Pin struct {
 
 // Pin pins the tablet's durable state. The caller must call Release once.
 func (t *Tablet) Pin() (*Pin, error) {
+	// The files get their user while the state still lists them. After the unlock, a compaction
+	// could replace them, and a sweep could delete them.
 	t.mu.RLock()
 	s := t.mu.state
-	p := &Pin{source: &t.source, names: slices.Sorted(maps.Keys(s.files))}
-	t.files.use(p.names...)
+	pin := &Pin{source: &t.source, names: slices.Sorted(maps.Keys(s.files))}
+	t.files.use(pin.names...)
 	t.files.addPins(1)
 	t.mu.RUnlock()
 	if err := cmp.Or(s.failed, t.checkNotGivingUp(&s)); err != nil {
-		p.Release()
+		pin.Release()
 		return nil, err
 	}
-	for _, name := range p.names {
-		p.Files = append(p.Files, s.files[name].object())
-		p.Bytes += s.files[name].size
+
+	// The local files come first, because Open finds them by their position in names.
+	for _, name := range pin.names {
+		pin.Files = append(pin.Files, s.files[name].object())
+		pin.Bytes += s.files[name].size
 	}
-	for _, d := range s.disks { // a backup must not depend on cold storage
-		if d.isCold() {
-			files := d.coldFiles(d.cold.directory)
-			p.cold, p.Files = append(p.cold, files[:]...), append(p.Files, files[0].Object, files[1].Object)
-			p.Bytes, p.ColdBytes = p.Bytes+d.fileBytes(), p.ColdBytes+d.fileBytes()
+	for _, disk := range s.disks { // a backup must not depend on cold storage
+		if disk.isCold() {
+			files := disk.coldFiles(disk.cold.directory)
+			pin.cold = append(pin.cold, files[:]...)
+			pin.Files = append(pin.Files, files[0].Object, files[1].Object)
+			pin.Bytes += disk.fileBytes()
+			pin.ColdBytes += disk.fileBytes()
 		}
 	}
+
+	// The list of rowsets is encoded as of its last deletion, and not as of the last entry. Its
+	// hash therefore stays the same while the rows do. Deletions after the durable state do not
+	// count.
 	saved := s.saved
 	rest := manifest{ledger: &offsets.Ledger{}, deletionFiles: saved.deletionFiles}
-	for _, d := range s.disks {
-		p.Rows += int64(d.rows) - d.deletedBy(saved.timestamp)
-		d.recent.each(uint32(d.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
+	for _, disk := range s.disks {
+		pin.Rows += int64(disk.rows) - disk.deletedBy(saved.timestamp)
+		disk.recent.each(uint32(disk.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
 	}
-	head, rowsets := saved.appendTo(nil), rest.withRowSets(s.disks).appendTo(nil)
-	p.Head, p.RowSets, p.Last, p.Closed, p.Ledger = objectOf(head), objectOf(rowsets), saved.timestamp, saved.closed, saved.ledger
-	p.parts = map[string][]byte{p.Head.Hash: head, p.RowSets.Hash: rowsets}
-	return p, nil
+
+	head := saved.appendTo(nil)
+	rowsets := rest.withRowSets(s.disks).appendTo(nil)
+	pin.Head, pin.RowSets = objectOf(head), objectOf(rowsets)
+	pin.Last = saved.timestamp
+	pin.Closed = saved.closed
+	pin.Ledger = saved.ledger
+	pin.parts = map[string][]byte{pin.Head.Hash: head, pin.RowSets.Hash: rowsets}
+	return pin, nil
 }
 
 // Open reads one of the pinned objects.

@@ -37,7 +37,8 @@ type ImportOptions struct {
 // Import writes a tablet that is not open. It writes the manifest last, and never replaces one, so a
 // repeated call resumes, and cannot undo what the tablet has applied since.
 func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
-	dir, fsys := m.dirOf(o.ID), m.options.FS
+	dir := m.dirOf(o.ID)
+	fsys := m.options.FS
 	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName)}
 	if _, err := fsys.Stat(f.name); err == nil {
 		o.Copied(o.Image.Bytes)
@@ -76,6 +77,8 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 		return nil, fmt.Errorf("store: objects %s and %s are from different manifests: %w", o.Image.Head.Hash, o.Image.RowSets.Hash,
 			rowset.ErrCorrupt)
 	}
+
+	// The ledger is rebuilt, because its sources may get new names. It has only the given fences.
 	ledger := &offsets.Ledger{}
 	for s, next := range m.ledger.All() {
 		ledger.Advance(offsets.Segment{Source: o.Rename(s), Start: next, Range: offsets.Range{First: next, Next: next}})
@@ -86,7 +89,12 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 	for _, f := range o.Fences {
 		ledger.RaiseFloor(f)
 	}
-	m.tablet, m.rowsets, m.ledger, m.wakes = uint64(o.ID), rest.rowsets, ledger, 0
+
+	m.tablet = uint64(o.ID)
+	m.rowsets = rest.rowsets
+	m.ledger = ledger
+	m.wakes = 0
+
 	// Rowsets are named after log indexes, and Commits up to m.committed count as executed.
 	m.durable, err = o.Seed(max(m.durable.Index, m.committed))
 	return m, err
@@ -121,7 +129,7 @@ func (o *ImportOptions) placeCold(ctx context.Context, m *manifest) error {
 			r.cold = nil
 			continue
 		}
-		r.cold = &coldCopy{o.ColdDirectory, r.cold.stub}
+		r.cold = &coldCopy{directory: o.ColdDirectory, stub: r.cold.stub}
 		for _, f := range r.coldFiles(o.ColdDirectory) {
 			if o.PutCold != nil {
 				if err := o.PutCold(ctx, f); err != nil {

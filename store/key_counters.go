@@ -94,31 +94,41 @@ func (c *keyCounters) visit(b *batch.Batch, skip []bool, pagesMax int) bool {
 // noCounters stands for a page that does not exist. It is never written.
 var noCounters counterPage
 
+// visitCounters is visit for the values of one type. groups is nil, or has the group of each value.
 func visitCounters[T int32 | int64](c *keyCounters, groups []int32, values []T, skip []bool, pagesMax int) bool {
-	var recent [128]struct { // a lookup in the map would cost several times as much as the rest
+	// A lookup in the map would cost several times as much as the rest, so recent pages are cached.
+	var recent [128]struct {
 		counterRange
 		bits *counterPage
 	}
-	for i, v := range values {
-		at := counterRange{page: int64(v) >> counterPageLog}
+	for i, value := range values {
+		at := counterRange{page: int64(value) >> counterPageLog}
 		if groups != nil {
 			at.group = int64(groups[i])
 		}
-		r := &recent[uint64(at.page+at.group*5)%uint64(len(recent))]
-		if r.bits == nil || r.counterRange != at {
-			r.counterRange, r.bits = at, c.pages[at]
+
+		// Only add creates a missing page. It fails if that would need too many, because the values
+		// are then too sparse for a counter.
+		cached := &recent[uint64(at.page+at.group*5)%uint64(len(recent))]
+		if cached.bits == nil || cached.counterRange != at {
+			cached.counterRange = at
+			cached.bits = c.pages[at]
 			switch {
-			case r.bits != nil:
+			case cached.bits != nil:
 			case skip != nil:
-				r.bits = &noCounters
+				cached.bits = &noCounters
 			case len(c.pages) >= pagesMax:
 				return false
 			default:
-				r.bits = new(counterPage)
-				c.pages[at] = r.bits
+				cached.bits = new(counterPage)
+				c.pages[at] = cached.bits
 			}
 		}
-		word, bit := &r.bits[uint64(v)/64%uint64(len(r.bits))], uint64(1)<<(uint64(v)%64)
+
+		// A value that repeats does not prove that its key repeats, but only the index can tell. So
+		// add fails, and exclude leaves the row to a lookup.
+		word := &cached.bits[uint64(value)/64%uint64(len(cached.bits))]
+		bit := uint64(1) << (uint64(value) % 64)
 		switch {
 		case skip != nil:
 			skip[i] = skip[i] || *word&bit == 0

@@ -97,7 +97,8 @@ func (x *keyIndex) prefetch(hashes []uint64, i int) {
 //
 //go:noinline
 func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
-	slots, shift := x.slots, x.shift&63
+	slots := x.slots
+	shift := x.shift & 63
 	for _, h := range hashes {
 		at := h >> shift
 		sum += slots[at] + slots[(at+4)&uint64(len(slots)-1)]

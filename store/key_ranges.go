@@ -104,7 +104,9 @@ func (p *keyParts) full(width uint64) bool {
 type usedParts [1 << partsLog]byte
 
 func takeParts[T int32 | int64](k *keyRange, used *usedParts, values []T) {
-	lo, width, shift := uint64(k.lo), uint64(k.hi)-uint64(k.lo), k.parts.shift%64
+	lo := uint64(k.lo)
+	width := uint64(k.hi) - uint64(k.lo)
+	shift := k.parts.shift % 64
 	for _, v := range values {
 		if at := uint64(int64(v)) - lo; at <= width { // skip rows that were dropped from the file
 			used[at>>shift] = 1
@@ -168,7 +170,8 @@ func widened[T int32 | int64](lo, hi int64, values []T) (int64, int64) {
 // join extends r to cover o.
 func (r keyRanges) join(o keyRanges) {
 	for i := range r {
-		r[i].lo, r[i].hi, r[i].parts = min(r[i].lo, o[i].lo), max(r[i].hi, o[i].hi), keyParts{}
+		r[i].lo, r[i].hi = min(r[i].lo, o[i].lo), max(r[i].hi, o[i].hi)
+		r[i].parts = keyParts{}
 	}
 }
 

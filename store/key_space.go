@@ -27,35 +27,41 @@ type extent struct {
 }
 
 func newKeySpace(disks []*diskRowSet) *keySpace {
-	s := &keySpace{}
+	space := &keySpace{}
 	if len(disks) == 0 {
-		return s
+		return space
 	}
+
+	// Only the order of the keys matters, so each bound is replaced with its rank among all bounds.
+	// Axis 0 then has integers, like the others.
 	var bounds [][]byte
-	for _, d := range disks {
-		bounds = append(bounds, d.summary.Least, d.summary.Greatest)
+	for _, disk := range disks {
+		bounds = append(bounds, disk.summary.Least, disk.summary.Greatest)
 	}
 	slices.SortFunc(bounds, bytes.Compare)
 	rank := func(key []byte) []int64 {
 		i, _ := slices.BinarySearchFunc(bounds, key, bytes.Compare)
 		return []int64{int64(i)}
 	}
-	for _, d := range disks {
-		e := &extent{diskRowSet: d, lo: rank(d.summary.Least), hi: rank(d.summary.Greatest)}
-		for _, r := range d.ranges {
-			e.lo, e.hi = append(e.lo, r.lo), append(e.hi, r.hi)
+	for _, disk := range disks {
+		box := &extent{diskRowSet: disk, lo: rank(disk.summary.Least), hi: rank(disk.summary.Greatest)}
+		for _, column := range disk.ranges {
+			box.lo, box.hi = append(box.lo, column.lo), append(box.hi, column.hi)
 		}
-		s.extents = append(s.extents, e)
+		space.extents = append(space.extents, box)
 	}
+
+	// The best axis is the one on which the fewest rowsets overlap. stacks sweeps along it, and
+	// needs the extents in the order in which they begin there.
 	lowest := math.MaxInt
-	for axis := range s.extents[0].lo {
-		if height, _ := highestPoint(s.extents, axis); height < lowest {
-			lowest, s.axis = height, axis
+	for axis := range space.extents[0].lo {
+		if height, _ := highestPoint(space.extents, axis); height < lowest {
+			lowest, space.axis = height, axis
 		}
 	}
-	slices.SortStableFunc(s.extents, func(a, b *extent) int { return cmp.Compare(a.lo[s.axis], b.lo[s.axis]) })
-	s.measure()
-	return s
+	slices.SortStableFunc(space.extents, func(a, b *extent) int { return cmp.Compare(a.lo[space.axis], b.lo[space.axis]) })
+	space.measure()
+	return space
 }
 
 // peaks yields, in order, each point of an axis at which the number of extents has a local maximum,
@@ -101,7 +107,8 @@ func (s *keySpace) measure() {
 		end, _ = slices.BinarySearch(points, max(e.lo[0], e.hi[0])+1)
 		return first, end
 	}
-	steps, below := make([]float64, len(points)+1), make([]float64, len(points)+1)
+	steps := make([]float64, len(points)+1)
+	below := make([]float64, len(points)+1)
 	for _, e := range s.extents {
 		first, end := covered(e)
 		share := float64(e.fileBytes()) / float64(end-first)

@@ -62,14 +62,15 @@ func floorSearchOf(table *schema.Schema, o *ScanOptions) *floorSearch {
 	return nil
 }
 
-func (q *floorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.below || q.nulls && f.Nulls }
+func (q *floorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.below || (q.nulls && f.Nulls) }
 
 // candidates returns the blocks of d that may have a match, and whether they are few.
 func (q *floorSearch) candidates(d *diskRowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
 	n := 0
 	for i, f := range blocks {
 		if q.mayMatch(f) {
-			rows, n = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.rows))), n+1
+			rows = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.rows)))
+			n++
 		}
 	}
 	return rows, n <= floorsCachedMax
@@ -80,7 +81,8 @@ func (s *Scanner) searchFloors(d *diskRowSet) (rows rowset.Spans, few bool, err 
 	if s.trying {
 		return nil, false, rowset.ErrNotCached
 	}
-	q, cached := s.search, d.floors.Get()
+	q := s.search
+	cached := d.floors.Get()
 	f := cached
 	if f == nil || f.column != q.column.ID || f.kind != q.column.Type.Kind || f.at > s.at {
 		if f, err = floorsOfPages(d, &q.column); err != nil {
@@ -113,7 +115,7 @@ func floorsOfPages(d *diskRowSet, column *schema.Column) (*liveFloors, error) {
 // raiseFloors reads the candidate blocks, which o selects. It includes the rows that were inserted after
 // the time of the scan, because later scans see them.
 func (s *Scanner) raiseFloors(d *diskRowSet, old *liveFloors, o rowset.ScanOptions) (*liveFloors, error) {
-	next := &liveFloors{old.column, old.kind, s.at, slices.Clone(old.blocks)}
+	next := &liveFloors{column: old.column, kind: old.kind, at: s.at, blocks: slices.Clone(old.blocks)}
 	for i, f := range next.blocks {
 		if s.search.mayMatch(f) {
 			next.blocks[i] = rowset.Floor{Least: math.MaxInt64}

@@ -54,7 +54,8 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 // the newest version of a key, and if that is dead, so are all older ones. A DiskRowSet may hold
 // several adjacent versions of a key. A key that has a row in the active MemRowSet may be left out.
 func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
-	x, s := &t.scratch, &t.mu.state
+	x := &t.scratch
+	s := &t.mu.state
 	if x.ranges == nil {
 		x.ranges = newKeyRanges(s.schema)
 	}
@@ -65,7 +66,8 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 		return nil
 	}
 	n := b.Rows
-	x.older, x.found = slices.Grow(x.older, n)[:n], slices.Grow(x.found[:0], n)[:n]
+	x.older = slices.Grow(x.older, n)[:n]
+	x.found = slices.Grow(x.found[:0], n)[:n]
 	clear(x.older)
 	clear(x.found)
 	for k := len(s.frozen) - 1; k >= 0; k-- {
@@ -99,7 +101,8 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 			continue
 		}
 		if row1 := f.find(h, keys.At(i)); row1 != 0 {
-			x.older[i], x.found[i] = storedRow{frozen: f, row: row1 - 1}, true
+			x.older[i] = storedRow{frozen: f, row: row1 - 1}
+			x.found[i] = true
 		}
 	}
 }
@@ -123,46 +126,55 @@ func (x *scratch) prefetchDeletions(first int) {
 // findOnDisk looks up the keys that no MemRowSet contains, from the newest DiskRowSet to the
 // oldest.
 func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
-	x := &t.scratch
-	var cold []coldLookup
+	scratch := &t.scratch
+	var uncached []coldLookup
 	searchActive := t.mu.mem.indexed() // otherwise all keys are new to it
-	for _, d := range t.mu.newestFirst {
-		x.wanted = x.wanted[:0]
-		if d.hasLiveRows() && d.ranges.overlap(x.ranges) {
-			for _, i := range x.within(d, keys) {
-				if !x.found[i] {
-					x.wanted = append(x.wanted, i)
+	for _, disk := range t.mu.newestFirst {
+		// The bounds and ranges of a file are in memory, and exclude most keys before any is
+		// probed.
+		scratch.wanted = scratch.wanted[:0]
+		if disk.hasLiveRows() && disk.ranges.overlap(scratch.ranges) {
+			for _, i := range scratch.within(disk, keys) {
+				if !scratch.found[i] {
+					scratch.wanted = append(scratch.wanted, i)
 				}
 			}
-			x.wanted = d.ranges.filter(b, x.ranges, x.wanted)
+			scratch.wanted = disk.ranges.filter(b, scratch.ranges, scratch.wanted)
 		}
-		if searchActive && len(x.wanted) > 0 {
+
+		// A key of the active MemRowSet has no live row in a file. That search waits for the first
+		// file with a candidate, so that an entry of new keys does not pay for it here.
+		if searchActive && len(scratch.wanted) > 0 {
 			searchActive = false
-			x.findActive(t.mu.mem, keys)
-			x.wanted = slices.DeleteFunc(x.wanted, func(i uint32) bool { return x.found[i] })
+			scratch.findActive(t.mu.mem, keys)
+			scratch.wanted = slices.DeleteFunc(scratch.wanted, func(i uint32) bool { return scratch.found[i] })
 		}
-		if assert.Invariants && !d.isCold() { // tests count the requests
-			t.checkSkipped(d, keys)
+		if assert.Invariants && !disk.isCold() { // tests count the requests
+			t.checkSkipped(disk, keys)
 		}
-		if len(x.wanted) == 0 {
+		if len(scratch.wanted) == 0 {
 			continue
 		}
-		x.hash(keys)
+
+		// A lookup that would wait for the disk is put off. Its key may still be found in a later
+		// file, and the remaining ones can then wait together.
+		scratch.hash(keys)
 		var left []uint32
-		if x.hits, left, err = d.FindInMemory(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
+		if scratch.hits, left, err = disk.FindInMemory(keys, scratch.hashes, scratch.wanted, scratch.hits[:0]); err != nil {
 			return err
 		}
 		if len(left) > 0 {
-			cold = append(cold, coldLookup{disk: d, keys: left})
+			uncached = append(uncached, coldLookup{disk: disk, keys: left})
 		}
-		if err := x.takeLive(d, x.hits); err != nil {
+		if err := scratch.takeLive(disk, scratch.hits); err != nil {
 			return err
 		}
 	}
-	if cold == nil {
+
+	if uncached == nil {
 		return nil
 	}
-	return x.findCold(cold, keys)
+	return scratch.findCold(uncached, keys)
 }
 
 // findActive marks the keys of the active MemRowSet as found. Their rows in files are dead, and a popular
@@ -199,7 +211,8 @@ func (x *scratch) takeLive(d *diskRowSet, hits []rowset.Hit) error {
 	dead := d.deadAt(endOfTime)
 	for _, h := range hits {
 		if row, ok := dead.liveAmong(h.Row, h.Count); ok {
-			x.older[h.Key], x.found[h.Key] = storedRow{disk: d, row: row}, true
+			x.older[h.Key] = storedRow{disk: d, row: row}
+			x.found[h.Key] = true
 		}
 	}
 	return dead.err

@@ -61,7 +61,7 @@ func (t *Tablet) setFault(err error) {
 	t.mu.fault = err
 }
 
-// step does one unit of work. more reports whether there may be another.
+// step does the most urgent unit of work. more reports whether there may be another.
 func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	s := t.stateNow()
 	if s.failed != nil {
@@ -75,11 +75,16 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	}
 	defer t.sweep()
 	t.wasLeader.Store(t.leads())
+
+	// Repairs come first, because a waiting command may need the damaged file.
 	if len(s.damagedFiles) > 0 {
 		if t.repairOne(ctx) {
 			return true, nil
 		}
 	}
+
+	// What the log has ordered is executed before anything new is proposed, and in log order. A
+	// command that fails is retried, unless it can never get its files.
 	if len(s.waiting) > 0 {
 		err := t.executeCommit(ctx, s.waiting[0], s.generation)
 		if err != nil {
@@ -87,13 +92,16 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		}
 		return true, err
 	}
+
 	t.expireCompacted()
 	t.expirePrepared()
+
+	// Frozen MemRowSets hold memory and keep the log long, so their flushes precede any new Freeze.
 	for _, f := range s.frozen {
 		if f.encoded == nil && t.encodes(f) {
 			return true, t.encode(ctx, f)
 		}
-		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() {
+		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() { // flushes are committed in the order of their Freezes
 			t.manager.reached(CommitProposing)
 			commit := t.commitOf(f)
 			if err := f.spill.Load().err(); err != nil { // the checksums are wrong
@@ -102,27 +110,40 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 			return false, t.proposeOwn(ctx, commit.entry())
 		}
 	}
+
+	// A purge, a conversion and the drop of a lost rowset need a flush even if no row has arrived.
 	if (s.purgeHorizon() != 0 || t.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
 	if entry := t.nextDropStep(&s); entry != nil {
 		return false, t.proposeOwn(ctx, entry)
 	}
+
 	now := time.Now()
 	if err := t.maintainIdle(ctx, &s, now); err != nil {
 		return false, err
 	}
+	return false, t.freezeIfDue(ctx, &s, now)
+}
+
+// freezeIfDue proposes a Freeze if the MemRowSet is full or old, or if the node needs its memory.
+func (t *Tablet) freezeIfDue(ctx context.Context, s *state, now time.Time) error {
+	// The age starts over for each MemRowSet, and stays zero while it has no writes.
 	if s.writes == 0 || s.lastFreeze != t.age.freeze || t.age.since.IsZero() {
-		t.age.since, t.age.freeze = now, s.lastFreeze
+		t.age.since = now
+		t.age.freeze = s.lastFreeze
 	}
 	if s.writes == 0 {
-		return false, nil
+		return nil
 	}
+
+	// Only the leader flushes by size or age, but any replica may force a flush (relievePressure).
+	// Neither starts one while another is in progress.
 	forced := t.force.Swap(0) == s.lastFreeze+1 // an older request would flush a nearly empty successor
-	if len(s.frozen) > 0 || !forced && !(t.leads() && t.full(&s, now.Sub(t.age.since))) {
-		return false, nil
+	if len(s.frozen) > 0 || (!forced && !(t.leads() && t.full(s, now.Sub(t.age.since)))) {
+		return nil
 	}
-	return false, t.proposeOwn(ctx, t.freezeEntry(&s))
+	return t.proposeOwn(ctx, t.freezeEntry(s))
 }
 
 // needsConversion reports whether a flush should give the tablet a manifest of data format 8.
@@ -187,7 +208,8 @@ func (t *Tablet) proposeOwn(ctx context.Context, entry []byte) error {
 	t.proposalCancel.Store(&cancel)
 	defer t.proposalCancel.Store(nil)
 	t.mu.RLock()
-	generation, waiting := t.mu.generation, len(t.mu.waiting)
+	generation := t.mu.generation
+	waiting := len(t.mu.waiting)
 	t.mu.RUnlock()
 	if waiting > 0 {
 		return nil

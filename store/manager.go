@@ -104,6 +104,8 @@ func (o *ManagerOptions) fill() error {
 	if o.FileBytes < 0 {
 		return fmt.Errorf("store: options must not be negative: got FileBytes %d", o.FileBytes)
 	}
+
+	// The order matters, because the later sizes default to shares of the earlier ones.
 	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
 	o.FileBytes = cmp.Or(o.FileBytes, min(64<<20, max(o.MemoryBytes/2, 1<<20)))
 	o.KeysBytes = cmp.Or(o.KeysBytes, o.MemoryBytes/8*3)
@@ -111,6 +113,8 @@ func (o *ManagerOptions) fill() error {
 	o.FlushAge = cmp.Or(o.FlushAge, 2*time.Minute)
 	// Fewer workers lower the write latency, but cost up to 9 % of throughput.
 	o.Workers = cmp.Or(o.Workers, max(1, runtime.GOMAXPROCS(0)/2))
+
+	// These callbacks get defaults, so that their callers need not check for nil.
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -203,21 +207,26 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("store: %w", err)
 	}
+
 	slots := compactionSlots(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MemoryBytes)
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
 		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
 		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
 	m.largeRowSlots = make(chan struct{}, max(1, o.MemoryBytes/largeRowSlotBytes))
 	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
-	m.mu.directories, m.mu.keepUntil = map[ID]*directory{}, map[string]time.Time{}
+	m.mu.directories = map[ID]*directory{}
+	m.mu.keepUntil = map[string]time.Time{}
 	for range o.Workers {
 		m.workers <- newWorker(&m.options)
 	}
 	m.pool.limit = o.MemoryBytes / poolShare
-	m.mu.tablets, m.mu.spares = map[ID]*Tablet{}, map[ID]string{}
+	m.mu.tablets = map[ID]*Tablet{}
+	m.mu.spares = map[ID]string{}
 	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.cache.Shared(), Memory: o.MemoryBytes,
 		Lend: m.budget.Lend})
 	m.waiting, m.stopWaiting = context.WithCancel(context.Background())
+
+	// The goroutine starts last, because it uses the fields without waiting for them.
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
 	go m.run(ctx, newScrubber(m))
@@ -283,13 +292,20 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	return t, err
 }
 
+// loadLocked builds a tablet from its manifest, or creates it. first is as in OpenAbove. The caller
+// holds the disk lock of files.
 func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet, error) {
-	dir, fsys := m.dirOf(spec.ID), m.options.FS
-	f, from, err := openManifest(fsys, dir)
+	dir := m.dirOf(spec.ID)
+	fsys := m.options.FS
+
+	// A missing manifest means a new tablet only if the log is complete. Otherwise the tablet would
+	// start without the rows of the truncated entries.
+	records, from, err := openManifest(fsys, dir)
 	switch {
 	case err == nil:
-		f.reached, f.changes = m.reached, m.options.Changes
-		if err := f.stabilize(from, first); err != nil {
+		records.reached = m.reached
+		records.changes = m.options.Changes
+		if err := records.stabilize(from, first); err != nil {
 			return nil, err
 		}
 	case isMissing(err) && first > 1:
@@ -300,27 +316,31 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 			return nil, fmt.Errorf("store: %w", err)
 		}
 		from = emptyManifest(spec)
-		f = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes, newDir: true}
+		records = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes, newDir: true}
 		if !spec.Bulk {
-			if err := f.add(from); err != nil {
+			if err := records.add(from); err != nil {
 				return nil, err
 			}
 		}
 	default:
 		return nil, damaged(err)
 	}
+
 	if err := checkManifest(from, spec.ID, first); err != nil {
-		return nil, damaged(errors.Join(fmt.Errorf("%s at 0: %w", f.name, err), f.close()))
+		return nil, damaged(errors.Join(fmt.Errorf("%s at 0: %w", records.name, err), records.close()))
 	}
-	t, err := newTablet(m, spec, files, f, from)
+	t, err := newTablet(m, spec, files, records, from)
 	if err != nil {
-		return nil, damaged(errors.Join(err, f.close()))
+		return nil, damaged(errors.Join(err, records.close()))
 	}
+
+	// The sweep deletes what the manifest does not list, so it must follow all checks. If the
+	// manifest is wrong, Repair may need those files.
 	if err := t.sweepOpened(); err != nil {
 		t.stopWaiting()
 		t.discardPreparedLocked(nil)
 		releaseAll(t.mu.disks)
-		return nil, errors.Join(err, f.close())
+		return nil, errors.Join(err, records.close())
 	}
 	m.budget.add(t.mu.usage())
 	return t, nil
@@ -369,34 +389,48 @@ func (m *Manager) CloseTablet(id ID) error {
 
 // close stops the tablet's goroutine, and releases its files and memory. Open scans remain valid.
 func (t *Tablet) close() error {
+	// The goroutine and a compaction take disk and turn, so they must end before these are locked.
 	t.cancel()
 	t.stopWaiting()
 	<-t.done
 	t.compaction <- struct{}{} // a running one is cancelled
 	defer func() { <-t.compaction }()
+
 	t.lockDisk()
 	defer t.unlockDisk()
 	defer t.files.close()
 	t.discardCompactedLocked()
 	t.discardPreparedLocked(nil)
+
+	// A reader that comes later finds no rowsets, and fails. One that has started holds its own
+	// references.
 	t.lockTurn()
 	defer t.unlockTurn()
 	t.mu.Lock()
 	s := t.mu.state
-	t.mu.state.disks, t.mu.state.frozen, t.mu.state.batches = nil, nil, nil
+	t.mu.state.disks = nil
+	t.mu.state.frozen = nil
+	t.mu.state.batches = nil
 	t.mu.state.mem = newMemRowSet(s.schema, 0, nil)
-	t.mu.state.newestFirst, t.mu.state.anyCold, t.mu.state.files, t.mu.state.resident = nil, nil, nil, 0
+	t.mu.state.newestFirst = nil
+	t.mu.state.anyCold = nil
+	t.mu.state.files = nil
+	t.mu.state.resident = 0
 	t.mu.state.searched = nil
 	t.mu.state.progress = progress{since: math.MaxInt64} // nothing is known about any time
 	t.mu.state.failed = fmt.Errorf("store: tablet %d is closed", t.spec.ID)
 	t.notifyLocked()
 	t.mu.Unlock()
+
+	// The directory outlives the tablet. It remembers the damaged files, which the next open
+	// verifies, and that unfinished work may have left files to sweep.
 	if s.failed != nil {
 		t.files.suspect(s.damagedFiles)
 	}
 	if len(s.frozen)+len(s.waiting) > 0 {
 		t.files.dirty.Store(true)
 	}
+
 	releaseAll(s.disks)
 	s.spillFiles().release()
 	t.manager.budget.add(usage{}.minus(s.usage()))
@@ -499,20 +533,24 @@ func (m *Manager) run(ctx context.Context, s *scrubber) {
 // progress as workers. Followers may do this too, because the memory is local to their node.
 func (m *Manager) relievePressure() {
 	var largest *Tablet
-	var most int64
+	var largestSize int64
 	var after uint64
 	busy := 0
 	for _, t := range m.openTablets() {
 		t.mu.RLock()
-		size, frozen, writes, fault := t.mu.mem.bytes.Load(), len(t.mu.frozen), t.mu.writes, t.mu.fault
+		size := t.mu.mem.bytes.Load()
+		frozen := len(t.mu.frozen)
+		writes := t.mu.writes
+		fault := t.mu.fault
 		lastFreeze := t.mu.lastFreeze
 		t.mu.RUnlock()
 		switch {
 		case fault != nil: // its goroutine is backing off, and cannot flush now
 		case frozen > 0:
 			busy++
-		case writes > 0 && (size > most || size == most && size > 0 && t.spec.ID < largest.spec.ID):
-			largest, most, after = t, size, lastFreeze
+		case writes > 0 && (size > largestSize || (size == largestSize && size > 0 && t.spec.ID < largest.spec.ID)):
+			largest, largestSize = t, size
+			after = lastFreeze
 		}
 	}
 	if largest == nil || busy >= m.options.Workers {
@@ -547,7 +585,8 @@ func (t *Tablet) awaitDurable(ctx context.Context, index uint64) error {
 func (t *Tablet) awaitState(ctx context.Context, reached func(*state) bool) error {
 	for {
 		t.mu.RLock()
-		s, changed := t.mu.state, t.mu.changed
+		s := t.mu.state
+		changed := t.mu.changed
 		t.mu.RUnlock()
 		if s.failed != nil {
 			return s.failed

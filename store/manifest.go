@@ -134,6 +134,9 @@ func (m *manifest) appendTo(b []byte) []byte {
 // appendHead encodes the part of m that precedes its rowsets.
 func (m *manifest) appendHead(b []byte) []byte {
 	le := binary.LittleEndian
+
+	// The version is the lowest one that can express m, so that an older release can read the
+	// manifest of a tablet that uses no newer feature.
 	version := byte(manifestVersion)
 	switch {
 	case m.deletionFiles:
@@ -149,6 +152,7 @@ func (m *manifest) appendHead(b []byte) []byte {
 	case m.changed != nil:
 		version = manifestVersionSchema
 	}
+
 	exempts := byte(min(len(m.purge.exempt), 1))
 	var deletes, cold byte
 	if m.hasCold() {
@@ -158,6 +162,9 @@ func (m *manifest) appendHead(b []byte) []byte {
 		deletes = 1
 	}
 	b = append(b, version, exempts, deletes, cold)
+
+	// Each version has the fields of all earlier ones. Those with a flag do not depend on the
+	// version.
 	b = le.AppendUint64(b, m.tablet)
 	b = le.AppendUint32(b, m.schema)
 	if version != manifestVersion {
@@ -187,6 +194,7 @@ func (m *manifest) appendHead(b []byte) []byte {
 	if deletes != 0 {
 		b = m.deletes.appendTo(b)
 	}
+
 	b = le.AppendUint64(b, m.durable.Index)
 	b = le.AppendUint64(b, m.durable.Term)
 	b = le.AppendUint64(b, uint64(m.timestamp))
@@ -221,49 +229,62 @@ func parseManifest(b []byte) (*manifest, error) {
 // head decodes the output of appendHead.
 func (r *reader) head() (*manifest, error) {
 	head := r.take(4)
-	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionFiles) {
+	version := head[0]
+	hasExempt := head[1] != 0
+	hasDeletes := head[2] != 0
+	if r.err == nil && (version < manifestVersion || version > manifestVersionFiles) {
 		why := vfs.ErrNewerFormat // the record's checksum is valid
-		if head[0] < manifestVersion {
+		if version < manifestVersion {
 			why = batch.ErrCorrupt
 		}
-		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionFiles, why)
+		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", version, manifestVersionFiles, why)
 	}
-	m := &manifest{tablet: r.u64(), schema: r.u32(), deletionFiles: head[0] >= manifestVersionFiles}
-	if head[0] != manifestVersion {
-		r.schema(m, head[0] >= manifestVersionIdle)
+
+	// The reader remembers its first error, so one check after the last field suffices.
+	m := &manifest{tablet: r.u64(), schema: r.u32(), deletionFiles: version >= manifestVersionFiles}
+	if version != manifestVersion {
+		r.schema(m, version >= manifestVersionIdle)
 	}
-	if head[0] >= manifestVersionIdle {
+	if version >= manifestVersionIdle {
 		m.freeze = r.u64()
 	}
-	if head[0] >= manifestVersionSleep {
-		m.closed, m.wakes = r.u64(), r.u32()
+	if version >= manifestVersionSleep {
+		m.closed = r.u64()
+		m.wakes = r.u32()
 	}
-	if head[0] >= manifestVersionPurge {
+	if version >= manifestVersionPurge {
 		m.purge.at = int64(r.u64())
 	}
-	if head[1] != 0 {
+	if hasExempt {
 		m.purge.exempt = r.fingerprints()
 	}
-	if head[0] >= manifestVersionReads {
+	if version >= manifestVersionReads {
 		m.reserved = reserve.Span{Term: r.u64(), Until: int64(r.u64())}
 	}
-	if head[2] != 0 {
+	if hasDeletes {
 		m.deletes = r.deleteRecord()
 	}
+
+	// A version without the index of the newest Freeze is written only if that is the durable
+	// index.
 	m.durable.Index, m.durable.Term = r.u64(), r.u64()
-	if head[0] < manifestVersionIdle {
+	if version < manifestVersionIdle {
 		m.freeze = m.durable.Index
 	}
 	if r.err == nil && m.freeze > m.durable.Index {
 		r.err = fmt.Errorf("newest Freeze at %d, want at most the durable index %d", m.freeze, m.durable.Index)
 	}
-	m.timestamp, m.horizon, m.committed = int64(r.u64()), int64(r.u64()), r.u64()
+
+	m.timestamp = int64(r.u64())
+	m.horizon = int64(r.u64())
+	m.committed = r.u64()
 	m.durable.MembersIndex = r.u64()
 	m.durable.Members = slices.Clone(r.bytes())
 	ledger := r.bytes()
 	if r.err != nil {
 		return nil, r.end("manifest")
 	}
+
 	var err error
 	if m.ledger, err = offsets.ParseLedger(ledger); err != nil {
 		return nil, fmt.Errorf("store: manifest: %w: %w", err, batch.ErrCorrupt)
@@ -273,7 +294,7 @@ func (r *reader) head() (*manifest, error) {
 
 func (r *reader) schema(m *manifest, optional bool) {
 	text := r.bytes()
-	if r.err != nil || optional && len(text) == 0 {
+	if r.err != nil || (optional && len(text) == 0) {
 		return
 	}
 	if m.changed, r.err = schema.ParseSchema(text); r.err == nil && m.changed.Version != m.schema {
@@ -307,55 +328,58 @@ func DumpManifest(b []byte) string {
 
 // String formats the manifest with one item per line. Deletions are only counted.
 func (m *manifest) String() string {
-	var s strings.Builder
-	fmt.Fprintf(&s, "tablet %d schema %d\n", m.tablet, m.schema)
+	var out strings.Builder
+	fmt.Fprintf(&out, "tablet %d schema %d\n", m.tablet, m.schema)
 	if m.changed != nil {
-		for _, c := range m.changed.Columns {
-			if c.Since > 0 {
-				fmt.Fprintf(&s, "column %d %s %s since schema %d\n", c.ID, c.Name, c.Type, c.Since)
+		for _, column := range m.changed.Columns {
+			if column.Since > 0 {
+				fmt.Fprintf(&out, "column %d %s %s since schema %d\n", column.ID, column.Name, column.Type, column.Since)
 			}
 		}
 	}
-	fmt.Fprintf(&s, "durable %d term %d timestamp %d horizon %d committed %d members %d (%d bytes)\n",
+	fmt.Fprintf(&out, "durable %d term %d timestamp %d horizon %d committed %d members %d (%d bytes)\n",
 		m.durable.Index, m.durable.Term, m.timestamp, m.horizon, m.committed, m.durable.MembersIndex, len(m.durable.Members))
+
 	if m.freeze != m.durable.Index {
-		fmt.Fprintf(&s, "idle since freeze %d\n", m.freeze)
+		fmt.Fprintf(&out, "idle since freeze %d\n", m.freeze)
 	}
 	if m.openness != (openness{}) {
-		fmt.Fprintf(&s, "closed at %d, woken %d times\n", m.closed, m.wakes)
+		fmt.Fprintf(&out, "closed at %d, woken %d times\n", m.closed, m.wakes)
 	}
 	if m.reserved.Until != 0 {
-		fmt.Fprintf(&s, "reserved until %d in term %d\n", m.reserved.Until, m.reserved.Term)
+		fmt.Fprintf(&out, "reserved until %d in term %d\n", m.reserved.Until, m.reserved.Term)
 	}
 	if m.purge.at != 0 {
-		fmt.Fprintf(&s, "purge %d\n", m.purge.at)
+		fmt.Fprintf(&out, "purge %d\n", m.purge.at)
 	}
 	if len(m.purge.exempt) > 0 {
-		fmt.Fprintf(&s, "%d rowsets exempt from the purge\n", len(m.purge.exempt))
+		fmt.Fprintf(&out, "%d rowsets exempt from the purge\n", len(m.purge.exempt))
 	}
-	if d := m.deletes; d != (deleteRecord{}) {
-		fmt.Fprintf(&s, "last delete %d, without a trace %d, without a marker %d, truncation %d, of an unseen row %d\n",
-			d.last, d.traceless, d.unmarked, d.truncated, d.unseen)
+	if deletes := m.deletes; deletes != (deleteRecord{}) {
+		fmt.Fprintf(&out, "last delete %d, without a trace %d, without a marker %d, truncation %d, of an unseen row %d\n",
+			deletes.last, deletes.traceless, deletes.unmarked, deletes.truncated, deletes.unseen)
 	}
+
 	for source, next := range m.ledger.All() {
-		fmt.Fprintf(&s, "ledger %s %d\n", source, next)
-		for _, r := range m.ledger.Rejections(source, offsets.Range{Next: next}) {
-			fmt.Fprintf(&s, "rejected %s %d column %d\n", source, r.Offset, r.Column)
+		fmt.Fprintf(&out, "ledger %s %d\n", source, next)
+		for _, rejection := range m.ledger.Rejections(source, offsets.Range{Next: next}) {
+			fmt.Fprintf(&out, "rejected %s %d column %d\n", source, rejection.Offset, rejection.Column)
 		}
 	}
-	for _, f := range m.ledger.Floors() {
-		fmt.Fprintf(&s, "fence %s settings version %d\n", f.Connector, f.Version)
+	for _, floor := range m.ledger.Floors() {
+		fmt.Fprintf(&out, "fence %s settings version %d\n", floor.Connector, floor.Version)
 	}
+
 	for _, r := range m.rowsets {
-		fmt.Fprintf(&s, "rowset %s rows %d dead %d parquet %d %s keys %d %s\n",
+		fmt.Fprintf(&out, "rowset %s rows %d dead %d parquet %d %s keys %d %s\n",
 			rowSetName(r.id), r.rows, countOf(r.runs)+r.recent.count.Load(), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
 		if r.isCold() {
-			fmt.Fprintf(&s, "  cold in %s, stub %d %s\n", r.cold.directory, r.cold.stub.size, r.cold.stub.hash)
+			fmt.Fprintf(&out, "  cold in %s, stub %d %s\n", r.cold.directory, r.cold.stub.size, r.cold.stub.hash)
 		}
 		for _, run := range r.runs {
-			fmt.Fprintf(&s, "  %d deletions from %d to %d in %s, %d bytes at %d\n",
+			fmt.Fprintf(&out, "  %d deletions from %d to %d in %s, %d bytes at %d\n",
 				run.count, run.earliest, run.latest, run.in.name(), run.size, run.off)
 		}
 	}
-	return s.String()
+	return out.String()
 }

@@ -49,7 +49,10 @@ func (m *manifest) base() manifestBase {
 func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
 	le := binary.LittleEndian
 	b = m.appendHead(append(b, manifestVersionChanges, 0, 0, 0))
-	kept := 0 // rowsets keep their order, and new ones come last
+
+	// Rowsets keep their order, and new ones come last. So one pass over the old ids finds those
+	// that are gone, and leaves kept at the first new rowset.
+	kept := 0
 	var gone []uint64
 	for _, id := range before.rowsets {
 		if kept < len(m.rowsets) && m.rowsets[kept].id == id {
@@ -59,23 +62,28 @@ func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
 		}
 	}
 	var fresh []added
-	for _, d := range m.rowsets[kept:] {
-		fresh = append(fresh, d.added)
+	for _, listed := range m.rowsets[kept:] {
+		fresh = append(fresh, listed.added)
 	}
 	b = appendReplaced(b, gone, fresh)
-	at, n := len(b), uint32(0)
+
+	// Only the rowsets with new details are listed, so their number is filled in afterwards. The id
+	// of any other one is appended too, but b does not advance over it.
+	countAt := len(b)
+	count := uint32(0)
 	b = le.AppendUint32(b, 0)
 	for i := range m.rowsets {
-		r, known := &m.rowsets[i], &before
+		rowSet := &m.rowsets[i]
+		known := &before
 		if i >= kept {
 			known = nil
 		}
-		if more, changed := m.appendDetails(le.AppendUint64(b, r.id), r, known); changed {
+		if more, changed := m.appendDetails(le.AppendUint64(b, rowSet.id), rowSet, known); changed {
 			b = more
-			n++
+			count++
 		}
 	}
-	le.PutUint32(b[at:], n)
+	le.PutUint32(b[countAt:], count)
 	return b
 }
 
@@ -88,12 +96,16 @@ func (m *manifest) next(body []byte) (*manifest, error) {
 	if m == nil {
 		return nil, fmt.Errorf("store: manifest: got a delta without a preceding manifest: %w", batch.ErrCorrupt)
 	}
+
 	r := &reader{b: body}
 	r.take(4)
 	out, err := r.head()
 	if err != nil {
 		return nil, err
 	}
+
+	// The removals and additions come first, because the details may refer to a new rowset. They
+	// are in manifest order, so the search for each id continues from the previous one.
 	out.rowsets = r.changedRowSets(m.rowsets)
 	for i, n := 0, r.count(12); n > 0 && r.err == nil; n-- {
 		id := r.u64()
@@ -106,9 +118,12 @@ func (m *manifest) next(body []byte) (*manifest, error) {
 		}
 		r.details(out, &out.rowsets[i])
 	}
-	for _, s := range out.rowsets {
-		if r.err == nil && (s.summary != nil) != out.deletionFiles {
-			r.err = fmt.Errorf("rowset %d lacks the details of this version", s.id)
+
+	// Every rowset must have a summary if the deletions are in files, and none may have one
+	// otherwise.
+	for _, rowSet := range out.rowsets {
+		if r.err == nil && (rowSet.summary != nil) != out.deletionFiles {
+			r.err = fmt.Errorf("rowset %d lacks the details of this version", rowSet.id)
 		}
 	}
 	return out, r.end("manifest")

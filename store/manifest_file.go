@@ -69,7 +69,7 @@ func manifestRecord(magic string, seq uint64, body []byte) []byte {
 
 // parseManifestRecord returns the record at the start of b. body is nil if there is no valid one.
 func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
-	if len(b) < manifestHeader || string(b[:8]) != manifestMagic && string(b[:8]) != installedMagic {
+	if len(b) < manifestHeader || (string(b[:8]) != manifestMagic && string(b[:8]) != installedMagic) {
 		return 0, nil, 0
 	}
 	n := int(binary.LittleEndian.Uint32(b[16:]))
@@ -105,7 +105,9 @@ func readManifests(b []byte) (last lastManifest, err error) {
 			last.bodies = last.bodies[:0]
 		}
 		last.bodies = append(last.bodies, found)
-		last.seq, last.at, last.end, last.installed = s, last.end, last.end+n, string(b[last.end:][:8]) == installedMagic
+		last.seq = s
+		last.installed = string(b[last.end:][:8]) == installedMagic
+		last.at, last.end = last.end, last.end+n
 	}
 	last.torn = last.end < len(b)
 	for at := last.end + 8&^7; at < len(b); at += 8 {
@@ -200,22 +202,28 @@ func (f *manifestFile) stabilize(m *manifest, first uint64) error {
 
 // add durably writes m as the newest manifest.
 func (f *manifestFile) add(m *manifest) error {
-	full := min(f.full, int64(m.rowSetsBytes())) // compactions shrink it
-	long := f.size > max(manifestGrowth, manifestTimes*full)
+	// See manifestFile for when the file is replaced. A conversion to deletion files also needs
+	// that, because a delta cannot add summaries to the rowsets that exist.
+	fullBytes := min(f.full, int64(m.rowSetsBytes())) // compactions shrink it
+	isLong := f.size > max(manifestGrowth, manifestTimes*fullBytes)
 	converts := m.deletionFiles != f.before.deletionFiles && len(f.before.rowsets) > 0
-	rewrite := f.file == nil || long || converts || m.closed != 0
+	rewrite := f.file == nil || isLong || converts || m.closed != 0
+
 	var body []byte
-	all := rewrite || !f.changes()
-	if all {
+	isFull := rewrite || !f.changes()
+	if isFull {
 		body = m.appendTo(nil)
 	} else {
 		body = m.appendChanges(nil, f.before)
 	}
 	record := manifestRecord(manifestMagic, f.seq+1, body)
-	before := m.base()
+	base := m.base()
 	if rewrite {
-		return f.replace(record, before)
+		return f.replace(record, base)
 	}
+
+	// After a failure, the end of the file is unknown. Closing it makes the next record replace the
+	// file.
 	f.reached(ManifestAppending)
 	_, err := f.file.WriteAt(record, f.size)
 	if err == nil {
@@ -225,10 +233,12 @@ func (f *manifestFile) add(m *manifest) error {
 	if err != nil {
 		return fmt.Errorf("store: manifest %s at %d: %w", f.name, f.size, errors.Join(err, f.close()))
 	}
+
+	// Only a synced record may be the base of the next delta.
 	f.size += int64(len(record))
 	f.seq++
-	f.before = before
-	if all {
+	f.before = base
+	if isFull {
 		f.full = int64(len(record))
 	}
 	f.reached(ManifestSynced)
@@ -246,7 +256,7 @@ func (f *manifestFile) install(m *manifest, body []byte) error {
 // dropOldRecords rewrites the file with only m, its newest manifest. Earlier records have the least and
 // greatest keys of replaced rowsets, which a purge must remove.
 func (f *manifestFile) dropOldRecords(m *manifest) error {
-	if !m.deletionFiles || f.installed || f.file != nil && f.size == f.full {
+	if !m.deletionFiles || f.installed || (f.file != nil && f.size == f.full) {
 		return nil
 	}
 	return f.replace(manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil)), m.base())
@@ -265,7 +275,9 @@ func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	if err != nil {
 		return fmt.Errorf("store: manifest %s: %w", f.name, err)
 	}
-	f.size, f.full, f.before, f.installed = int64(len(record)), int64(len(record)), before, false
+	f.size, f.full = int64(len(record)), int64(len(record))
+	f.before = before
+	f.installed = false
 	f.seq++
 	if f.file, err = f.fs.OpenFile(f.name); err != nil {
 		f.file = nil // the record is durable; the next one replaces the file again

@@ -80,7 +80,7 @@ func (r *reader) cold(m *manifest) {
 		if string(directory) != last {
 			last = string(directory)
 		}
-		m.rowsets[i].cold = &coldCopy{last, r.file()}
+		m.rowsets[i].cold = &coldCopy{directory: last, stub: r.file()}
 	}
 	if r.err == nil && (!m.deletionFiles || !m.hasCold()) {
 		r.err = errors.New("the flag for cold rowsets is set, but there are none, or the version is too old")
@@ -108,7 +108,8 @@ func (m *manifest) appendDetails(b []byte, s *manifestRowSet, before *manifestBa
 	if !m.deletionFiles {
 		return m.appendDeletions(b, s, before)
 	}
-	le, kept := binary.LittleEndian, 0
+	le := binary.LittleEndian
+	kept := 0
 	if before == nil {
 		b = appendSummary(b, s.summary)
 	}
@@ -144,12 +145,15 @@ func (m *manifest) appendDeletions(b []byte, s *manifestRowSet, before *manifest
 	if before != nil {
 		since = before.timestamp
 	}
-	at, n, last := len(b), uint32(0), -1
+	at := len(b)
+	n := uint32(0)
+	last := -1
 	b = append(b, 0, 0, 0, 0)
 	s.recent.between(0, s.rows, since, m.timestamp, func(row uint32, deleted Timestamp) {
 		b = binary.AppendUvarint(b, uint64(int(row)-last))
 		b = binary.AppendUvarint(b, uint64(m.timestamp-deleted))
-		n, last = n+1, int(row)
+		n++
+		last = int(row)
 	})
 	binary.LittleEndian.PutUint32(b[at:], n)
 	return b, n > 0
@@ -181,7 +185,9 @@ func (r *reader) details(m *manifest, s *manifestRowSet) {
 func (r *reader) summary() *rowset.Summary {
 	s := &rowset.Summary{Least: slices.Clone(r.bytes()), Greatest: slices.Clone(r.bytes())}
 	s.FirstInsert, s.LastInsert = int64(r.u64()), int64(r.u64())
-	s.SchemaVersion, s.RowBytes, s.Checksum = r.u32(), int64(r.u64()), r.u32()
+	s.SchemaVersion = r.u32()
+	s.RowBytes = int64(r.u64())
+	s.Checksum = r.u32()
 	for range r.count(rangeBytes) {
 		s.Ranges = append(s.Ranges, rowset.ColumnRange{ID: schema.ColumnID(r.u32()), Least: int64(r.u64()), Greatest: int64(r.u64())})
 	}
@@ -192,7 +198,9 @@ func (r *reader) run() (run deletionRun) {
 	run.in.id, run.in.size = r.u64(), int64(r.u64())
 	copy(run.in.hash[:], r.take(len(run.in.hash)))
 	run.off, run.size = int64(r.u64()), int64(r.u64())
-	run.chunks, run.crc, run.count = r.u32(), r.u32(), r.u32()
+	run.chunks = r.u32()
+	run.crc = r.u32()
+	run.count = r.u32()
 	run.earliest, run.latest = int64(r.u64()), int64(r.u64())
 	inside := run.off >= 0 && run.off <= run.in.size && run.size <= run.in.size-run.off
 	if r.err == nil && (!inside || run.size <= run.indexBytes()) {

@@ -61,39 +61,48 @@ func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error)
 //
 // It considers only the rowsets that exist when it starts. Otherwise it would never finish under
 // continuous writes.
-func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err error) {
+func (m *Manager) CompactAll(ctx context.Context, id ID) (change FileChange, err error) {
 	t := m.Tablet(id)
 	if t == nil {
-		return c, fmt.Errorf("store: tablet %d is not open", id)
+		return change, fmt.Errorf("store: tablet %d is not open", id)
 	}
 	if !m.options.Merges() {
-		return c, errors.New("store: a node of the cluster runs a release that does not support compaction: upgrade it first")
+		return change, errors.New("store: a node of the cluster runs a release that does not support compaction: upgrade it first")
 	}
+
+	// A tablet with nothing to rewrite is left alone, without even the entries of a flush.
 	s := t.stateNow()
-	c.Before = filesOf(s.disks)
-	c.After = c.Before
-	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil &&
+	change.Before = filesOf(s.disks)
+	change.After = change.Before
+	if s.onDisk() && len(s.disks) < 2 && change.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil &&
 		pickOlder(s.disks, s.schema.LastBloomChange()) == nil && t.pickOtherFormat(s.disks) == nil {
-		return c, nil
+		return change, nil
 	}
+
+	// The flush comes first, so that its file is eligible too. Rowsets are recorded by the log
+	// index that created them, because all outputs of a Compact share it.
 	if err := m.Flush(ctx, id); err != nil {
-		return c, err
+		return change, err
 	}
 	eligible := map[uint64]bool{}
-	for _, d := range t.diskRowSets() {
-		eligible[d.id&indexMask] = true
+	for _, disk := range t.diskRowSets() {
+		eligible[disk.id&indexMask] = true
 	}
+
+	// The outputs of each round become eligible, because they may still be small. The files of
+	// later flushes do not.
 	pace := newCompactPacer(t)
-	w := compactor{step: func() { pace.step(ctx) }}
+	writer := compactor{step: func() { pace.step(ctx) }}
 	for {
-		fresh, err := t.compactNext(ctx, eligible, &w)
-		c.After = filesOf(t.diskRowSets())
+		fresh, err := t.compactNext(ctx, eligible, &writer)
+		change.After = filesOf(t.diskRowSets())
 		if err != nil || fresh == 0 {
-			return c, err
+			return change, err
 		}
-		eligible[fresh], c.Done = true, true
-		if err := t.yieldToWrites(ctx, &w); err != nil {
-			return c, err
+		eligible[fresh] = true
+		change.Done = true
+		if err := t.yieldToWrites(ctx, &writer); err != nil {
+			return change, err
 		}
 	}
 }
@@ -111,44 +120,53 @@ func (t *Tablet) yieldToWrites(ctx context.Context, w *compactor) error {
 
 // compactNext compacts the next group of the eligible DiskRowSets. It returns the index of the
 // Compact, or 0 if nothing is left to do.
-func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *compactor) (fresh uint64, err error) {
+func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writer *compactor) (fresh uint64, err error) {
 	ctx, unlock, err := t.lockCompaction(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer unlock()
-	if err := t.awaitFiles(ctx, 0); err != nil { // wait for an earlier compaction
+
+	// An earlier Compact may be applied but not executed. Its inputs would still be listed, and
+	// could be picked again.
+	if err := t.awaitFiles(ctx, 0); err != nil {
 		return 0, err
 	}
 	s := t.stateNow()
 	if len(s.damagedFiles) > 0 {
 		return 0, fmt.Errorf("store: tablet %d: a damaged file is being copied from another replica: retry in a minute", t.spec.ID)
 	}
-	there := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return !eligible[d.id&indexMask] })
-	disks := t.policy(s.saved.horizon).pickAll(there)
-	if len(disks) == 0 {
-		disks = pickDropped(there, s.durableSchema())
+
+	// Small files and dead rows come first. Their outputs have the current columns, filters and
+	// format, so fewer files remain to be rewritten for those reasons alone.
+	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(disk *diskRowSet) bool { return !eligible[disk.id&indexMask] })
+	inputs := t.policy(s.saved.horizon).pickAll(candidates)
+	if len(inputs) == 0 {
+		inputs = pickDropped(candidates, s.durableSchema())
 	}
-	if len(disks) == 0 {
-		disks = pickOlder(there, s.durableBloomChange())
+	if len(inputs) == 0 {
+		inputs = pickOlder(candidates, s.durableBloomChange())
 	}
-	if len(disks) == 0 {
-		disks = t.pickOtherFormat(there)
+	if len(inputs) == 0 {
+		inputs = t.pickOtherFormat(candidates)
 	}
-	if len(disks) == 0 {
+	if len(inputs) == 0 {
 		return 0, nil
 	}
-	if err := t.awaitCapacity(ctx, disks); err != nil {
+
+	if err := t.awaitCapacity(ctx, inputs); err != nil {
 		return 0, err
 	}
-	r, err := t.compactThese(ctx, disks, w)
-	if err == nil && r.Index == 0 {
+	result, err := t.compactThese(ctx, inputs, writer)
+	if err == nil && result.Index == 0 {
 		err = fmt.Errorf("store: tablet %d: its files were replaced concurrently: retry", t.spec.ID)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return r.Index, t.awaitFiles(ctx, r.Index)
+
+	// The caller looks at the new rowsets next, which exist only once the Compact is executed.
+	return result.Index, t.awaitFiles(ctx, result.Index)
 }
 
 // pickAll selects the next inputs of a manual compaction: the small rowsets until only one remains,
@@ -196,7 +214,8 @@ func filesOf(disks []*diskRowSet) (f Files) {
 	f.RowSets = len(disks)
 	for _, d := range disks {
 		if d.isCold() {
-			f.Bytes, f.ColdBytes = f.Bytes+d.cold.stub.size, f.ColdBytes+d.fileBytes()
+			f.Bytes += d.cold.stub.size
+			f.ColdBytes += d.fileBytes()
 		} else {
 			f.Bytes += d.fileBytes()
 		}

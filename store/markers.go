@@ -102,33 +102,41 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 
 // eachMarkerOnDisk visits the newest marker that each wanted key has in each file, if it counts. It
 // skips the files without a version above lowest.
-func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, d *diskRowSet) bool,
-	visit func(key int, d *diskRowSet, m diskMarker)) error {
-	x, horizon := &t.scratch, t.mu.horizon
-	for _, d := range t.mu.searched {
-		if d.versionMax <= lowest || !d.mayHaveMarkers(horizon) {
+func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, disk *diskRowSet) bool,
+	visit func(key int, disk *diskRowSet, marker diskMarker)) error {
+	scratch := &t.scratch
+	horizon := t.mu.horizon
+	for _, disk := range t.mu.searched {
+		// The manifest excludes most files and keys, without a read.
+		if disk.versionMax <= lowest || !disk.mayHaveMarkers(horizon) {
 			continue
 		}
-		x.wanted = x.wanted[:0]
-		for _, i := range x.within(d, keys) {
-			if wants(int(i), d) {
-				x.wanted = append(x.wanted, i)
+		scratch.wanted = scratch.wanted[:0]
+		for _, i := range scratch.within(disk, keys) {
+			if wants(int(i), disk) {
+				scratch.wanted = append(scratch.wanted, i)
 			}
 		}
-		if len(x.wanted) == 0 {
+		if len(scratch.wanted) == 0 {
 			continue
 		}
+
+		// Only the read is repeated during an outage of cold storage, so visit sees each marker
+		// once.
 		var newest []diskMarker
 		err := t.untilRead(func() (err error) {
-			newest, err = x.findNewestMarkers(d, keys)
+			newest, err = scratch.findNewestMarkers(disk, keys)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		for i, m := range newest {
-			if m.at != 0 && m.at > horizon {
-				visit(int(x.hits[i].Key), d, m)
+
+		// A marker at or below the horizon must not count, because another replica may have
+		// compacted it away.
+		for i, marker := range newest {
+			if marker.at != 0 && marker.at > horizon {
+				visit(int(scratch.hits[i].Key), disk, marker)
 			}
 		}
 	}
@@ -218,7 +226,8 @@ func (d *diskRowSet) markersOf(chunk uint32) (*diskMarkers, error) {
 	var rows []uint32
 	err := d.eachDeletion(chunk, d.summary.LastInsert, func(row uint32, inserted, deleted Timestamp) {
 		if deleted == inserted {
-			markers, rows = append(markers, diskMarker{row: row, at: deleted}), append(rows, row)
+			markers = append(markers, diskMarker{row: row, at: deleted})
+			rows = append(rows, row)
 		}
 	})
 	var versions []batch.Version

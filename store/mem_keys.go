@@ -91,7 +91,8 @@ func (f *frozenRowSet) keyOf(row uint32) []byte {
 	if !f.keyless.Load() {
 		return f.keys.At(int(row))
 	}
-	keys, at := batch.NewKeys(f.schema), f.cell(row)
+	keys := batch.NewKeys(f.schema)
+	at := f.cell(row)
 	keys.Append(at.rows, at.row, at.row+1)
 	return keys.At(0)
 }

@@ -74,7 +74,8 @@ func (m *memRowSet) sortRun(i int) []*[sortedRows]uint16 {
 	m.sorted.Lock()
 	defer m.sorted.Unlock()
 	if i == len(m.sorted.runs) {
-		order, keys := new([sortedRows]uint16), part(m.keys, i*sortedRows, sortedRows)
+		order := new([sortedRows]uint16)
+		keys := part(m.keys, i*sortedRows, sortedRows)
 		for row := range order {
 			order[row] = uint16(row)
 		}

@@ -92,51 +92,65 @@ func (r *run) step() {
 func (r *run) load() error {
 	err := r.feed.load(r)
 	if err == nil {
-		r.at, r.last = 0, nil
+		r.at = 0
+		r.last = nil
 		r.head = r.keys.At(r.position())
 	}
 	return err
 }
 
 // unload releases the rows of a run of files.
-func (r *run) unload() { r.batches, r.last, r.at, r.rows = nil, nil, 0, 0 }
+func (r *run) unload() {
+	r.batches, r.last = nil, nil
+	r.at, r.rows = 0, 0
+}
 
 // setRows loads a sorted batch.
 func (r *run) setRows(b *batch.Batch) {
-	r.batches, r.rows, r.rowSize = []*batch.Batch{b}, b.Rows, b.MemoryBytes()/int64(b.Rows)
+	r.batches = []*batch.Batch{b}
+	r.rows = b.Rows
+	r.rowSize = b.MemoryBytes() / int64(b.Rows)
 	r.keys.Reset()
 	r.keys.Append(b, 0, b.Rows)
 }
 
 // order makes s return rows in key order, using at most about o.Memory bytes.
-func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
+func (s *Scanner) order(table *schema.Schema, o *ScanOptions) error {
+	// The merge compares keys, so files must supply the key columns even if the reader does not
+	// want them. They follow the reader's columns, where the output can drop them.
 	s.fetch = slices.Clip(s.columns)
 	key := &schema.Schema{}
-	for _, k := range sc.Key {
-		c := sc.Columns[k]
-		i := slices.IndexFunc(s.fetch, func(f schema.Column) bool { return f.ID == c.ID })
+	for _, position := range table.Key {
+		column := table.Columns[position]
+		i := slices.IndexFunc(s.fetch, func(f schema.Column) bool { return f.ID == column.ID })
 		if i < 0 {
 			i = len(s.fetch)
-			s.fetch = append(s.fetch, c)
+			s.fetch = append(s.fetch, column)
 		}
 		key.Key = append(key.Key, i)
 	}
-	key.Columns, s.spool.columns = s.fetch, s.fetch
-	p, err := s.plan(o)
+	key.Columns = s.fetch
+	s.spool.columns = s.fetch
+
+	// The plan depends on the fetched columns, and on the rowsets that the scanner still has.
+	plan, err := s.plan(o)
 	if err != nil {
 		return err
 	}
-	s.merge = &merge{columns: s.columns, rows: p.batchRows, bytes: p.batchBytes, sign: 1}
+	s.merge = &merge{columns: s.columns, rows: plan.batchRows, bytes: plan.batchBytes, sign: 1}
 	if o.Descending {
 		s.merge.sign = -1
 	}
+
+	// No run loads rows yet. That of a MemRowSet has no head, so the merge will load it first.
 	for i := range s.mems {
-		f := &memFeed{s: s, mem: s.mems[i], bytes: p.memBytes}
-		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
+		rows := &memFeed{s: s, mem: s.mems[i], bytes: plan.memBytes}
+		s.merge.heads = append(s.merge.heads, &run{feed: rows, keys: batch.NewKeys(table)})
 	}
-	s.merge.heads = append(s.merge.heads, s.diskRuns(p, key)...)
+	s.merge.heads = append(s.merge.heads, s.diskRuns(plan, key)...)
+
 	// A spool that reads several blocks at a time would lose the first if a later one were not in memory.
-	s.merge.mayTry = s.short && len(s.disks) <= p.fanIn && p.aheadBytes <= p.blockBytes
+	s.merge.mayTry = s.short && len(s.disks) <= plan.fanIn && plan.aheadBytes <= plan.blockBytes
 	s.mems, s.disks = nil, nil // now owned by the runs
 	s.merge.arrange()
 	return nil
@@ -201,7 +215,8 @@ func (t *takenRows) add(r *run, columns int) {
 				t.indexes = map[*batch.Batch]uint32{}
 			}
 			at = uint32(len(t.batches))
-			t.indexes[b], t.batches = at, append(t.batches, b)
+			t.indexes[b] = at
+			t.batches = append(t.batches, b)
 		}
 		r.last, r.lastIndex = b, at
 	}

@@ -54,7 +54,8 @@ func (f *diskFeed) rowsIn(bytes int64) int {
 	return int(min(rows, cmp.Or(f.plan.limit, rows)))
 }
 
-// block implements blockSource. It takes fewer rows than rowsIn if they are larger.
+// block implements blockSource. It returns the next rows of the file, as many as rowsIn estimates
+// for this many bytes, or fewer if they turn out to be larger.
 func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	if f.next == int(f.disk.rows) {
 		return nil, io.EOF
@@ -65,18 +66,24 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	if f.s.merge.sign < 0 {
 		return f.blockBack(bytes, ahead)
 	}
+
+	// A pause has closed the scan, so it resumes at the first row that was not returned.
 	if f.scan == nil {
 		var err error
 		if f.scan, err = f.s.scanDisk(f.disk, rowset.ScanOptions{First: f.next, Rows: max(f.rowsIn(ahead), pausedRows)}); err != nil {
 			return nil, err
 		}
 	}
-	rows, key := f.rowsIn(bytes), int64(len(f.disk.summary.Least))
+
+	wanted := f.rowsIn(bytes)
+	keyBytes := int64(len(f.disk.summary.Least))
 	var batches []*batch.Batch
 	var refs []batch.Ref
-	for bytes > 0 && len(refs) < rows {
+	for bytes > 0 && len(refs) < wanted {
+		// If the next page is not in memory, the rows so far make a short block. An error would
+		// lose them, because f.next has passed them.
 		if len(f.parts) == 0 {
-			c, err := f.s.nextOf(f.scan)
+			part, err := f.s.nextOf(f.scan)
 			if err == io.EOF {
 				f.next = int(f.disk.rows)
 				break
@@ -85,21 +92,25 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 			} else if err != nil {
 				return nil, err
 			}
-			if len(refs) == 0 && c.Rows >= rows && c.MemoryBytes()+int64(c.Rows)*key <= bytes {
-				f.next = int(c.Numbers[c.Rows-1]) + 1
-				return &c.Batch, nil
+			// A batch that makes a block by itself needs no copy.
+			if len(refs) == 0 && part.Rows >= wanted && part.MemoryBytes()+int64(part.Rows)*keyBytes <= bytes {
+				f.next = int(part.Numbers[part.Rows-1]) + 1
+				return &part.Batch, nil
 			}
-			f.parts = append(f.parts, c)
+			f.parts = append(f.parts, part)
 		}
-		c := f.parts[0]
-		batches = append(batches, &c.Batch)
-		for ; f.taken < c.Rows && bytes > 0 && len(refs) < rows; f.taken++ {
+
+		// The rows that do not fit stay in parts for the next block.
+		part := f.parts[0]
+		batches = append(batches, &part.Batch)
+		for ; f.taken < part.Rows && bytes > 0 && len(refs) < wanted; f.taken++ {
 			refs = append(refs, batch.Ref{Batch: uint32(len(batches) - 1), Row: uint32(f.taken)})
-			bytes -= c.RowBytes(f.taken) + key
-			f.next = int(c.Numbers[f.taken]) + 1
+			bytes -= part.RowBytes(f.taken) + keyBytes
+			f.next = int(part.Numbers[f.taken]) + 1
 		}
 		f.dropTaken()
 	}
+
 	if len(refs) == 0 {
 		return nil, io.EOF
 	}
@@ -112,7 +123,8 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 // dropTaken drops the last of the parts if all its rows were returned.
 func (f *diskFeed) dropTaken() {
 	if last := len(f.parts) - 1; f.taken == f.parts[last].Rows {
-		f.parts, f.taken = slices.Delete(f.parts, last, last+1), 0
+		f.parts = slices.Delete(f.parts, last, last+1)
+		f.taken = 0
 	}
 }
 
@@ -126,13 +138,13 @@ func (f *diskFeed) blockBack(bytes, ahead int64) (*batch.Batch, error) {
 	var batches []*batch.Batch
 	var refs []batch.Ref
 	for bytes > 0 && len(f.parts) > 0 {
-		c := f.parts[len(f.parts)-1]
-		batches = append(batches, &c.Batch)
-		for ; f.taken < c.Rows && bytes > 0; f.taken++ {
-			i := c.Rows - 1 - f.taken
+		part := f.parts[len(f.parts)-1]
+		batches = append(batches, &part.Batch)
+		for ; f.taken < part.Rows && bytes > 0; f.taken++ {
+			i := part.Rows - 1 - f.taken
 			refs = append(refs, batch.Ref{Batch: uint32(len(batches) - 1), Row: uint32(i)})
-			bytes -= c.RowBytes(i) + int64(len(f.disk.summary.Least))
-			f.next = int(f.disk.rows) - int(c.Numbers[i])
+			bytes -= part.RowBytes(i) + int64(len(f.disk.summary.Least))
+			f.next = int(f.disk.rows) - int(part.Numbers[i])
 		}
 		f.dropTaken()
 	}
@@ -191,7 +203,9 @@ func (f *diskFeed) pause() {
 	if f.scan != nil {
 		f.scan.Close()
 	}
-	f.scan, f.parts, f.taken = nil, nil, 0
+	f.scan = nil
+	f.parts = nil
+	f.taken = 0
 }
 
 func (f *diskFeed) close() {
@@ -220,6 +234,8 @@ type memFeed struct {
 // words in the sorter.
 const sortBytes = 8 + 4 + 16
 
+// load implements feed. It makes one pass over the MemRowSet, and loads the first rows after f.last
+// that fit in memory.
 func (f *memFeed) load(r *run) error {
 	if f.done {
 		return io.EOF
@@ -227,30 +243,37 @@ func (f *memFeed) load(r *run) error {
 	if f.views == nil {
 		f.views = make([]*batch.Batch, len(f.mem.batches))
 	}
+
 	var below []byte // rows from this key on are left for a later pass; nil if none are
 	r.keys.Reset()
 	r.refs = r.refs[:0]
 	for i := range f.mem.batches {
-		b := &f.mem.batches[i]
-		if f.s.choose(b, f.mem.deletions) == 0 {
+		source := &f.mem.batches[i]
+		if f.s.choose(source, f.mem.deletions) == 0 {
 			continue
 		}
 		if f.views[i] == nil {
-			f.views[i] = viewForGather(b.rows, f.s.columns)
+			f.views[i] = viewForGather(source.rows, f.s.columns)
 		}
+
+		// A row is dropped if an earlier pass has returned it, or if it is left for a later one.
+		// Only its encoded key can tell, so that is appended first, and taken back.
 		from := len(r.refs)
 		r.refs = appendSelected(r.refs, f.s.selection, uint32(i))
 		kept := r.refs[:from]
-		for _, k := range r.refs[from:] {
-			r.keys.Append(b.rows, int(k.Row), int(k.Row)+1)
-			if key := r.keys.At(len(kept)); f.last != nil && f.s.merge.compare(key, f.last) <= 0 || below != nil &&
-				f.s.merge.compare(key, below) >= 0 {
+		for _, ref := range r.refs[from:] {
+			r.keys.Append(source.rows, int(ref.Row), int(ref.Row)+1)
+			key := r.keys.At(len(kept))
+			wasReturned := f.last != nil && f.s.merge.compare(key, f.last) <= 0
+			if wasReturned || (below != nil && f.s.merge.compare(key, below) >= 0) {
 				r.keys.Truncate(len(kept))
 				continue
 			}
-			kept = append(kept, k)
+			kept = append(kept, ref)
 		}
 		r.refs = kept
+
+		// At least one row stays, whatever its size, so that each pass makes progress.
 		if f.held(r) > f.bytes && len(kept) > 1 {
 			below = f.halve(r)
 		}
@@ -258,9 +281,12 @@ func (f *memFeed) load(r *run) error {
 	if len(r.refs) == 0 {
 		return io.EOF
 	}
+
+	// The next pass continues after the last key of this one.
 	f.done = below == nil
 	r.order = f.sort(r.keys, r.order)
-	r.batches, r.rows = f.views, len(r.refs)
+	r.batches = f.views
+	r.rows = len(r.refs)
 	f.last = append(f.last[:0], r.keys.At(int(r.order[r.rows-1]))...)
 	return nil
 }

@@ -59,7 +59,8 @@ func (m *merge) dropFirst() {
 
 // sink moves run i down until it precedes its children.
 func (m *merge) sink(i int) {
-	heads, r := m.heads, m.heads[i]
+	heads := m.heads
+	r := m.heads[i]
 	for child := 2*i + 1; child < len(heads); child = 2*i + 1 {
 		if child+1 < len(heads) && m.precedes(heads[child+1], heads[child]) {
 			child++
@@ -67,6 +68,7 @@ func (m *merge) sink(i int) {
 		if !m.precedes(heads[child], r) {
 			return
 		}
-		heads[i], heads[child], i = heads[child], r, child
+		heads[i], heads[child] = heads[child], r
+		i = child
 	}
 }

@@ -66,7 +66,8 @@ func (s *Scanner) plan(o *ScanOptions) (*mergePlan, error) {
 // planBlocks divides memory among depth files. If their blocks would be too small, it adds levels of
 // merges. Only one merge of each level runs at a time, and these divide half of the memory.
 func (s *Scanner) planBlocks(p *mergePlan, memory, depth int64) {
-	p.fanIn, p.shareBytes = len(s.disks), max(1, memory/depth)
+	p.fanIn = len(s.disks)
+	p.shareBytes = max(1, memory/depth)
 	p.blockBytes = p.shareBytes
 	if depth <= fanInMin {
 		return
@@ -81,7 +82,9 @@ func (s *Scanner) planBlocks(p *mergePlan, memory, depth int64) {
 		if block <= p.blockBytes*3/2 {
 			return
 		}
-		p.fanIn, p.blockBytes, p.shareBytes = fanIn, block, max(1, memory/2/depth)
+		p.fanIn = fanIn
+		p.blockBytes = block
+		p.shareBytes = max(1, memory/2/depth)
 	}
 }
 

@@ -76,7 +76,8 @@ func (f *spool) willSpill() bool {
 // fill returns the source's next block, and spills those that it reads ahead.
 func (f *spool) fill() (*batch.Batch, error) {
 	defer f.source.pause()
-	ahead, growth := f.ahead, int64(aheadGrowth)
+	ahead := f.ahead
+	growth := int64(aheadGrowth)
 	if f.file.failed {
 		ahead = f.plan.shareBytes
 	}
@@ -135,7 +136,8 @@ func (g spoolGroup) park(r *run, f *spool) {
 		rest[i].Row = uint32(r.at + i)
 	}
 	if len(rest) == 0 || f.file.push(&f.parked, gather(g.columns, r.batches, rest)) {
-		r.head, r.keys = bytes.Clone(r.head), r.keys.Pick(nil)
+		r.head = bytes.Clone(r.head)
+		r.keys = r.keys.Pick(nil)
 		r.unload()
 	}
 }

@@ -65,7 +65,8 @@ func (s *spoolBlock) encode(b *batch.Batch) (err error) {
 	}
 	var zeros [slackBytes]byte
 	addOther := func(v []byte) { s.others = append(append(s.others, v...), zeros[:-len(v)&7]...) }
-	s.stored, s.others = binary.AppendUvarint(append(s.stored[:0], zeros[:spoolHeaderBytes]...), uint64(b.Rows)), s.others[:0]
+	s.stored = binary.AppendUvarint(append(s.stored[:0], zeros[:spoolHeaderBytes]...), uint64(b.Rows))
+	s.others = s.others[:0]
 	for i := 0; i < len(b.Columns) && err == nil; i++ {
 		c := &b.Columns[i]
 		s.deltas = s.deltas[:0]
@@ -91,39 +92,44 @@ func (s *spoolBlock) encode(b *batch.Batch) (err error) {
 
 // decode returns the batch in stored, which it does not alias.
 func (s *spoolBlock) decode(columns []schema.Column) (*batch.Batch, error) {
+	// The checksum comes first, because the code below trusts every length that it reads.
 	if got, want := crc32.Checksum(s.stored[4:], castagnoli), binary.LittleEndian.Uint32(s.stored); got != want {
 		return nil, fmt.Errorf("got crc %08x, want %08x", got, want)
 	}
+
+	// The deltas and the decompressed buffers are two streams. Each is consumed in the order in
+	// which encode wrote it.
 	in := s.stored[spoolHeaderBytes:]
 	others, err := spoolDecoder.DecodeAll(in[binary.LittleEndian.Uint32(s.stored[4:]):], nil)
-	number := func() int {
+	nextNumber := func() int {
 		v, n := binary.Uvarint(in)
 		in = in[n:]
 		return int(v)
 	}
-	other := func(n int) (v []byte) {
+	nextBuffer := func(n int) (v []byte) {
 		v, others = others[:n], others[(n+7)&^7:]
 		return v
 	}
-	b := &batch.Batch{Rows: number(), Columns: make([]batch.Column, len(columns))}
+
+	out := &batch.Batch{Rows: nextNumber(), Columns: make([]batch.Column, len(columns))}
 	for i := 0; i < len(columns) && err == nil; i++ {
-		c := &b.Columns[i]
-		*c = batch.Column{ID: columns[i].ID, Type: columns[i].Type, Rows: b.Rows, Nulls: number()}
-		size := number()
-		if c.Nulls > 0 {
-			c.Valid = other((c.Rows + 7) / 8)
+		column := &out.Columns[i]
+		*column = batch.Column{ID: columns[i].ID, Type: columns[i].Type, Rows: out.Rows, Nulls: nextNumber()}
+		deltaBytes := nextNumber()
+		if column.Nulls > 0 {
+			column.Valid = nextBuffer((column.Rows + 7) / 8)
 		}
-		if c.Type.Layout() == schema.Bytes {
-			c.Offsets, err = spoolDeltas.DecodeInt32(nil, in[:size])
+		if column.Type.Layout() == schema.Bytes {
+			column.Offsets, err = spoolDeltas.DecodeInt32(nil, in[:deltaBytes])
 		}
-		if hasDeltas(c) {
+		if hasDeltas(column) {
 			var values []int64
-			values, err = spoolDeltas.DecodeInt64(nil, in[:size])
-			c.Values = batch.BytesOf(values)
+			values, err = spoolDeltas.DecodeInt64(nil, in[:deltaBytes])
+			column.Values = batch.BytesOf(values)
 		} else if err == nil {
-			c.Values = other(valueBytes(c))
+			column.Values = nextBuffer(valueBytes(column))
 		}
-		in = in[size:]
+		in = in[deltaBytes:]
 	}
-	return b, err
+	return out, err
 }

@@ -76,7 +76,8 @@ func (f *spoolFile) write(q *spoolQueue, b *batch.Batch) error {
 	if err := q.transfer(buf.stored, q.end, f.file.WriteAt); err != nil {
 		return err
 	}
-	q.sizes, q.end = append(q.sizes, uint32(len(buf.stored))), q.end+len(buf.stored)
+	q.sizes = append(q.sizes, uint32(len(buf.stored)))
+	q.end += len(buf.stored)
 	return nil
 }
 
@@ -86,12 +87,14 @@ func (f *spoolFile) pop(q *spoolQueue) (*batch.Batch, error) {
 	if err != nil { // not wrapped, because io.EOF would end the scan
 		return nil, fmt.Errorf("store: tablet %d: read the temporary file of a scan: %v", f.tablet.spec.ID, err)
 	}
-	q.first, q.sizes = q.first+int(q.sizes[0]), q.sizes[1:]
+	q.first += int(q.sizes[0])
+	q.sizes = q.sizes[1:]
 	done := q.first / extentBytes
 	f.free, q.extents = append(f.free, q.extents[:done]...), q.extents[done:]
 	q.first, q.end = q.first-done*extentBytes, q.end-done*extentBytes
 	if q.empty() {
-		f.free, *q = append(f.free, q.extents...), spoolQueue{}
+		f.free = append(f.free, q.extents...)
+		*q = spoolQueue{}
 	}
 	return b, nil
 }

@@ -50,7 +50,8 @@ func (o Offload) Entry(wakes uint32) []byte {
 
 func parseOffload(body []byte) (c offloadCommand, err error) {
 	r := &reader{b: body}
-	c.wakes, c.directory = r.u32(), string(r.bytes())
+	c.wakes = r.u32()
+	c.directory = string(r.bytes())
 	for range r.count(addedBytes + encodedFileBytes) {
 		c.rowsets = append(c.rowsets, offloaded{r.added(), r.file()})
 	}
@@ -82,7 +83,7 @@ func (t *Tablet) Upload(directory string, put func(ColdFile, io.Reader) error) (
 	switch {
 	case s.failed != nil:
 		return Offload{}, s.failed
-	case len(s.waiting) > 0 || s.purging() || len(disks) > 0 && !s.saved.deletionFiles:
+	case len(s.waiting) > 0 || s.purging() || (len(disks) > 0 && !s.saved.deletionFiles):
 		return Offload{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, ErrFilesChanging)
 	}
 	o := Offload{Directory: directory, RowSets: binary.LittleEndian.AppendUint32(nil, uint32(len(disks)))}
@@ -169,7 +170,8 @@ func (t *Tablet) offloadLocked(body []byte, r Result) Result {
 // areWarm reports whether all these rowsets will have local files once the waiting commands are executed.
 // It compares their hashes, because a recovery from quorum loss may reuse an id.
 func (s *state) areWarm(rowsets []offloaded) bool {
-	warm, deletionFiles := map[uint64]added{}, s.saved.deletionFiles
+	warm := map[uint64]added{}
+	deletionFiles := s.saved.deletionFiles
 	for _, d := range warmRowSets(s.disks) {
 		warm[d.id] = d.added
 	}
@@ -193,54 +195,64 @@ func (s *state) areWarm(rowsets []offloaded) bool {
 
 // executeOffload executes an Offload in the same order as executeCommit. It needs no request: the sweep of
 // the directory deletes the files that the new manifest no longer lists.
-func (t *Tablet) executeOffload(ctx context.Context, w waitingCommit, generation int) error {
-	for _, o := range w.offload.rowsets {
-		temp := stubName(o.id) + repairSuffix
+func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, generation int) error {
+	// A stub may have to come from another replica, so disk is not held while it is written. Its
+	// temporary name has a user instead, which keeps a sweep from deleting it.
+	for _, rowSet := range waiting.offload.rowsets {
+		temp := stubName(rowSet.id) + repairSuffix
 		t.lockDisk()
 		t.files.use(temp)
 		t.unlockDisk()
 		defer t.files.release(temp)
-		if err := t.obtainStub(ctx, o, path.Join(t.dir, temp)); err != nil {
+		if err := t.obtainStub(ctx, rowSet, path.Join(t.dir, temp)); err != nil {
 			return err
 		}
 	}
+
+	// A Restore may have replaced the state meanwhile, and this command with it.
 	t.lockDisk()
 	defer t.unlockDisk()
 	s := t.stateNow()
 	if s.generation != generation {
 		return nil
 	}
+
+	// The stubs must be durable under their final names before a manifest lists them.
 	t.manager.reached(Renaming)
 	disks := slices.Clone(s.disks)
-	for _, o := range w.offload.rowsets {
-		stub := path.Join(t.dir, stubName(o.id))
+	for _, rowSet := range waiting.offload.rowsets {
+		stub := path.Join(t.dir, stubName(rowSet.id))
 		if err := t.fs.Rename(stub+repairSuffix, stub); err != nil {
 			return fmt.Errorf("store: rename a stub: %w", err)
 		}
-		i := slices.IndexFunc(disks, func(d *diskRowSet) bool { return d.id == o.id })
-		m := disks[i].manifestRowSet // the cold version shares the deletions that Apply keeps adding
-		m.cold = &coldCopy{w.offload.directory, o.stub}
-		d, err := t.source.open(m, s.schema)
+		i := slices.IndexFunc(disks, func(d *diskRowSet) bool { return d.id == rowSet.id })
+		listed := disks[i].manifestRowSet // the cold version shares the deletions that Apply keeps adding
+		listed.cold = &coldCopy{directory: waiting.offload.directory, stub: rowSet.stub}
+		opened, err := t.source.open(listed, s.schema)
 		if err != nil {
 			return err
 		}
-		defer d.release()
-		disks[i] = d
+		defer opened.release()
+		disks[i] = opened
 	}
 	if err := t.fs.SyncDir(t.dir); err != nil {
 		return fmt.Errorf("store: rename a stub: %w", err)
 	}
 	t.manager.reached(DirectorySynced)
-	if err := t.manifest.close(); err != nil { // a delta cannot make a rowset cold, so the next record must replace the file
+
+	// A delta cannot make a rowset cold. Closing the file makes the next record a full manifest.
+	if err := t.manifest.close(); err != nil {
 		return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 	}
 	saved := *s.saved
-	saved.committed = w.index
-	next, err := t.save(&saved, disks, t.newDeletionJob(w.index, saved.timestamp))
+	saved.committed = waiting.index
+	next, err := t.save(&saved, disks, t.newDeletionJob(waiting.index, saved.timestamp))
 	if err != nil {
 		return err
 	}
-	t.log.Info("rowsets offloaded", "index", w.index, "rowsets", len(w.offload.rowsets), "directory", w.offload.directory)
+
+	// The new rowsets share the deletions of the old ones, so the swap has none to carry over.
+	t.log.Info("rowsets offloaded", "index", waiting.index, "rowsets", len(waiting.offload.rowsets), "directory", waiting.offload.directory)
 	return t.swapRowSets(next, nil, func() error { return nil })
 }
 

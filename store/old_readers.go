@@ -45,7 +45,8 @@ func (s *Scanner) readOlderFields(requested *schema.Column, version uint32) erro
 			return errChanged(requested.Name)
 		}
 	}
-	c.Fields, s.older = requested.Fields, true
+	c.Fields = requested.Fields
+	s.older = true
 	return nil
 }
 
@@ -88,7 +89,7 @@ func (p *Part) checkReadable(reader *schema.Schema) error {
 		return nil
 	}
 	for _, c := range reader.Columns {
-		if at := own.PositionOf(c.ID); at < 0 || own.Columns[at].Nullable && !c.Nullable {
+		if at := own.PositionOf(c.ID); at < 0 || (own.Columns[at].Nullable && !c.Nullable) {
 			return errChanged(c.Name)
 		}
 		for f := range schema.Walk(c.Fields) {

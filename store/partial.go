@@ -75,12 +75,13 @@ func (c cell) values(s *schema.Schema) (row []schema.Value) {
 // beginCompletion starts completing the entry that was just added to the MemRowSet, and does all its
 // I/O. It returns nil if no row needs the one that it replaces.
 func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion, error) {
-	m, s := t.mu.mem, t.mu.schema
+	m := t.mu.mem
+	s := t.mu.schema
 	lacksColumns := p.Header.SchemaVersion < s.Version || len(p.Batch.Columns) < len(s.Columns)
 	merges := p.Has(batch.Merge) && (lacksColumns || s.Combines())
 	returns := slices.ContainsFunc(p.Clauses, func(c batch.Clause) bool { return c.Returning })
 	expiry := expiryOf(p, s)
-	rewrites := p.Partial() || merges || returns || expiry != nil && expiry.Late
+	rewrites := p.Partial() || merges || returns || (expiry != nil && expiry.Late)
 	testsExistence := p.Has(batch.Insert) || p.Clauses != nil
 	if !rewrites && (expiry == nil || !testsExistence) {
 		return nil, nil
@@ -197,7 +198,8 @@ func (c *completion) wantedOnDisk(x *scratch, all bool) (wanted []storedRow, col
 		some := false
 		for i := range kept {
 			if all || c.isCombined(i) || c.keeps(row, i) {
-				kept[i], some = true, true
+				kept[i] = true
+				some = true
 			}
 		}
 		if some {

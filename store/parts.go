@@ -68,33 +68,42 @@ func (t *Tablet) AwaitLargeFlushes(ctx context.Context, at Timestamp) error {
 
 // Parts returns the parts that together contain all rows as of at.
 func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
-	var s Scanner
-	columns, err := t.snapshot(&s, at)
+	var scan Scanner
+	table, err := t.snapshot(&scan, at)
 	if err != nil {
 		return nil, err
 	}
-	spills, held := holdSpillFiles(s.mems...)
+
+	// If a MemRowSet has been flushed since the snapshot, its spilled values are gone, and the next
+	// snapshot has its file instead. Holding them here also means that the holds for each run
+	// cannot fail.
+	spills, held := holdSpillFiles(scan.mems...)
 	if !held {
-		releaseAll(s.disks)
+		releaseAll(scan.disks)
 		return t.Parts(at)
 	}
 	defer spills.release()
-	for _, d := range s.disks {
-		if d.summary.FirstInsert > s.at {
-			d.release()
+
+	// Each part takes over the snapshot's reference to its rowset.
+	for _, disk := range scan.disks {
+		if disk.summary.FirstInsert > scan.at {
+			disk.release()
 			continue
 		}
-		parts = append(parts, &Part{ID: d.partID(), schema: columns, disks: []*diskRowSet{d}})
+		parts = append(parts, &Part{ID: disk.partID(), schema: table, disks: []*diskRowSet{disk}})
 	}
-	for _, m := range s.mems {
-		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
+
+	// The last run of a MemRowSet may still grow. Its recent entries become a run of their own, so
+	// that the older ones keep their id and their file.
+	for _, mem := range scan.mems {
+		for left := mem.insertedIn(0, scan.at).batches; len(left) > 0; {
 			n := runLength(left)
 			if n == len(left) {
 				n = withoutRecent(left)
 			}
-			own, _ := holdSpillFiles(m)
+			own, _ := holdSpillFiles(mem)
 			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime},
-				mem: memView{batches: left[:n], deletions: m.deletions}, spills: own, schema: columns})
+				mem: memView{batches: left[:n], deletions: mem.deletions}, spills: own, schema: table})
 			left = left[n:]
 		}
 	}
@@ -128,7 +137,8 @@ func runLength(batches []memBatch) (n int) {
 // number of batches in the older part, which changes only once in each recentGrain. If that part would
 // be small, it returns the number of all batches.
 func withoutRecent(batches []memBatch) (n int) {
-	newest, rows := batches[len(batches)-1].insertTime, 0
+	newest := batches[len(batches)-1].insertTime
+	rows := 0
 	for ; batches[n].insertTime < newest-newest%recentGrain; n++ {
 		rows += batches[n].rows.Rows
 	}
@@ -163,7 +173,8 @@ func (m memView) rows(yield func(batch.Ref) bool) {
 // inOrder returns the rows of an in-memory run in file order. Senders sort their entries by key,
 // but a tablet accepts any order.
 func (p *Part) inOrder() []batch.Ref {
-	batches, keys := p.mem.batches, batch.NewKeys(p.schema)
+	batches := p.mem.batches
+	keys := batch.NewKeys(p.schema)
 	starts := make([]int, len(batches))
 	for i, b := range batches {
 		starts[i] = keys.Len()
@@ -178,44 +189,54 @@ func (p *Part) inOrder() []batch.Ref {
 // Part finds a part that Parts returned on this or another replica. A run may lack rows that have
 // left the history, so the caller must compare the file with the expected one.
 func (t *Tablet) Part(id PartID) (*Part, error) {
-	var s Scanner
-	columns, err := t.snapshot(&s, 0)
+	var scan Scanner
+	table, err := t.snapshot(&scan, 0)
 	if err != nil {
 		return nil, err
 	}
-	disks := append(s.disks, t.files.holdReplaced()...)
+
+	// A compaction may have replaced the rowset since Parts. A lease then still has it (KeepFiles).
+	disks := append(scan.disks, t.files.holdReplaced()...)
 	defer releaseAll(disks)
-	for _, d := range disks {
-		if d.partID() == id {
-			p := &Part{ID: id, schema: columns, disks: []*diskRowSet{d.hold()}}
-			if err := p.load(); err != nil {
-				p.Close()
+	for _, disk := range disks {
+		if disk.partID() == id {
+			found := &Part{ID: id, schema: table, disks: []*diskRowSet{disk.hold()}}
+			if err := found.load(); err != nil {
+				found.Close()
 				return nil, err
 			}
-			return p, nil
+			return found, nil
 		}
 	}
+
+	// Only a run can be found elsewhere, and only if this replica has applied its last entry.
+	// Otherwise the file would lack rows.
 	missing := fmt.Errorf("store: tablet %d: %w", t.spec.ID, ErrNoPart)
-	if id.RowSet != 0 || id.Last > s.at {
+	if id.RowSet != 0 || id.Last > scan.at {
 		return nil, missing
 	}
-	for _, m := range s.mems {
-		m = m.insertedIn(id.First, id.Last)
-		if len(m.batches) == 0 {
+
+	// A run never spans two MemRowSets. If its MemRowSet has been flushed since the snapshot, the
+	// search starts over.
+	for _, mem := range scan.mems {
+		mem = mem.insertedIn(id.First, id.Last)
+		if len(mem.batches) == 0 {
 			continue
 		}
-		spills, held := holdSpillFiles(m)
+		spills, held := holdSpillFiles(mem)
 		if !held {
 			return t.Part(id)
 		}
-		return &Part{ID: id, mem: m, spills: spills, schema: columns}, nil
+		return &Part{ID: id, mem: mem, spills: spills, schema: table}, nil
 	}
-	p := &Part{ID: id, schema: columns}
-	if err := p.findFlushed(disks); err != nil || len(p.flushed) == 0 {
-		p.Close()
+
+	// No MemRowSet has the run, so its rows are collected from the files by their insert times.
+	found := &Part{ID: id, schema: table}
+	if err := found.findFlushed(disks); err != nil || len(found.flushed) == 0 {
+		found.Close()
 		return nil, cmp.Or(err, missing)
 	}
-	return p, nil
+	return found, nil
 }
 
 // findFlushed finds the rows of a run, which compactions may have spread over several rowsets. A
@@ -262,9 +283,11 @@ func (a flushedRow) compare(b flushedRow) int {
 func (p *Part) rowsIn(d *diskRowSet) (rows []flushedRow, failed error) {
 	key := &schema.Schema{}
 	for i, position := range p.schema.Key {
-		key.Columns, key.Key = append(key.Columns, p.schema.Columns[position]), append(key.Key, i)
+		key.Columns = append(key.Columns, p.schema.Columns[position])
+		key.Key = append(key.Key, i)
 	}
-	o, markers := rowset.ScanOptions{Columns: key.Columns, After: p.ID.First - 1, At: p.ID.Last}, markerCursor{disk: d}
+	o := rowset.ScanOptions{Columns: key.Columns, After: p.ID.First - 1, At: p.ID.Last}
+	markers := markerCursor{disk: d}
 	if d.mayHaveMarkers(o.After) {
 		o.Mask = markers.mask
 	}
@@ -273,7 +296,8 @@ func (p *Part) rowsIn(d *diskRowSet) (rows []flushedRow, failed error) {
 		if failed != nil || len(rows) > runRowsMax {
 			return
 		}
-		keys, first := batch.NewKeys(key), b.Numbers[0]
+		keys := batch.NewKeys(key)
+		first := b.Numbers[0]
 		keys.Append(&b.Batch, 0, b.Rows)
 		inserted, failed = d.AppendInsertTimes(inserted[:0], int(first), int(b.Numbers[b.Rows-1])+1)
 		for i := 0; i < b.Rows && failed == nil; i++ {

@@ -25,20 +25,29 @@ func (p *Part) HiddenCuts(at Timestamp, least int) (cuts []Timestamp) {
 	if p.ID.RowSet == 0 {
 		return []Timestamp{last}
 	}
-	d, pending := p.disks[0], 0
+
+	d := p.disks[0]
+	pending := 0 // deletions since the last cut
 	cut := func(t Timestamp) {
 		t = max(t, d.summary.LastInsert) // before that, Hidden also has the rows that were not inserted yet
 		if pending >= least && t < last && (cuts == nil || t > cuts[len(cuts)-1]) {
-			cuts, pending = append(cuts, t), 0
+			cuts = append(cuts, t)
+			pending = 0
 		}
 	}
 	for _, run := range d.runs {
 		pending += int(run.count)
 		cut(run.latest)
 	}
+
+	// The deletions since the last flush are in no run. Their cut moves only once per recentGrain, so
+	// that the set before it stays the same meanwhile.
 	if pending+int(d.recent.count.Load()) >= least {
 		var latest Timestamp
-		d.recent.each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) { pending, latest = pending+1, max(latest, t) })
+		d.recent.each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) {
+			pending++
+			latest = max(latest, t)
+		})
 		if latest != 0 {
 			cut(latest)
 		}

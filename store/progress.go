@@ -64,7 +64,8 @@ func sameGrain(a, b Timestamp, grain time.Duration) bool {
 func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 	var least []int64
 	for i, g := range w.Segments {
-		steps, before := p.steps[g.Source], ledger.Next(g.Source)
+		steps := p.steps[g.Source]
+		before := ledger.Next(g.Source)
 		if g.Next <= before {
 			continue
 		}
@@ -82,7 +83,7 @@ func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 			p.bytes += progressSourceBytes
 		}
 		limit := min(max(progressStepsShared/max(len(p.steps), 1), progressStepsMin), progressStepsMax)
-		joined := append(joinOldSteps(steps, at, limit), progressStep{at, at, before, max(before, least[i])})
+		joined := append(joinOldSteps(steps, at, limit), progressStep{first: at, last: at, ledger: before, least: max(before, least[i])})
 		p.steps[g.Source] = joined
 		p.bytes += int64(cap(joined)-cap(steps)) * progressStepBytes
 	}
@@ -110,7 +111,7 @@ func joinOldSteps(steps []progressStep, now Timestamp, limit int) []progressStep
 	out := steps[:0]
 	for i, s := range steps {
 		grain := Grain(time.Duration(now-s.last) * time.Microsecond)
-		if i == 1 && len(steps) >= limit || i > 0 && sameGrain(out[len(out)-1].first, s.last, grain) {
+		if (i == 1 && len(steps) >= limit) || (i > 0 && sameGrain(out[len(out)-1].first, s.last, grain)) {
 			out[len(out)-1].last = s.last
 			continue
 		}
@@ -125,7 +126,8 @@ func (t *Tablet) Positions(at Timestamp) (out []Position) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for source, next := range t.mu.ledger.All() {
-		p, steps := Position{source, next, math.MaxInt64}, t.mu.progress.steps[source]
+		p := Position{Source: source, NothingFrom: next, LaterFrom: math.MaxInt64}
+		steps := t.mu.progress.steps[source]
 		if i := slices.IndexFunc(steps, func(s progressStep) bool { return s.first > at }); i >= 0 {
 			p.NothingFrom = steps[i].ledger
 		}

@@ -61,7 +61,7 @@ func (t *Tablet) Sweep(ctx context.Context, index uint64) error {
 	switch s := t.stateNow(); {
 	case s.failed != nil:
 		return s.failed
-	case s.applied < index || len(s.waiting) > 0 && s.waiting[0].index <= index:
+	case s.applied < index || (len(s.waiting) > 0 && s.waiting[0].index <= index):
 		return errors.Join(errors.New("it is catching up"), s.fault)
 	case s.purging():
 		return t.whyPurging(&s)

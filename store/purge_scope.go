@@ -73,7 +73,8 @@ type Remnants struct {
 // Remnants reads no file. Call it after the search, because the horizon may advance during that.
 func (t *Tablet) Remnants() Remnants {
 	s := t.stateNow()
-	horizon, inHistory := max(s.horizon, s.deletes.unseen), s.deletes.unseen > s.horizon
+	horizon := max(s.horizon, s.deletes.unseen)
+	inHistory := s.deletes.unseen > s.horizon
 	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return d.anyDeadBy(horizon) })
 	if len(without) == len(s.disks) && !inHistory {
 		return Remnants{}

@@ -64,76 +64,93 @@ func (f *familyRows) remove(rowKey string, upTo batch.Version, visit func(row ui
 
 // applyFamilyDeletes deletes the stored rows that the entry's family deletes cover. It returns those
 // deletes together with the earlier ones of the entry's row keys.
-func (t *Tablet) applyFamilyDeletes(c *cellMerge, keys *batch.Keys, at Timestamp) (familyDeletes, error) {
-	all, err := t.storedFamilyDeletes(c, keys, at)
+func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Timestamp) (familyDeletes, error) {
+	all, err := t.storedFamilyDeletes(cells, keys, at)
 	if err != nil {
 		return nil, err
 	}
-	p, own := c.entry, familyDeletes{}
-	for i := range p.Batch.Rows {
-		if p.Op(i) != batch.Merge || t.scratch.isDuplicate(p, i) || t.scratch.verdicts.rejects(i) {
+
+	// Only the entry's own deletes can cover stored rows, because every write has respected the
+	// earlier ones. A duplicate or a rejected row deletes nothing.
+	entry := cells.entry
+	own := familyDeletes{}
+	for i := range entry.Batch.Rows {
+		if entry.Op(i) != batch.Merge || t.scratch.isDuplicate(entry, i) || t.scratch.verdicts.rejects(i) {
 			continue
 		}
-		if version := batch.FamilyDelete(c.value(cell{&p.Batch, i}, c.cellVersions)); version != batch.NoVersion {
-			rowKey := string(c.schema.RowKey(keys.At(i)))
-			own[rowKey], all[rowKey] = max(own[rowKey], version), max(all[rowKey], version)
+		if version := batch.FamilyDelete(cells.value(cell{&entry.Batch, i}, cells.cellVersions)); version != batch.NoVersion {
+			rowKey := string(cells.schema.RowKey(keys.At(i)))
+			own[rowKey] = max(own[rowKey], version)
+			all[rowKey] = max(all[rowKey], version)
 		}
 	}
-	s, rowKeys := &t.mu.state, slices.Sorted(maps.Keys(own))
+
+	// The row keys are sorted, because locateRowKeys needs that, and Apply must not depend on the
+	// order of a map.
+	s := &t.mu.state
+	rowKeys := slices.Sorted(maps.Keys(own))
 	for _, rowKey := range rowKeys {
 		s.mem.families.remove(rowKey, own[rowKey], func(row uint32) { s.mem.deletions.set(row, at) })
-		for _, f := range s.frozen {
-			f.families.remove(rowKey, own[rowKey], func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
+		for _, frozen := range s.frozen {
+			frozen.families.remove(rowKey, own[rowKey], func(row uint32) { t.deleteRow(storedRow{frozen: frozen, row: row}, at, nil) })
 		}
 	}
-	for _, d := range s.searched {
+
+	for _, disk := range s.searched {
 		err := t.untilRead(func() error { // another attempt skips the rows that are deleted already
-			rows, err := d.locateRowKeys(rowKeys)
+			rows, err := disk.locateRowKeys(rowKeys)
 			if err != nil || len(rows) == 0 {
 				return err
 			}
-			return t.deleteFamiliesOnDisk(d, rows, own, at)
+			return t.deleteFamiliesOnDisk(disk, rows, own, at)
 		})
 		if err != nil {
-			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", d.id, err)
+			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", disk.id, err)
 		}
 	}
 	return all, nil
 }
 
-// storedFamilyDeletes looks up the zero qualifier of each row key of the entry.
-func (t *Tablet) storedFamilyDeletes(c *cellMerge, keys *batch.Keys, at Timestamp) (familyDeletes, error) {
-	s, deletes := c.schema, familyDeletes{}
-	zeros := batch.NewBuilder(s.Columns, 0)
+// storedFamilyDeletes returns the earlier family deletes of the entry's row keys. Each is in the
+// cell versions of the key that has the zero qualifier.
+func (t *Tablet) storedFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Timestamp) (familyDeletes, error) {
+	table := cells.schema
+	deletes := familyDeletes{}
+
+	// A lookup takes a batch, so each distinct row key becomes a row with the zero qualifier.
+	zeros := batch.NewBuilder(table.Columns, 0)
 	for i := range keys.Len() {
-		rowKey := s.RowKey(keys.At(i))
+		rowKey := table.RowKey(keys.At(i))
 		if _, seen := deletes[string(rowKey)]; seen {
 			continue
 		}
 		deletes[string(rowKey)] = batch.NoVersion
-		for position := range s.Columns {
-			v := schema.Null
-			if slices.Contains(s.QualifierColumns(), position) {
-				v = schema.ZeroQualifier(s.Columns[position].Type)
-			} else if slices.Contains(s.Key, position) {
-				v = c.value(cell{&c.entry.Batch, i}, position)
+		for position := range table.Columns {
+			value := schema.Null
+			if slices.Contains(table.QualifierColumns(), position) {
+				value = schema.ZeroQualifier(table.Columns[position].Type)
+			} else if slices.Contains(table.Key, position) {
+				value = cells.value(cell{&cells.entry.Batch, i}, position)
 			}
-			zeros.Columns[position].AppendValue(v)
+			zeros.Columns[position].AppendValue(value)
 		}
 	}
-	rows, zeroKeys := zeros.View(), batch.NewKeys(s)
+	rows := zeros.View()
+	zeroKeys := batch.NewKeys(table)
 	zeroKeys.Append(&rows, 0, rows.Rows)
 
-	ofEntry := t.scratch // which still needs its own lookups
+	// A lookup overwrites the scratch space, where the entry still needs the results for its own
+	// keys.
+	ofEntry := t.scratch
 	t.scratch = scratch{}
 	defer func() { t.scratch = ofEntry }()
 	t.scratch.hash(zeroKeys)
 	if err := t.findOlder(&rows, zeroKeys); err != nil {
 		return nil, err
 	}
-	found, err := t.findMerged(zeroKeys, s.Columns[c.cellVersions:][:1], at)
+	found, err := t.findMerged(zeroKeys, table.Columns[cells.cellVersions:][:1], at)
 	for i, row := range found {
-		deletes[string(s.RowKey(zeroKeys.At(i)))] = batch.FamilyDelete(c.value(row.stored, c.cellVersions))
+		deletes[string(table.RowKey(zeroKeys.At(i)))] = batch.FamilyDelete(cells.value(row.stored, cells.cellVersions))
 	}
 	return deletes, err
 }
@@ -162,7 +179,8 @@ func (t *Tablet) deleteFamiliesOnDisk(d *diskRowSet, rows rowset.Spans, deletes 
 	for _, position := range s.Key {
 		columns = append(columns, s.Columns[position])
 	}
-	dead, keys := d.deadAt(at), batch.NewKeys(s)
+	dead := d.deadAt(at)
+	keys := batch.NewKeys(s)
 	err := d.eachBatch(rowset.ScanOptions{Columns: columns, Only: rows, Mask: dead.mask}, func(b *rowset.ScanBatch) {
 		keys.Reset()
 		keys.Append(&b.Batch, 0, b.Rows)

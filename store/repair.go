@@ -170,7 +170,7 @@ func Extents(fsys vfs.FS, dir string) ([]Extent, error) {
 			continue
 		}
 		if m, err := last.head(); err == nil && m.tablet == uint64(id) {
-			out = append(out, Extent{id, m.durable.Index, last.installed})
+			out = append(out, Extent{ID: id, Index: m.durable.Index, Restored: last.installed})
 		}
 	}
 	return out, err

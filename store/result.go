@@ -91,8 +91,11 @@ func ParseResult(b []byte) (Result, error) {
 	}
 	r := &reader{b: b[1:]}
 	out := Result{Outcome: Outcome(b[0] &^ resultFlags), Index: r.u64(), Timestamp: int64(r.u64())}
-	out.Rows, out.Dropped, out.Segment = r.u32(), r.u32(), r.u32()
-	out.Next, out.Outdated = int64(r.u64()), r.u32()
+	out.Rows = r.u32()
+	out.Dropped = r.u32()
+	out.Segment = r.u32()
+	out.Next = int64(r.u64())
+	out.Outdated = r.u32()
 	if b[0]&hasRestarted != 0 {
 		out.Restarted = r.u32()
 		if r.err != nil || out.Restarted == 0 {

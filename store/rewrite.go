@@ -3,7 +3,6 @@ package store
 // Replaces the rows of an entry in the MemRowSet with rows that Apply has computed.
 
 import (
-	"math/bits"
 	"slices"
 	"sync"
 
@@ -22,68 +21,80 @@ const (
 	columnOverhead = 64
 )
 
-// rewriteRuns replaces the rows of the MemRowSet's last batch, which no reader has seen yet. Each call of
-// appendRun appends one or more of the new rows. It returns their memory.
+// rewriteRuns replaces the rows of the MemRowSet's last batch, which no reader has seen yet, and
+// returns the memory of the new rows. Each call of appendRun appends one or more of them. They keep
+// their numbers, but may need several batches (completedBytes).
 func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
-	m, s := t.mu.mem, t.mu.schema
-	var full []memBatch
-	next := m.batches[len(m.batches)-1]
+	mem := t.mu.mem
+	table := t.mu.schema
+	var finished []memBatch
+	next := mem.batches[len(mem.batches)-1]
 	next.merged = semantics >= batch.SecondSemantics
-	n := next.rows.Rows
-	omits := next.version == s.Version && len(next.rows.Columns) < len(s.Columns) // so all replicas have data format 9
-	rows := takeBuilder(s.Columns, m.fullRows(&next, len(s.Columns)))
-	for row, built := 0, 0; row < n; {
+	total := next.rows.Rows
+	omitsColumns := next.version == table.Version && len(next.rows.Columns) < len(table.Columns) // so all replicas have data format 9
+
+	rows := takeBuilder(table.Columns, mem.fullRows(&next, len(table.Columns)))
+	for row, built := 0, 0; row < total; {
 		row = appendRun(rows, row)
 		before := built
 		built = rows.Bytes()
 		t.handle(int64(built - before))
 		if before < largeRowsBytes && built >= largeRowsBytes {
-			reserveRest(rows, min(completedBytes/built, (n-row)/rows.Rows()))
+			reserveRest(rows, min(completedBytes/built, (total-row)/rows.Rows()))
 		}
-		if row < n && built < completedBytes {
+
+		// Replicas compare a checksum of the batches, so where one ends may depend only on its
+		// rows.
+		if row < total && built < completedBytes {
 			continue
 		}
+
+		// Encoding the rows like an entry copies them out of the builder, so that it can be reused.
 		view := rows.SparseView()
-		if omits {
-			view.OmitNulls(s)
+		if omitsColumns {
+			view.OmitNulls(table)
 		}
 		size := entryOverhead
 		for i := range view.Columns {
 			size += view.Columns[i].Size() + columnOverhead
 		}
 		data := batch.AppendRows(uncleared.Bytes(size)[:0], &view, batch.Header{})
-		p, err := batch.ParseSparse(data)
+		parsed, err := batch.ParseSparse(data)
 		if err != nil {
 			return 0, err
 		}
-		memory := entryBytes(data, &p.Batch)
+
+		// Each batch is reserved in the Budget, or spilled, before the next one is built. All of
+		// them together may not fit in memory.
+		memory := entryBytes(data, &parsed.Batch)
 		t.entryMemory.completed += memory
-		t.entryMemory.dense += p.Batch.MemoryBytes()
-		next.rows, memory = t.retain(&p.Batch, memory)
-		next.version = s.Version
-		full = append(full, next)
+		t.entryMemory.dense += parsed.Batch.MemoryBytes()
+		next.rows, memory = t.retain(&parsed.Batch, memory)
+		next.version = table.Version
+		finished = append(finished, next)
 		next.first += uint32(view.Rows)
-		bytes, built = bytes+memory, 0
+
+		bytes += memory
+		built = 0
 		rows.Reset()
-		if row < n && rows.Capacity() > 3*completedBytes { // the rows have their large values in different columns
-			rows = batch.NewBuilder(s.Columns, view.Rows)
+		if row < total && rows.Capacity() > 3*completedBytes { // the rows have their large values in different columns
+			rows = batch.NewBuilder(table.Columns, view.Rows)
 		}
 	}
+
 	if rows.Capacity() <= pooledBuilderBytes {
 		builders.Put(rows)
 	}
-	m.batches = append(m.batches[:len(m.batches)-1], full...)
+	mem.batches = append(mem.batches[:len(mem.batches)-1], finished...)
 	return bytes, nil
 }
 
 // fullRows estimates how many values each column of a batch has after its completion. A row that is already
 // deleted keeps only the values that it has, which are few in a wide table.
 func (m *memRowSet) fullRows(b *memBatch, columns int) int {
-	seen, values := 0, 0
-	for _, word := range m.visibleRows(b) {
-		seen += bits.OnesCount64(word)
-	}
+	seen := batch.CountBits(m.visibleRows(b))
+	values := 0
 	for i := range b.rows.Columns {
 		values += b.rows.Rows - b.rows.Columns[i].Nulls
 	}
@@ -92,8 +103,7 @@ func (m *memRowSet) fullRows(b *memBatch, columns int) int {
 
 // visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
 func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
-	n := b.rows.Rows
-	visible := append(slices.Repeat([]uint64{1<<64 - 1}, n/64), 1<<(n%64)-1)
+	visible := batch.SelectAll(nil, b.rows.Rows)
 	m.deletions.mask(int(b.first), visible, b.insertTime)
 	return visible
 }

@@ -124,54 +124,73 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if err := t.checkNotWaiting(); err != nil {
 		return nil, err
 	}
-	s := &Scanner{after: cmp.Or(o.After, math.MinInt64), dead: o.Dead}
-	s.keys = rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}
+
+	// The keys are set before the snapshot, which then pins only the files that may have them.
+	scan := &Scanner{after: cmp.Or(o.After, math.MinInt64), dead: o.Dead}
+	scan.keys = rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}
+
+	// A scan of deleted rows reads the tablet as of After, and keeps the rows that were dead by At
+	// (see mask). The snapshot checks only the earlier time, so the later one is checked here.
 	at := o.At
 	if o.Deleted {
 		last := t.LastTimestamp()
 		if o.At > last {
 			return nil, fmt.Errorf("store: tablet %d: scan at %d: want at most %d: %w", t.spec.ID, o.At, last, ErrNotYet)
 		}
-		s.deletedBy = cmp.Or(o.At, last)
-		at, s.after = min(s.after, s.deletedBy), math.MinInt64
+		scan.deletedBy = cmp.Or(o.At, last)
+		at = min(scan.after, scan.deletedBy)
+		scan.after = math.MinInt64
 	}
-	table, err := t.snapshot(s, at)
+	table, err := t.snapshot(scan, at)
 	if err != nil {
 		return nil, err
 	}
+
+	// A lagging replica may lack the reader's newest columns, which then read as their defaults.
 	if o.Schema != nil && o.Schema.Version > table.Version {
 		table = o.Schema
 	}
-	if err := s.bind(table, &o); err != nil {
-		return nil, errors.Join(fmt.Errorf("store: tablet %d: %w", t.spec.ID, err), s.Close())
+	if err := scan.bind(table, &o); err != nil {
+		return nil, errors.Join(fmt.Errorf("store: tablet %d: %w", t.spec.ID, err), scan.Close())
 	}
-	s.search = floorSearchOf(table, &o)
+	scan.search = floorSearchOf(table, &o)
 	if o.Markers {
-		s.markers, s.dead = true, true
-		for i, m := range s.mems {
-			s.mems[i].deletions = &m.of.markers.rows
+		// In memory, the markers take the place of the deletions, so only they count as dead rows.
+		scan.markers, scan.dead = true, true
+		for i, mem := range scan.mems {
+			scan.mems[i].deletions = &mem.of.markers.rows
 		}
 	}
-	s.dropRowSets(s.seesNothingOf)
+
+	// The times in the manifest exclude files without a read. That depends on the kind of scan, so
+	// it follows all options.
+	scan.dropRowSets(scan.seesNothingOf)
 	if lowest := LowestWriteTime(table, o.Where); lowest > 0 {
-		s.dropRowSets(func(d *diskRowSet) bool { return d.summary.LastInsert < lowest })
+		scan.dropRowSets(func(disk *diskRowSet) bool { return disk.summary.LastInsert < lowest })
 	}
-	if firstCold(s.disks) != nil {
-		s.cold = t.manager.coldReader
+	if firstCold(scan.disks) != nil {
+		scan.cold = t.manager.coldReader
 	}
+
+	// A flush since the snapshot may have released the spilled values or the keys of a MemRowSet.
+	// The next snapshot has its file instead.
 	var held bool
-	s.spills, held = holdSpillFiles(s.mems...)
-	if !held || !s.narrow(t) { // the next snapshot has the flushed file instead
-		s.Close()
+	scan.spills, held = holdSpillFiles(scan.mems...)
+	if !held || !scan.narrow(t) {
+		scan.Close()
 		return t.Scan(o)
 	}
-	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
-		s.located, s.spool = map[*diskRowSet]rowset.Spans{}, &spoolFile{tablet: t}
-		if err := s.order(table, &o); err != nil {
-			return nil, errors.Join(err, s.Close())
+
+	// The merge takes over the rowsets, and divides its memory among those that remain, so it comes
+	// last.
+	if o.Ordered && len(scan.keys.Keys) != 1 { // one key has at most one row
+		scan.located = map[*diskRowSet]rowset.Spans{}
+		scan.spool = &spoolFile{tablet: t}
+		if err := scan.order(table, &o); err != nil {
+			return nil, errors.Join(err, scan.Close())
 		}
 	}
-	return s, nil
+	return scan, nil
 }
 
 // bind resolves the columns and predicates of a scan against the table's schema.
@@ -186,7 +205,9 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	} else if err := s.bindColumns(table, o); err != nil {
 		return err
 	}
-	s.fetch, s.fields, s.borrow = s.columns, o.Fields, o.Borrow
+	s.fetch = s.columns
+	s.fields = o.Fields
+	s.borrow = o.Borrow
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	where, err := s.bindKeys(table, o)
 	s.short = s.keys.Keys != nil || hasSmallLimit(table, o, where)
@@ -198,7 +219,8 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 
 // bindColumns copies the columns of a scan that lacks some of the table's, or has an older schema.
 func (s *Scanner) bindColumns(table *schema.Schema, o *ScanOptions) error {
-	s.columns, s.requested = make([]schema.Column, 0, len(o.Columns)), make([]schema.Column, 0, len(o.Columns))
+	s.columns = make([]schema.Column, 0, len(o.Columns))
+	s.requested = make([]schema.Column, 0, len(o.Columns))
 	for _, id := range o.Columns {
 		i := table.PositionOf(id)
 		if i < 0 {
@@ -238,10 +260,14 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	return newest, nil
 }
 
-// holdAll is snapshot without I/O, and returns the tablet's schema.
+// holdAll pins the current rowsets for a scan as of at, where 0 means the last entry. Unlike
+// snapshot, it does no I/O, and returns the tablet's own schema.
 func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
+	// One lock covers the checks and all rowsets. Otherwise a flush could move rows from memory to
+	// a file in between, or a compaction could drop rows that the scan must see.
 	t.mu.RLock()
 	defer t.mu.RUnlock()
+
 	s.at = at
 	if at == 0 {
 		s.at = t.mu.last
@@ -259,14 +285,17 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	if err := t.checkNotGivingUp(&t.mu.state); err != nil {
 		return nil, err
 	}
-	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions, t.mu.mem})
-	for _, f := range t.mu.frozen {
-		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})
+
+	// Apply may be adding to the active MemRowSet, so the scan takes its batches as of the last
+	// complete entry.
+	s.mems = append(s.mems, memView{batches: t.mu.batches, deletions: &t.mu.mem.deletions, of: t.mu.mem})
+	for _, frozen := range t.mu.frozen {
+		s.mems = append(s.mems, memView{batches: frozen.batches, deletions: &frozen.deletions, of: frozen.memRowSet})
 	}
 	s.disks = make([]*diskRowSet, 0, min(len(t.mu.disks), heightMax))
-	for _, d := range t.mu.disks {
-		if s.keys.Overlaps(d.summary.Least, d.summary.Greatest) {
-			s.disks = append(s.disks, d.hold())
+	for _, disk := range t.mu.disks {
+		if s.keys.Overlaps(disk.summary.Least, disk.summary.Greatest) {
+			s.disks = append(s.disks, disk.hold())
 		}
 	}
 	return t.mu.schema, nil
@@ -303,7 +332,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 		if !b.Columns[i].Fits(c.Type) {
 			return nil, fmt.Errorf("store: column %s was widened to %s during the read: retry", c.Name, b.Columns[i].Type)
 		}
-		if b.Columns[i].Nulls > 0 && !c.Nullable && !s.dead || s.older && !cellsFit(c, &b.Columns[i]) {
+		if (b.Columns[i].Nulls > 0 && !c.Nullable && !s.dead) || (s.older && !cellsFit(c, &b.Columns[i])) {
 			return nil, errChanged(c.Name)
 		}
 		b.Columns[i] = *b.Columns[i].As(c.Type)
@@ -349,7 +378,8 @@ func (s *Scanner) next() (*batch.Batch, error) {
 	return b, cmp.Or(s.spills.err(), err)
 }
 
-// nextUnchecked takes a spilled value that it cannot read for an empty one.
+// nextUnchecked returns the next rows, or io.EOF. A spilled value that cannot be read appears as an
+// empty one, so the caller must check s.spills.
 func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 	if s.closed {
 		return nil, errors.New("store: scan is closed")
@@ -360,25 +390,32 @@ func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 	if s.merge != nil {
 		return s.merge.next()
 	}
+
+	// The rest of a large batch comes before the next batch, which would overwrite it.
 	if len(s.pending) > 0 {
 		return s.gatherPending(), nil
 	}
+
+	// Memory comes before files, so a scan of keys that it finds there opens no file.
 	for len(s.mems) > 0 {
-		m := &s.mems[0]
-		if len(m.batches) == 0 {
+		mem := &s.mems[0]
+		if len(mem.batches) == 0 {
 			s.mems = s.mems[1:]
 			continue
 		}
-		b := &m.batches[0]
-		m.batches = m.batches[1:]
-		if out := s.project(b, m.deletions); out != nil {
+		b := &mem.batches[0]
+		mem.batches = mem.batches[1:]
+		if out := s.project(b, mem.deletions); out != nil {
 			return out, nil
 		}
 	}
+
+	// A file is released as soon as it is read, so that a long scan does not keep it from being
+	// deleted. After an error it stays first, because Next continues where TryNext has stopped.
 	for len(s.disks) > 0 {
-		c, err := s.nextOnDisk(s.disks[0])
+		rows, err := s.nextOnDisk(s.disks[0])
 		if err == nil {
-			return &c.Batch, nil
+			return &rows.Batch, nil
 		}
 		if err != io.EOF {
 			return nil, err
@@ -432,7 +469,8 @@ func (s *Scanner) Close() error {
 	}
 	releaseAll(s.disks)
 	s.spills.release()
-	s.disks, s.spills = nil, nil
+	s.disks = nil
+	s.spills = nil
 	return nil
 }
 

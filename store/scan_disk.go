@@ -67,13 +67,20 @@ func (s *Scanner) countFromManifest(d *diskRowSet) int {
 // shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
 const shortScanRows = 1024
 
-// scanDisk scans the part of d that o.First, o.Next and o.Rows select.
-func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, err error) {
-	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
+// scanDisk starts a scan of the part of a file that o.First, o.Next and o.Rows select. Within
+// TryNext, it returns rowset.ErrNotCached instead of waiting for the disk.
+func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan, err error) {
+	o.Columns = s.fetch
+	o.Fields = s.fields
+	o.Where = s.filter
+	o.At, o.After = s.at, s.after
 	o.Cached = s.short
-	first, next := 0, int(d.rows)
+
+	// The keys, or else the floors of a recurring search, narrow the rows before any page is read.
+	// Only a few rows use the page cache, because more would displace the pages that gets need.
+	first, next := 0, int(disk.rows)
 	if !s.keys.All() {
-		if o.Only, err = s.locate(d); err != nil {
+		if o.Only, err = s.locate(disk); err != nil {
 			return nil, err
 		}
 		if len(o.Only) == 0 {
@@ -85,21 +92,27 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 		}
 		o.Cached = s.short || next-first <= shortScanRows
 	} else if s.search != nil {
-		if o.Only, o.Cached, err = s.searchFloors(d); err != nil {
+		if o.Only, o.Cached, err = s.searchFloors(disk); err != nil {
 			return nil, err
 		}
 		if len(o.Only) == 0 {
 			return emptyScan, nil
 		}
 	}
+
+	// The reads of footers, deletions and indexes cannot stop halfway, so TryNext gives up before
+	// them. The seeks are counted after that, or the call of Next would count them again.
 	mayPrune := s.keys.Keys == nil && s.merge != nil && next-first > shortScanRows // which reads indexes from the file
-	if s.trying && (!o.Cached || mayPrune || !s.isCached(d, first, next)) {
+	if s.trying && (!o.Cached || mayPrune || !s.isCached(disk, first, next)) {
 		return nil, rowset.ErrNotCached
 	}
 	if o.Cached && s.keys.Keys == nil && !s.keys.All() {
-		d.seeks.Add(int64(len(s.fetch)))
+		disk.seeks.Add(int64(len(s.fetch)))
 	}
-	scan := &diskScan{atStart: *d.deadAt(s.at), atEnd: *d.deadAt(s.end()), markers: markerCursor{disk: d}}
+
+	// A mask cannot return an error. The cursors keep theirs, and the scan checks them after each
+	// batch.
+	scan := &diskScan{atStart: *disk.deadAt(s.at), atEnd: *disk.deadAt(s.end()), markers: markerCursor{disk: disk}}
 	o.Mask = func(first int, selection []uint64) {
 		s.steps.Add(1)
 		if s.markers {
@@ -108,12 +121,13 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 			s.mask(first, selection, scan.atStart.mask, scan.atEnd.mask)
 		}
 	}
-	file, err := d.Load()
+
+	file, err := disk.Load()
 	if err == nil {
 		scan.Scan, err = file.Scan(o)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(d.id), err)
+		return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(disk.id), err)
 	}
 	return scan, nil
 }

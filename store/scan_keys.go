@@ -20,33 +20,44 @@ const derivedBytesMax = 1 << 20
 
 // bindKeys sets s.keys from the options, or else from the predicates. It returns the predicates
 // that the keys do not already imply.
+//
+// With a key of (a, b), "a = 1 and b in (2, 3)" becomes two keys, and no predicate remains. "a = 1
+// and b > 2" becomes a range, and both remain.
 func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predicate, error) {
-	s.keys = (rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To})
+	s.keys = rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}
 	if o.Keys != nil {
 		width := table.KeyWidth()
 		for i, key := range o.Keys {
-			if width > 0 && len(key) != width || i > 0 && bytes.Compare(o.Keys[i-1], key) >= 0 {
+			if (width > 0 && len(key) != width) || (i > 0 && bytes.Compare(o.Keys[i-1], key) >= 0) {
 				return nil, fmt.Errorf("scan of key %d: got %x, want complete keys in ascending order", i, key)
 			}
 		}
 		return o.Where, nil
 	}
-	prefixes, rest := [][]byte{nil}, o.Where
+
+	// Each key column extends the prefixes by the values that a predicate lists for it. An equality
+	// is preferred, because it does not multiply them.
+	prefixes := [][]byte{nil}
+	rest := o.Where
 	for _, position := range table.Key {
-		c := &table.Columns[position]
-		i := slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(c, &p) && p.Op == rowset.Equal })
+		column := &table.Columns[position]
+		i := slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(column, &p) && p.Op == rowset.Equal })
 		if i < 0 {
-			i = slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(c, &p) && p.Op == rowset.In })
+			i = slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(column, &p) && p.Op == rowset.In })
 		}
 		var longer [][]byte
 		if i >= 0 {
-			longer = extendKeys(prefixes, c.Type, rest[i].Values)
+			longer = extendKeys(prefixes, column.Type, rest[i].Values)
 		}
+
+		// A column without such values, or with too many, leaves only a range. That may include
+		// keys between the prefixes, so all predicates must still be checked.
 		if longer == nil {
-			s.bindRange(c, prefixes, rest)
+			s.bindRange(column, prefixes, rest)
 			return o.Where, nil
 		}
-		prefixes, rest = longer, slices.Concat(rest[:i], rest[i+1:])
+		prefixes = longer
+		rest = slices.Concat(rest[:i], rest[i+1:])
 	}
 	s.keys.Keys = prefixes
 	return rest, nil
@@ -61,9 +72,10 @@ func hasSmallLimit(table *schema.Schema, o *ScanOptions, where []rowset.Predicat
 // that a scan is long despite its limit.
 func onlyBounds(table *schema.Schema, where []rowset.Predicate) bool {
 	for _, position := range table.Key {
-		id, fixed := table.Columns[position].ID, false
+		id := table.Columns[position].ID
+		fixed := false
 		where = slices.DeleteFunc(slices.Clone(where), func(p rowset.Predicate) bool {
-			fixed = fixed || p.Column == id && p.Op == rowset.Equal
+			fixed = fixed || (p.Column == id && p.Op == rowset.Equal)
 			return p.Column == id
 		})
 		if !fixed {
@@ -75,13 +87,13 @@ func onlyBounds(table *schema.Schema, where []rowset.Predicate) bool {
 
 // isKeyPredicate reports whether p compares c with values that have a key encoding.
 func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
-	if p.Column != c.ID || len(p.Values) == 0 || len(p.Values) > 1 && p.Op != rowset.In {
+	if p.Column != c.ID || len(p.Values) == 0 || (len(p.Values) > 1 && p.Op != rowset.In) {
 		return false
 	}
 	unused := 64 - 8*c.Type.Width()
 	return !slices.ContainsFunc(p.Values, func(v schema.Value) bool {
 		overflows := c.Type.Integral() && (v.High != 0 || v.Int<<unused>>unused != v.Int)
-		return v.Null || overflows || c.Type.Kind == schema.UUID && len(v.Bytes) != 16
+		return v.Null || overflows || (c.Type.Kind == schema.UUID && len(v.Bytes) != 16)
 	})
 }
 
@@ -90,7 +102,8 @@ func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
 func extendKeys(prefixes [][]byte, t schema.Type, values []schema.Value) [][]byte {
 	const overhead = 24 // a slice header
 	count := min(len(prefixes)*len(values), derivedBytesMax/overhead)
-	keys, buf := make([][]byte, 0, count), make([]byte, 0, count*t.Width())
+	keys := make([][]byte, 0, count)
+	buf := make([]byte, 0, count*t.Width())
 	for _, prefix := range prefixes {
 		for _, v := range values {
 			at := len(buf)
@@ -146,37 +159,48 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 	if s.keys.All() {
 		return true
 	}
+
 	for i := range s.mems {
-		m := &s.mems[i]
-		visible, end := m.batches, m.endAt(s.at)
+		// If the filter rejects the other rows anyway, a long scan of large batches is faster
+		// without comparing keys.
+		mem := &s.mems[i]
+		visible := mem.batches
+		end := mem.endAt(s.at)
 		if s.implied && !s.short && int(end) > smallBatchRows*len(visible) {
 			continue
 		}
+
+		// The keys and the index are built on demand. The index leads only to the row that a reader
+		// can see, so a scan of dead rows compares all keys instead.
 		if end > 0 { // a sleeping tablet has no rows, and no Apply to block
-			t.needKeys(m.of)
+			t.needKeys(mem.of)
 		}
 		indexed := s.keys.Keys != nil && !s.dead && end > 0
 		if indexed {
-			t.indexForRead(m.of)
+			t.indexForRead(mem.of)
 		}
-		rows, ok := m.of.rowsWith(&s.keys, end, indexed)
+		rows, ok := mem.of.rowsWith(&s.keys, end, indexed)
 		if !ok {
 			return false
 		}
-		for m.batches = nil; len(rows) > 0; {
+
+		// The scan keeps copies of the batches that have such rows, because other scans share the
+		// originals.
+		for mem.batches = nil; len(rows) > 0; {
 			visible = visible[batchOf(visible, rows[0]):]
-			b := visible[0]
-			n, _ := slices.BinarySearch(rows, b.end())
-			b.only, rows = rows[:n], rows[n:]
-			m.batches = append(m.batches, b)
+			narrowed := visible[0]
+			n, _ := slices.BinarySearch(rows, narrowed.end())
+			narrowed.only, rows = rows[:n], rows[n:]
+			mem.batches = append(mem.batches, narrowed)
 		}
 	}
-	s.dropRowSets(func(d *diskRowSet) bool {
+
+	s.dropRowSets(func(disk *diskRowSet) bool {
 		if s.keys.Keys == nil {
-			return !s.keys.Overlaps(d.summary.Least, d.summary.Greatest)
+			return !s.keys.Overlaps(disk.summary.Least, disk.summary.Greatest)
 		}
-		keys := s.keys.Between(d.summary.Least, d.summary.Greatest)
-		return !slices.ContainsFunc(keys, func(key []byte) bool { return d.ranges.mayContain(t.spec.Schema, key) })
+		keys := s.keys.Between(disk.summary.Least, disk.summary.Greatest)
+		return !slices.ContainsFunc(keys, func(key []byte) bool { return disk.ranges.mayContain(t.spec.Schema, key) })
 	})
 	return true
 }
@@ -198,9 +222,9 @@ func (t *Tablet) indexForRead(m *memRowSet) {
 // keysPerLock is the number of keys that a scan examines before it lets Apply run.
 const keysPerLock = 4096
 
-// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed
-// is set, it uses the index, and may omit those that a reader of these rows cannot see. It fails if
-// the keys have been released. It is safe for concurrent use.
+// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
+// set, it uses the index, and returns only the newest such row of each key. It fails if the keys
+// have been released. It is safe for concurrent use.
 func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
 	if set.Keys == nil {
 		ok = m.eachInRange(set, end, false, func(row uint32, _ []byte) bool {
@@ -210,7 +234,12 @@ func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows
 		slices.Sort(rows)
 		return rows, ok
 	}
-	keys, count := set.Between(nil, nil), int(end)
+
+	// The loop runs over the wanted keys if it has the index, and otherwise over all rows. It
+	// releases the lock regularly so that Apply can run, and a flush may release the keys
+	// meanwhile.
+	keys := set.Between(nil, nil)
+	count := int(end)
 	if indexed {
 		count = len(keys)
 	}
@@ -222,6 +251,7 @@ func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows
 		}
 		for i := at; i < min(at+keysPerLock, count); i++ {
 			if indexed {
+				// The index has the newest row, which may have arrived after the scan's time.
 				row1 := m.find(xxhash.Sum64(keys[i]), keys[i])
 				for row1 > end {
 					row1 = m.previousOf(row1 - 1)
@@ -235,6 +265,7 @@ func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows
 		}
 		m.lookups.RUnlock()
 	}
+
 	slices.Sort(rows)
 	return rows, true
 }

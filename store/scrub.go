@@ -101,7 +101,9 @@ func (s *scrubber) pause(ctx context.Context, d time.Duration) (urged bool) {
 }
 
 func (s *scrubber) beginRound() {
-	s.Began, s.Pending, s.asleep = time.Now(), map[ID]string{}, s.manager.options.Asleep()
+	s.Began = time.Now()
+	s.Pending = map[ID]string{}
+	s.asleep = s.manager.options.Asleep()
 	clear(s.Damaged)
 	for _, t := range s.manager.Tablets() {
 		s.Pending[t.spec.ID] = ""
@@ -121,7 +123,8 @@ func (s *scrubber) finishRound(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.Pending, s.Ended = nil, time.Now()
+	s.Pending = nil
+	s.Ended = time.Now()
 	s.save()
 	s.manager.scrubbed.Store(new(s.Ended))
 	select {
@@ -199,7 +202,7 @@ func (s *scrubber) open(ctx context.Context, id ID) (*Tablet, map[string]file) {
 		return nil, nil
 	}
 	m := s.manager
-	if s.asleep == nil || s.asleep[id] == nil && m.Tablet(id) == nil {
+	if s.asleep == nil || (s.asleep[id] == nil && m.Tablet(id) == nil) {
 		s.asleep = m.options.Asleep()
 	}
 	if open := s.asleep[id]; open != nil {

@@ -52,7 +52,8 @@ func parseClose(body []byte) (c closeCommand, err error) {
 
 func parseOpen(body []byte) (c openCommand, err error) {
 	r := &reader{b: body}
-	c.wakes, c.time = r.u32(), int64(r.u64())
+	c.wakes = r.u32()
+	c.time = int64(r.u64())
 	return c, r.end("open command")
 }
 
@@ -81,7 +82,8 @@ func (t *Tablet) openLocked(body []byte, r Result) Result {
 	default:
 		s.openness = openness{wakes: c.wakes}
 		r.Timestamp = max(r.Timestamp, c.time)
-		t.quiet, t.expects = time.Now(), true
+		t.quiet = time.Now()
+		t.expects = true
 	}
 	return r
 }

@@ -21,7 +21,8 @@ const spareSuffix = ".spare"
 // SetAside is like Drop, but keeps the files until DropSpares. A new replica of the tablet reuses
 // only the files whose hashes it needs.
 func (m *Manager) SetAside(id ID) error {
-	dir, fsys := m.dirOf(id), m.options.FS
+	dir := m.dirOf(id)
+	fsys := m.options.FS
 	err := errors.Join(m.CloseTablet(id), RemoveDirectory(fsys, dir+spareSuffix))
 	m.stopSweeps(id)
 	if err == nil {
@@ -74,7 +75,8 @@ func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, 
 	if !ok {
 		return false
 	}
-	fsys, spare := m.options.FS, path.Join(dir, name)
+	fsys := m.options.FS
+	spare := path.Join(dir, name)
 	if err := verifyFile(fsys, spare, want); err != nil {
 		return false
 	}

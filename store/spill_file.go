@@ -111,7 +111,8 @@ func (v *spilledValues) Read(first, end int) []byte {
 
 func (v *spilledValues) read(first, end int) ([]byte, error) {
 	from, to := v.offsets[first], v.offsets[end]
-	padded, at := uncleared.Bytes(int(to-from)+slackBytes), v.start+int64(from)
+	padded := uncleared.Bytes(int(to-from) + slackBytes)
+	at := v.start + int64(from)
 	values := padded[: to-from : len(padded)]
 	clear(padded[len(values):])
 	if n, err := v.file.file.ReadAt(values, at); n < len(values) {

@@ -61,31 +61,38 @@ func (t *Tablet) statusOf(s *state) Status {
 		Frozen: len(s.frozen), Applied: s.applied, Durable: s.durable.Index, Committed: s.committed, Last: s.last, Horizon: s.horizon,
 		Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
 	}
-	alive := func(batches []memBatch, d *deletions) {
+
+	// s is a copy, and Apply may be adding rows. So they are counted from the batches, and not by
+	// the MemRowSet's own counter.
+	addLiveRows := func(batches []memBatch, deleted *deletions) {
 		if n := len(batches); n > 0 {
 			last := batches[n-1]
-			out.Rows += int64(last.first) + int64(last.rows.Rows) - d.count.Load()
+			out.Rows += int64(last.first) + int64(last.rows.Rows) - deleted.count.Load()
 		}
 	}
-	alive(s.batches, &s.mem.deletions)
-	for _, f := range s.frozen {
-		out.MemBytes += f.bytes.Load()
-		alive(f.batches, &f.deletions)
+	addLiveRows(s.batches, &s.mem.deletions)
+	for _, frozen := range s.frozen {
+		out.MemBytes += frozen.bytes.Load()
+		addLiveRows(frozen.batches, &frozen.deletions)
 	}
-	for _, d := range s.disks {
-		dead := d.deadRows()
-		out.Rows += int64(d.rows) - dead
+
+	for _, disk := range s.disks {
+		dead := disk.deadRows()
+		out.Rows += int64(disk.rows) - dead
 		out.Deleted += dead
-		out.DeadBytes += d.bytesOfDead(dead)
-		if d.isCold() {
-			out.ColdBytes += d.fileBytes()
+		out.DeadBytes += disk.bytesOfDead(dead)
+		if disk.isCold() {
+			out.ColdBytes += disk.fileBytes()
 		} else {
-			out.WarmBytes += d.fileBytes()
+			out.WarmBytes += disk.fileBytes()
 		}
 	}
-	if d := withOldestDead(s.disks); d != nil {
-		out.OldestDead = d.firstDeletion()
+	if disk := withOldestDead(s.disks); disk != nil {
+		out.OldestDead = disk.firstDeletion()
 	}
+
+	// The size comes from the manifest's files and not from the rowsets, which share deletion
+	// files.
 	for _, f := range s.files {
 		out.FilesSize += f.size
 	}
@@ -107,7 +114,8 @@ func (t *Tablet) hashOf(s *state) rowset.Hash {
 	t.hash.Lock()
 	defer t.hash.Unlock()
 	if t.hash.of != s.saved {
-		t.hash.of, t.hash.hash = s.saved, rowset.HashOf(s.manifestBody())
+		t.hash.of = s.saved
+		t.hash.hash = rowset.HashOf(s.manifestBody())
 	}
 	return t.hash.hash
 }

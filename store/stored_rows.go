@@ -16,7 +16,8 @@ import (
 // findLive returns the live row of each key of an entry that is not resolved yet, or a zero cell. A row
 // in a file is found only if it is in read. The result reuses the memory of live, which may be nil.
 func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cell, live []cell) []cell {
-	m, x := t.mu.mem, &t.scratch
+	m := t.mu.mem
+	x := &t.scratch
 	live = zeroed(live, keys.Len())
 	for i, old := range x.findNewest(m, keys) {
 		switch {
@@ -32,47 +33,54 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 	return live
 }
 
-// readStored reads some columns of those rows that are in files. It reads each page once.
+// readStored reads some columns of those rows that are in files. stored may be in any order, and
+// may repeat rows. It reads each page once.
 func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
-	wanted, total := map[*diskRowSet][]uint32{}, 0
+	// A scan needs the distinct rows of one file in ascending order. The files are also listed in a
+	// slice, because Apply must not depend on the order of a map.
+	wanted := map[*diskRowSet][]uint32{}
+	total := 0
 	var disks []*diskRowSet
-	for _, p := range stored {
-		if p.disk == nil {
+	for _, source := range stored {
+		if source.disk == nil {
 			continue
 		}
-		if wanted[p.disk] == nil {
-			disks = append(disks, p.disk)
+		if wanted[source.disk] == nil {
+			disks = append(disks, source.disk)
 		}
-		wanted[p.disk] = append(wanted[p.disk], p.row)
+		wanted[source.disk] = append(wanted[source.disk], source.row)
 	}
-	for _, d := range disks {
-		slices.Sort(wanted[d])
-		wanted[d] = slices.Compact(wanted[d])
-		total += len(wanted[d])
-		t.handle(int64(len(wanted[d])) * int64(d.summary.RowBytes))
+	for _, disk := range disks {
+		slices.Sort(wanted[disk])
+		wanted[disk] = slices.Compact(wanted[disk])
+		total += len(wanted[disk])
+		t.handle(int64(len(wanted[disk])) * int64(disk.summary.RowBytes))
 	}
+
 	read := make(map[storedRow]cell, total)
 	if len(columns) > 2*groupColumns() {
-		for _, d := range disks {
-			if err := t.readWide(d, wanted[d], columns, read); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
+		for _, disk := range disks {
+			if err := t.readWide(disk, wanted[disk], columns, read); err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.id, err)
 			}
 		}
 		return read, nil
 	}
-	// The first pass starts the reads of all files, so that the disk serves them together.
+
+	// The first pass starts the reads of all files, so that the disk serves them together. Rows leave
+	// wanted once they are read, so the second pass, or a retry for cold storage, reads only the rest.
 	for _, wait := range []bool{false, true} {
-		for _, d := range disks {
+		for _, disk := range disks {
 			keep := func(b *rowset.ScanBatch) {
 				rows, _ := t.retain(&b.Batch, capacityOf(&b.Batch))
 				for i, row := range b.Numbers {
-					read[storedRow{disk: d, row: row}] = cell{rows, i}
+					read[storedRow{disk: disk, row: row}] = cell{rows, i}
 				}
-				done, _ := slices.BinarySearch(wanted[d], b.Numbers[b.Rows-1]+1)
-				wanted[d] = wanted[d][done:]
+				done, _ := slices.BinarySearch(wanted[disk], b.Numbers[b.Rows-1]+1)
+				wanted[disk] = wanted[disk][done:]
 			}
-			if err := t.untilRead(func() error { return d.readRows(wanted[d], columns, wait, keep) }); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
+			if err := t.untilRead(func() error { return disk.readRows(wanted[disk], columns, wait, keep) }); err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.id, err)
 			}
 		}
 	}
@@ -102,12 +110,14 @@ func (t *Tablet) readWide(d *diskRowSet, rows []uint32, columns []schema.Column,
 				return err
 			}
 			part, _ = t.retain(part, capacityOf(part))
-			joined.Rows, joined.Columns = part.Rows, append(joined.Columns, part.Columns...) // earlier columns may be longer
+			joined.Rows = part.Rows // earlier columns may be longer
+			joined.Columns = append(joined.Columns, part.Columns...)
 		}
 		for i, row := range rows[:joined.Rows] {
 			read[storedRow{disk: d, row: row}] = cell{joined, i}
 		}
-		rows, most = rows[joined.Rows:], joined.Rows+joined.Rows/4+1
+		rows = rows[joined.Rows:]
+		most = joined.Rows + joined.Rows/4 + 1
 	}
 	return nil
 }
@@ -130,7 +140,8 @@ func (d *diskRowSet) readFirstRows(rows []uint32, columns []schema.Column) (*bat
 		for row := range uint32(b.Rows) {
 			refs = append(refs, batch.Ref{Batch: uint32(len(parts)), Row: row})
 		}
-		parts, bytes = append(parts, &b.Batch), bytes+capacityOf(&b.Batch)
+		parts = append(parts, &b.Batch)
+		bytes += capacityOf(&b.Batch)
 	}
 	if len(parts) == 1 {
 		return parts[0], nil
@@ -155,8 +166,8 @@ const (
 	scatteredShare = 256
 )
 
-// readRows reads the rows with these ascending numbers, including dead ones. Without wait, it stops
-// at the first page that is not in memory, and prefetches the rest.
+// readRows reads the rows with these strictly ascending numbers, including dead ones. Without wait,
+// it stops at the first page that is not in memory, and prefetches the rest.
 func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool, visit func(*rowset.ScanBatch)) error {
 	if len(rows) == 0 {
 		return nil
@@ -185,14 +196,12 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 	}
 }
 
-// scanRows starts a scan of the rows with these ascending numbers.
+// scanRows starts a scan of the rows with these strictly ascending numbers.
 func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
 	isFew := len(rows) <= max(cachedRowsMax, int(d.rows/scatteredShare))
 	o := rowset.ScanOptions{Columns: columns, Cached: isFew, CachedDictionaries: true}
-	for i, row := range rows {
-		if i == 0 || row != rows[i-1] {
-			o.Only = o.Only.Add(int(row), int(row)+1)
-		}
+	for _, row := range rows {
+		o.Only = o.Only.Add(int(row), int(row)+1)
 	}
 	file, err := d.Load()
 	if err != nil {

@@ -228,7 +228,8 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *m
 	if err != nil {
 		return nil, err
 	}
-	t.mu.state, t.quiet = *s, time.Now()
+	t.mu.state = *s
+	t.quiet = time.Now()
 	t.waiting, t.stopWaiting = context.WithCancel(m.waiting)
 	return t, nil
 }
@@ -238,16 +239,22 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 	if m.tablet != uint64(t.spec.ID) {
 		return nil, fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.tablet)
 	}
-	sc := t.spec.Schema
+
+	// The manifest has a schema only if the log has changed it, which must then extend the initial
+	// one.
+	table := t.spec.Schema
 	if m.changed != nil {
-		sc = m.changed
-		if sc.Version <= t.spec.Schema.Version || !sc.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
+		table = m.changed
+		if table.Version <= t.spec.Schema.Version || !table.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
 			return nil, fmt.Errorf("store: tablet %d: schema version %d in the manifest does not extend the table's version %d: %w",
-				t.spec.ID, sc.Version, t.spec.Schema.Version, batch.ErrCorrupt)
+				t.spec.ID, table.Version, t.spec.Schema.Version, batch.ErrCorrupt)
 		}
 	}
+
+	// The state is as of the durable index. Replaying the log adds the rest.
 	s := &state{
-		schema: sc, mem: newMemRowSet(sc, 0, &t.manager.pool), ledger: m.ledger.Clone(), applied: m.durable.Index, term: m.durable.Term,
+		schema: table, mem: newMemRowSet(table, 0, &t.manager.pool), ledger: m.ledger.Clone(),
+		applied: m.durable.Index, term: m.durable.Term,
 		last: m.timestamp, horizon: m.horizon, purge: m.purge, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
 	}
@@ -257,19 +264,24 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		s.progress.since = m.timestamp
 	}
 	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
+
+	// Opening a rowset need not touch its files, so missing or truncated ones are looked for here.
 	files := m.files()
 	if err := t.checkFiles(files); err != nil {
 		return nil, err
 	}
 	var disks []*diskRowSet
-	for _, r := range m.rowsets {
-		d, err := t.source.open(r, sc)
+	for _, listed := range m.rowsets {
+		disk, err := t.source.open(listed, table)
 		if err != nil {
 			releaseAll(disks)
 			return nil, err
 		}
-		disks = append(disks, d)
+		disks = append(disks, disk)
 	}
+
+	// setRowSets derives the rowsets that Apply searches, so it must know those that are given up.
+	// Replay would otherwise wait for their lost objects again.
 	s.givenUp = t.givenUpAmong(disks)
 	s.setRowSets(disks, files)
 	return s, nil
@@ -277,7 +289,10 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 
 // setRowSets sets the rowsets and files of s.saved.
 func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
-	s.disks, s.files, s.resident, s.anyCold = disks, files, 0, firstCold(disks)
+	s.disks = disks
+	s.files = files
+	s.resident = 0
+	s.anyCold = firstCold(disks)
 	s.givenUp = slices.DeleteFunc(slices.Clone(s.givenUp), func(g givenUpRowSet) bool { return s.rowSets([]uint64{g.id}) == nil })
 	s.setSearched()
 	for _, d := range disks {
@@ -408,7 +423,7 @@ func (t *Tablet) wake() {
 
 // usage returns the memory of s that the budget counts.
 func (s *state) usage() usage {
-	u := usage{s.mem.base + s.mem.bytes.Load(), s.resident + s.progress.bytes}
+	u := usage{rows: s.mem.base + s.mem.bytes.Load(), resident: s.resident + s.progress.bytes}
 	for _, f := range s.frozen {
 		u.rows += f.base + f.bytes.Load()
 	}

@@ -25,7 +25,8 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	if !p.Scope.All() {
 		return t.truncateScope(&p.Scope, r)
 	}
-	s, at := &t.mu.state, r.Timestamp
+	s := &t.mu.state
+	at := r.Timestamp
 	before := s.mem.footprint()
 	s.mem.deletions.setAll(s.mem.rows, at)
 	s.mem.bytes.Add(s.mem.footprint() - before)
@@ -52,7 +53,8 @@ func (d *deletions) setAll(rows uint32, t Timestamp) {
 // truncateScope marks the live rows of a scope deleted. It reads the scope's columns of all files.
 // Every replica has the same live rows as of the entry, so all delete the same ones.
 func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
-	s, at := &t.mu.state, r.Timestamp
+	s := &t.mu.state
+	at := r.Timestamp
 	var columns []schema.Column
 	for i := range scope.Columns {
 		position := s.schema.PositionOf(scope.Columns[i].ID)

@@ -37,14 +37,19 @@ const (
 
 // reset makes v a list with a null for each row of a completion, and keeps its memory.
 func (v *vector) reset(c *completion, position int) {
-	v.column, v.position, v.entry, v.stored = &c.schema.Columns[position], position, &c.entry.Batch, c.stored
+	v.column, v.position = &c.schema.Columns[position], position
+	v.entry = &c.entry.Batch
+	v.stored = c.stored
 	switch t, n := v.column.Type, v.entry.Rows; {
 	case t.Integral() && t.Width() == 8:
-		v.form, v.integers, v.isSet = asIntegers, zeroed(v.integers, n), zeroed(v.isSet, n)
+		v.form = asIntegers
+		v.integers, v.isSet = zeroed(v.integers, n), zeroed(v.isSet, n)
 	case t.Layout() == schema.Bytes:
-		v.form, v.integers, v.isSet = asCells, zeroed(v.integers, n), zeroed(v.isSet, n)
+		v.form = asCells
+		v.integers, v.isSet = zeroed(v.integers, n), zeroed(v.isSet, n)
 	default:
-		v.form, v.values = asValues, zeroed(v.values, n)
+		v.form = asValues
+		v.values = zeroed(v.values, n)
 		for i := range v.values {
 			v.values[i].Null = true
 		}
@@ -54,7 +59,10 @@ func (v *vector) reset(c *completion, position int) {
 // release drops v's references to rows.
 func (v *vector) release() {
 	clear(v.values)
-	v.column, v.entry, v.stored, v.values = nil, nil, nil, v.values[:0]
+	v.column = nil
+	v.entry = nil
+	v.stored = nil
+	v.values = v.values[:0]
 }
 
 // zeroed returns n zero values, in the memory of s if that is large enough.
@@ -135,7 +143,9 @@ func (v *vector) loadStored() {
 			continue
 		}
 		if from.rows != last {
-			last, column, integers = from.rows, from.rows.Find(v.position, v.column.ID), nil
+			last = from.rows
+			column = from.rows.Find(v.position, v.column.ID)
+			integers = nil
 			if v.holdsIntegers(column) {
 				integers = column.Int64s()
 			}
@@ -162,7 +172,8 @@ func (v *vector) loadGiven() {
 		}
 	case v.holdsIntegers(k):
 		copy(v.integers, k.Int64s())
-		isSet, hasNulls := v.isSet, k.Nulls > 0
+		isSet := v.isSet
+		hasNulls := k.Nulls > 0
 		for row := range isSet {
 			isSet[row] = !hasNulls || !k.IsNull(row)
 		}

@@ -79,11 +79,15 @@ func rowJSON(s *schema.Schema, row []schema.Value) string {
 // reportLocked stores the verdicts of an applied entry. It returns the encoded report on its rows,
 // which includes the earlier verdicts on duplicates.
 func (t *Tablet) reportLocked(p *batch.Parsed) string {
-	v, ledger := t.scratch.verdicts, t.mu.ledger
+	v := t.scratch.verdicts
+	ledger := t.mu.ledger
 	t.scratch.verdicts = verdicts{}
 	if p.Segment == nil {
 		return ""
 	}
+
+	// The rejections go into the ledger, and the report is built from there. A resent row, which is
+	// skipped as a duplicate, then gets the same verdict as the first time.
 	if v.rejected != nil {
 		byOffset := func(a, b int) int { return cmp.Or(cmp.Compare(p.Offset(a), p.Offset(b)), a-b) }
 		for _, row := range slices.SortedFunc(maps.Keys(v.rejected), byOffset) {
@@ -99,12 +103,15 @@ func (t *Tablet) reportLocked(p *batch.Parsed) string {
 			report.Rejected[i] = rejected
 		}
 	}
+
+	// Likewise, only a new write replaces the rows that its source got back. A resend repeats them.
 	if p.Clauses != nil {
-		m, g := t.mu.mem, p.Segments[0]
+		mem := t.mu.mem
+		g := p.Segments[0]
 		if g.Next > t.scratch.floors[0] {
-			m.keepReported(g.Source, v.reportedRows)
+			mem.keepReported(g.Source, v.reportedRows)
 		}
-		report.Rows = m.reported[g.Source].rows
+		report.Rows = mem.reported[g.Source].rows
 	}
 	return report.Encode()
 }

@@ -35,22 +35,33 @@ type versionCheck struct {
 // beginVersionCheck prepares the check of an entry after findOlder, and does all its I/O. It
 // returns nil if the table has no version column, or has cell versions.
 func (t *Tablet) beginVersionCheck(p *batch.Parsed, keys *batch.Keys, marksAll bool) (*versionCheck, error) {
-	s, m, v := t.mu.schema, t.mu.mem, &t.scratch.versions
-	position := s.VersionColumn()
-	if position < 0 || s.CellVersionsColumn() >= 0 {
+	table := t.mu.schema
+	position := table.VersionColumn()
+	if position < 0 || table.CellVersionsColumn() >= 0 {
 		return nil, nil
 	}
-	b, base := &p.Batch, m.rows
-	v.marksAll, v.inherited, v.late = marksAll, false, p.Expiry.Late
-	v.column, v.base = b.Find(position, s.Columns[position].ID).Dense(), base
-	if cap(m.versions)-len(m.versions) < b.Rows {
-		m.versions = slices.Grow(m.versions, max(b.Rows, len(m.versions)))
+
+	mem := t.mu.mem
+	b := &p.Batch
+	v := &t.scratch.versions
+	v.marksAll = marksAll
+	v.inherited = false
+	v.late = p.Expiry.Late
+	v.column = b.Find(position, table.Columns[position].ID).Dense()
+	v.base = mem.rows
+
+	// given aliases the MemRowSet's versions, so a version that a delete inherits is also stored.
+	if cap(mem.versions)-len(mem.versions) < b.Rows {
+		mem.versions = slices.Grow(mem.versions, max(b.Rows, len(mem.versions)))
 	}
 	for i := range b.Rows {
-		m.versions = append(m.versions, v.column.Version(i))
+		mem.versions = append(mem.versions, v.column.Version(i))
 	}
-	v.given = m.versions[base:]
-	v.live, v.deleted = append(v.live[:0], make([]batch.Version, b.Rows)...), append(v.deleted[:0], make([]batch.Version, b.Rows)...)
+	v.given = mem.versions[v.base:]
+
+	// The stored versions are read now, because admits can neither wait nor fail.
+	v.live = append(v.live[:0], make([]batch.Version, b.Rows)...)
+	v.deleted = append(v.deleted[:0], make([]batch.Version, b.Rows)...)
 	if err := t.untilRead(func() error { return v.readLive(t.scratch.older) }); err != nil {
 		return nil, err
 	}
@@ -98,7 +109,8 @@ func (v *versionCheck) readLive(older []storedRow) error {
 // admits reports whether row i of the entry takes effect, and if so records its delete marker.
 // inMem is the key's newest row in the MemRowSet plus one, or 0.
 func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive, expired bool, at Timestamp) bool {
-	m, row := t.mu.mem, v.base+uint32(i)
+	m := t.mu.mem
+	row := v.base + uint32(i)
 	stored := v.live[i]
 	if !alive {
 		stored = max(v.deleted[i], t.mu.markerInMemory(t.scratch.hashes[i], m.keys.At(int(row))))
@@ -109,7 +121,8 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 		v.given[i] = stored
 	}
 	if op == batch.Delete && v.marksAll && v.column.IsNull(i) && stored != batch.NoVersion {
-		v.given[i], v.inherited = stored, true
+		v.given[i] = stored
+		v.inherited = true
 	}
 	v.higher = v.given[i] > stored
 	if op.Outdated(v.given[i], stored) {
@@ -164,7 +177,8 @@ func (d *diskRowSet) readVersions(rows []uint32) ([]batch.Version, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, versions := file.Schema(), make([]batch.Version, 0, len(rows))
+	s := file.Schema()
+	versions := make([]batch.Version, 0, len(rows))
 	err = d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, true, func(b *rowset.ScanBatch) {
 		for i := range b.Rows {
 			versions = append(versions, b.Columns[0].Version(i))

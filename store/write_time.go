@@ -25,12 +25,14 @@ func (t *Tablet) setWriteTimes(p *batch.Parsed, at Timestamp) Timestamp {
 	if position < 0 {
 		return at
 	}
-	column, times := &s.Columns[position], slices.Repeat([]int64{at}, p.Batch.Rows)
+	column := &s.Columns[position]
+	times := slices.Repeat([]int64{at}, p.Batch.Rows)
 	given := p.Batch.Find(position, column.ID)
 	if given != nil && len(p.Segments) > 0 && p.Segments[0].Source.OfRebuild() {
 		for row := range times {
 			if v := given.Value(row); !v.Null && v.Int != 0 {
-				times[row], at = v.Int, max(at, v.Int)
+				times[row] = v.Int
+				at = max(at, v.Int)
 			}
 		}
 	}

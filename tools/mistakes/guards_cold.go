@@ -66,7 +66,7 @@ func coldGuards() []guard {
 			"TestDropRowSetWhileApplyWaits", "has copied the tablet"),
 		one("a load from cold storage has the dead rows", "store/cold_contents.go", `!d.anyDeadBy(at)`, always,
 			"TestColdRowsAreLoadedAfterTheirOnlyReplicaIsLost", "got|table saved has"),
-		inStore("a backup has only the stubs", "image.go", `d.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
+		inStore("a backup has only the stubs", "image.go", `disk.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
 		inStore("a rowset that was given up after the tablet opened is read", "give_up.go", `s.anyCold != nil`, never,
 			"TestRowSetThatWasGivenUpAfterOpeningIsNotRead", "a scan has"),
 		inStore("a later rowset is garbage", "cold_inventory.go", `id&indexMask <= i.Durable`, always, proof, "a later rowset"),

@@ -264,7 +264,8 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`(d == insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp`, `($code || $broken)`}}},
+		`((deleted == insertTime && !f.markers.rows.has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp`,
+		`($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
 		if $broken {
@@ -274,7 +275,7 @@ var flushRules = []rule{
 		`s.recent.between(0, s.rows, since, m.timestamp,`,
 		`s.recent.between(0, s.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
-		`r, known := &m.rowsets[i], &before`, `$code
+		`known := &before`, `$code
 		if $broken && i < kept {
 			continue
 		}`}}},
@@ -401,6 +402,6 @@ var readRules = []rule{
 }
 
 // unchecked removes an assertion that would detect the mutation before the model does.
-var unchecked = edit{"store/lookup.go", `t.checkSkipped(d, keys)`, `if !$broken {
+var unchecked = edit{"store/lookup.go", `t.checkSkipped(disk, keys)`, `if !$broken {
 		$code
 	}`}

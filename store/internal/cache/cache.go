@@ -83,12 +83,15 @@ func (c *Cache) Admits(bytes int64, class Class) bool {
 	if !c.canHold(bytes, class) {
 		return false
 	}
-	limit, pages := c.limit.Load(), c.classBytes[Page].Load()
+
+	limit := c.limit.Load()
+	pages := c.classBytes[Page].Load()
 	space := limit - c.bytes.Load()
 	switch {
 	case bytes <= space || class == Index:
 		return true
 	case class == Page:
+		// Pages may always fill their share. Beyond it, only an occasional one displaces another.
 		if pages+bytes <= limit/pageShare {
 			return true
 		}
@@ -96,6 +99,8 @@ func (c *Cache) Admits(bytes int64, class Class) bool {
 			return true
 		}
 	default:
+		// Any other value may displace the pages beyond their share, and the classes well below its
+		// own.
 		space += max(0, pages-limit/pageShare)
 		for lower := Block; lower+filterMargin <= class; lower++ {
 			space += c.classBytes[lower].Load()
@@ -107,6 +112,9 @@ func (c *Cache) Admits(bytes int64, class Class) bool {
 			bytes /= filterDiscount
 		}
 	}
+
+	// A declined value counts as demand too. Otherwise a full cache would never sweep out its
+	// unused entries.
 	c.age(bytes)
 	return false
 }

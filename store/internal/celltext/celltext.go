@@ -40,14 +40,14 @@ func parseMembers(text string) (members []Member, rest string) {
 	members = make([]Member, 0, strings.Count(text, ",")+1)
 	for {
 		name, colon := parseName(text)
-		if colon == 0 || len(members) > 0 && name <= members[len(members)-1].Name {
+		if colon == 0 || (len(members) > 0 && name <= members[len(members)-1].Name) {
 			return nil, ""
 		}
 		version, end := parseVersion(text, colon+1)
-		if end == 0 || text[end] != ',' && text[end] != '}' {
+		if end == 0 || (text[end] != ',' && text[end] != '}') {
 			return nil, ""
 		}
-		members = append(members, Member{name, version, text[:end]})
+		members = append(members, Member{Name: name, Version: version, Text: text[:end]})
 		if text[end] == '}' {
 			return members, text[end+1:]
 		}
@@ -57,10 +57,12 @@ func parseMembers(text string) (members []Member, rest string) {
 
 // parseName returns a name and the position of the colon after it, or 0.
 func parseName(text string) (name string, colon int) {
-	end, escaped := 1, false
+	end := 1
+	escaped := false
 	for ; end < len(text) && text[end] != '"'; end++ {
 		if text[end] == '\\' && strings.HasPrefix(text[end:], `\\`) {
-			end, escaped = end+1, true
+			end++
+			escaped = true
 		} else if text[end] == '\\' || text[end] < ' ' {
 			return "", 0
 		}
@@ -81,7 +83,8 @@ const digitsMax = 19
 func parseVersion(text string, at int) (version int64, end int) {
 	sign := int64(1)
 	if strings.HasPrefix(text[at:], "-") {
-		sign, at = -1, at+1
+		sign = -1
+		at++
 	}
 	for end = at; end < len(text) && text[end]-'0' <= 9; end++ {
 		version = 10*version + int64(text[end]-'0')
@@ -106,9 +109,10 @@ func Append(dst []byte, members []Member, cells, deleted map[string]int64) []byt
 
 // appendObject appends an object and a comma, unless it has no members.
 func appendObject(dst []byte, start string, members []Member, versions map[string]int64) []byte {
-	b, names := append(dst, start...), SortedNames(versions)
+	b := append(dst, start...)
+	names := SortedNames(versions)
 	for len(members)+len(names) > 0 {
-		if len(members) == 0 || len(names) > 0 && names[0] < members[0].Name {
+		if len(members) == 0 || (len(names) > 0 && names[0] < members[0].Name) {
 			b = append(appendName(b, names[0]), ':')
 			b = append(strconv.AppendInt(b, versions[names[0]], 10), ',')
 			names = names[1:]

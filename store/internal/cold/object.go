@@ -131,7 +131,7 @@ func (o *Object) prefetch(off, n int64) {
 // lacksLocked reports whether one of the blocks [first, end) is neither cached nor requested.
 func (o *Object) lacksLocked(first, end int) bool {
 	for i := first; i < end; i++ {
-		if o.mu.blocks == nil || o.mu.blocks[i].pending == nil && o.mu.blocks[i].cached.Get() == nil {
+		if o.mu.blocks == nil || (o.mu.blocks[i].pending == nil && o.mu.blocks[i].cached.Get() == nil) {
 			return true
 		}
 	}
@@ -145,7 +145,9 @@ func (o *Object) readAheadLocked(off, n int64, isMiss bool) {
 	oldest := 0
 	for i, earlier := range o.mu.runs {
 		if earlier.next == off {
-			r.bytes, r.unannounced, oldest = r.bytes+earlier.bytes, r.unannounced || earlier.unannounced, i
+			r.bytes += earlier.bytes
+			r.unannounced = r.unannounced || earlier.unannounced
+			oldest = i
 		}
 	}
 	if r.bytes > n || len(o.mu.runs) == runsMax {
@@ -182,7 +184,8 @@ func (o *Object) requestLocked(first, end int) (cached [][]byte, pending []*requ
 		if !lacks(i) {
 			continue
 		}
-		q, n := &request{first: first + i, done: make(chan struct{})}, 0
+		q := &request{first: first + i, done: make(chan struct{})}
+		n := 0
 		for ; lacks(i+n) && n < requestBytes/BlockBytes; n++ {
 			pending[i+n], o.mu.blocks[first+i+n].pending = q, q
 		}

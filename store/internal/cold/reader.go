@@ -140,7 +140,8 @@ func (s *stream) Read(b []byte) (int, error) {
 		if err := s.object.request(s.off, s.buffer[:n]); err != nil {
 			return 0, err
 		}
-		s.off, s.unread = s.off+n, s.buffer[:n]
+		s.off += n
+		s.unread = s.buffer[:n]
 	}
 	n := copy(b, s.unread)
 	s.unread = s.unread[n:]

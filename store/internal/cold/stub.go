@@ -74,14 +74,16 @@ func readExtents(stub io.ReaderAt) (extents [2][2]extent, err error) {
 	if string(header[:len(stubMagic)]) != stubMagic || got != want {
 		return extents, fmt.Errorf("header at 0: got crc %08x, want %08x and the magic %q: %w", got, want, stubMagic, rowset.ErrCorrupt)
 	}
-	at, rest := int64(stubHeader), header[len(stubMagic):]
+	at := int64(stubHeader)
+	rest := header[len(stubMagic):]
 	for i := range 4 {
 		e := rowset.Extent{Offset: int64(binary.LittleEndian.Uint64(rest)), Size: int64(binary.LittleEndian.Uint64(rest[8:]))}
 		if e.Offset < 0 || e.Size < 0 || e.Offset+e.Size < 0 || at+e.Size < 0 {
 			return extents, fmt.Errorf("extent %d: got %d bytes at %d: %w", i, e.Size, e.Offset, rowset.ErrCorrupt)
 		}
 		extents[i/2][i%2] = extent{e, at}
-		at, rest = at+e.Size, rest[16:]
+		at += e.Size
+		rest = rest[16:]
 	}
 	return extents, nil
 }
