@@ -3,9 +3,7 @@ package store
 // Builds the completed rows of an entry, column by column.
 
 import (
-	"iter"
 	"math"
-	"math/bits"
 
 	"nyala/store/batch"
 )
@@ -39,7 +37,7 @@ func newCompletedRows(c *completion) *completedRows {
 	visible, dropsTexts := c.mem.visibleRows(&c.own), c.entry.Header.Semantics >= batch.ThirdSemantics
 	for _, k := range c.ruled {
 		drops := dropsTexts && k.results.form == asCells
-		for row := range unsetBits(visible, c.entry.Batch.Rows) {
+		for row := range batch.Unselected(visible, c.entry.Batch.Rows) {
 			if drops {
 				k.results.setNull(row)
 			} else {
@@ -48,19 +46,6 @@ func newCompletedRows(c *completion) *completedRows {
 		}
 	}
 	return &completedRows{completion: c, visible: visible}
-}
-
-// unsetBits yields the positions below n whose bits are 0.
-func unsetBits(words []uint64, n int) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for i, word := range words {
-			for left := ^word; left != 0; left &= left - 1 {
-				if at := 64*i + bits.TrailingZeros64(left); at >= n || !yield(at) {
-					return
-				}
-			}
-		}
-	}
 }
 
 func (c *completedRows) isVisible(row int) bool { return c.visible[row>>6]>>(row&63)&1 != 0 }

@@ -21,6 +21,11 @@ func (c *Column) NotNull() iter.Seq[int] {
 // notKept yields the rows for which IsKept is false, in order.
 func (c *Column) notKept() iter.Seq[int] { return setBits(c.Kept, c.Rows, math.MaxUint64) }
 
+// Unselected yields the rows, of this many, that are not in a selection.
+func Unselected(selection []uint64, rows int) iter.Seq[int] {
+	return setBits(BytesOf(selection), rows, math.MaxUint64)
+}
+
 // setBits yields the positions below n that are set after an xor with flip. The bitmap may be short.
 func setBits(bitmap []byte, n int, flip uint64) iter.Seq[int] {
 	return func(yield func(int) bool) {
