@@ -139,7 +139,9 @@ func (c *chunk) encode(w *batch.Write) []byte {
 
 // sealAs is seal with a given view of the rows.
 func (c *chunk) sealAs(view batch.Batch) {
-	c.view, c.count, c.keeps = view, view.Rows, view.Keeps()
+	c.view = view
+	c.count = view.Rows
+	c.keeps = view.Keeps()
 	c.grows = c.mayGrow()
 }
 
@@ -156,7 +158,7 @@ func (c *chunk) entryBytes() (n int) {
 
 // endsAfter reports whether the chunk must end after its current n records.
 func (c *chunk) endsAfter(n int) bool {
-	return c.truncates || n%keepingRowsMax == 0 && c.mayGrow()
+	return c.truncates || (n%keepingRowsMax == 0 && c.mayGrow())
 }
 
 // mayGrow reports whether keepingRowsMax applies to the rows so far. Two kinds of merged column do not count
@@ -167,7 +169,7 @@ func (c *chunk) mayGrow() bool {
 		if !c.rows.Columns[i].Keeps() {
 			continue
 		}
-		if column := &c.schema.Columns[i]; column.Merge == "" || column.By == "" && column.Type.Layout() == schema.Bytes {
+		if column := &c.schema.Columns[i]; column.Merge == "" || (column.By == "" && column.Type.Layout() == schema.Bytes) {
 			return true
 		}
 	}

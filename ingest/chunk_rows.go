@@ -115,9 +115,14 @@ func (p *decodedPool) get(rows int) *decoded {
 func (p *decodedPool) put(d *decoded) {
 	d.rows.Reset()
 	d.view = batch.Batch{}
-	d.offsets, d.records, d.ops = d.offsets[:0], d.records[:0], d.ops[:0]
-	d.op, d.mixed, d.formers = 0, false, nil
-	d.slots, d.bounds = d.slots[:0], d.bounds[:0]
+	d.offsets = d.offsets[:0]
+	d.records = d.records[:0]
+	d.ops = d.ops[:0]
+	d.op = 0
+	d.mixed = false
+	d.formers = nil
+	d.slots = d.slots[:0]
+	d.bounds = d.bounds[:0]
 	d.size = d.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()

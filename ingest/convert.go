@@ -133,46 +133,56 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 	return op, why
 }
 
+// convertRecord is convert without the check of a change event's source.
 func (d *converter) convertRecord(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
 	d.rescued = d.rescued[:0]
 	if d.unknown.has(r.Offset) {
 		return 0, &wasUnknown
 	}
-	size, before := kafkaBytes(r), 0
+	size := kafkaBytes(r)
 	if size > recordBytesMax {
 		return 0, tooLarge("record", size)
 	}
 	if d.batches {
 		return 0, d.declareTypes(d.convertBatch(r, rows), r)
 	}
-	// A smaller record cannot yield too large a row, whatever is added to it.
+
+	// Measuring the rows takes a step for each column, so it is done only for a large record. A smaller
+	// one cannot yield too large a row, whatever is added to it.
 	large := size > recordBytesMax/64
+	bytesBefore := 0
 	if large {
-		before = rows.Bytes()
+		bytesBefore = rows.Bytes()
 	}
-	recorded := r.Timestamp.UnixMilli()
+
 	op, err := d.decode(r, rows)
-	if err == nil && op == batch.Truncate {
+	if err != nil {
+		return 0, d.rejectionOf(err, r)
+	}
+	if op == batch.Truncate {
 		return 0, d.truncationOutcome()
 	}
-	if err == nil && op == batch.Delete && d.deletes != nil && d.deletes.repeats(r, rows) {
+
+	// The row is already appended, so each of these checks must remove it again.
+	if op == batch.Delete && d.deletes != nil && d.deletes.repeats(r, rows) {
 		rows.Truncate(rows.Rows() - 1)
 		return 0, &noRow
 	}
-	if err == nil && large && rows.Bytes()-before > recordBytesMax {
-		size = rows.Bytes() - before
+	if large && rows.Bytes()-bytesBefore > recordBytesMax {
+		rowSize := rows.Bytes() - bytesBefore
 		rows.Truncate(rows.Rows() - 1)
-		return 0, tooLarge("row", size)
+		return 0, tooLarge("row", rowSize)
 	}
-	if err == nil && d.exceeds(0, 0) {
+
+	// This follows the check of the size, so that no memory is reserved for a row that is rejected as
+	// too large anyway.
+	if d.exceeds(0, 0) {
 		rows.Truncate(rows.Rows() - 1)
 		d.expanded -= int64(d.row.Expanded)
 		return 0, &outgrown
 	}
-	if err == nil {
-		return op, d.declareTypes(d.checkRow(op, rows, recorded), r)
-	}
-	return 0, d.rejectionOf(err, r)
+
+	return op, d.declareTypes(d.checkRow(op, rows, r.Timestamp.UnixMilli()), r)
 }
 
 // checkRow removes the last row again if its time or its fields do not fit the table.
@@ -222,8 +232,15 @@ func (d *converter) decode(r *kgo.Record, rows *batch.Builder) (op batch.Op, err
 func (d *converter) load(r *kgo.Record) *decode.Record {
 	in := &d.record
 	// Assigning a literal would build it on the stack first, and copy it.
-	in.Topic, in.Partition, in.Offset, in.Timestamp = r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()
-	in.Key, in.Value, in.Headers, in.Element, in.OffsetBase = r.Key, r.Value, in.Headers[:0], 0, d.offsetBase
+	in.Topic = r.Topic
+	in.Partition = r.Partition
+	in.Offset = r.Offset
+	in.Timestamp = r.Timestamp.UnixMilli()
+	in.Key = r.Key
+	in.Value = r.Value
+	in.Headers = in.Headers[:0]
+	in.Element = 0
+	in.OffsetBase = d.offsetBase
 	for _, h := range r.Headers {
 		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}

@@ -21,31 +21,39 @@ import (
 	"nyala/store/batch"
 )
 
-// convertBatch appends the rows of all elements, or none.
+// convertBatch appends a row for each element of a batch, and leaves their operations in d.ops. If
+// any element fails, it appends none and returns why.
 func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejection) {
 	defer d.unload()
 	measure := rows.Bytes
 	if d.cells && len(r.Value) <= smallCellBytes {
 		measure = func() int { return 0 }
 	}
-	above, before, recorded := rows.Rows(), measure(), r.Timestamp.UnixMilli()
+	rowsBefore, bytesBefore := rows.Rows(), measure()
+	recorded := r.Timestamp.UnixMilli()
 	limit := d.batchRowsLimit(r)
 	d.ops = d.ops[:0]
-	var size int64
+
+	// The limits are checked after each element, because a small record can expand to more rows than
+	// the node has memory for.
+	var size int64 // of the batch's rows so far
 	for op, err := range d.transforms.Elements(d.load(r), rows) {
 		d.rowless = d.transforms.Rowless()
 		if err == decode.ErrNoRow {
 			continue
 		}
-		size = int64(measure() - before)
-		switch n := int64(len(d.ops) + 1); {
+
+		size = int64(measure() - bytesBefore)
+		count := int64(len(d.ops) + 1)
+		switch {
 		case err != nil:
 			why = d.rejectionOf(err, r)
 		case op == batch.Truncate: // the only element of its record
 			why = d.truncationOutcome()
 		case size > limit:
 			why = batchTooLarge(limit)
-		case d.exceeds(size+n*rowBytes, min((size/n+rowBytes)*int64(d.transforms.Len()), limit)):
+		case d.exceeds(size+count*rowBytes, min((size/count+rowBytes)*int64(d.transforms.Len()), limit)):
+			// The estimate for the complete batch assumes that the other rows are like these.
 			why = &outgrown
 		case op == batch.Merge && len(d.ops) >= mergedRowsMax:
 			why = &mergeTooLarge
@@ -53,11 +61,12 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 			why = d.checkRow(op, rows, recorded)
 		}
 		if why != nil {
-			rows.Truncate(above)
+			rows.Truncate(rowsBefore)
 			return why
 		}
 		d.ops = append(d.ops, op)
 	}
+
 	if len(d.ops) == 0 {
 		return &noRow
 	}
@@ -103,39 +112,49 @@ func (d *converter) rowOps(op batch.Op) []batch.Op {
 // fullOfBatches reports whether a chunk of batches must end. Other chunks are bounded by their
 // number of records.
 func (d *converter) fullOfBatches(rows *batch.Builder, chunkRows int) bool {
-	return d.batches && (rows.Rows() >= chunkRows || rows.Rows() >= keepingRowsMax && rows.Keeps())
+	return d.batches && (rows.Rows() >= chunkRows || (rows.Rows() >= keepingRowsMax && rows.Keeps()))
 }
 
-// finalizeBatches extends the rejection of a row to its entire record, whose rows it takes out of
-// the slots. It returns the first row of each record that is rejected, or late in every row. It
-// counts those that are late in some.
+// finalizeBatches gives each batch one outcome, after routing has found no tablet for some rows.
+//
+// If the range of any row is rejected, the entire record is, and its other rows leave the slots.
+// Otherwise the record is late only if all its rows are. One with both late and placed rows keeps
+// the placed ones, and is counted in c.late. The result has one row for each rejected or late record.
 func (c *chunk) finalizeBatches(left unplaced) (out unplaced) {
 	if len(left.rejected)+len(left.late) == 0 {
 		return left
 	}
-	rejected, late, kept := map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
+
+	// These sets hold the indexes of the records that have such a row.
+	hasRejected, hasLate, hasPlaced := map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
 	for _, row := range left.late {
-		late[c.records[row]] = true
+		hasLate[c.records[row]] = true
 	}
 	for _, row := range left.rejected {
-		rejected[c.records[row]] = true
+		hasRejected[c.records[row]] = true
 	}
+
+	// A replay of the dead letter writes all rows of the batch, so none of them may be sent here.
 	for i := range c.slots {
 		s := &c.slots[i]
-		s.rows = slices.DeleteFunc(s.rows, func(row uint32) bool { return rejected[c.records[row]] })
+		s.rows = slices.DeleteFunc(s.rows, func(row uint32) bool { return hasRejected[c.records[row]] })
 		for _, row := range s.rows {
-			kept[c.records[row]] = true
+			hasPlaced[c.records[row]] = true
 		}
 	}
 	c.slots = slices.DeleteFunc(c.slots, func(s slot) bool { return len(s.rows) == 0 })
+
+	// The first row stands for its record, so that the caller writes one dead letter for it.
 	for row, record := range c.records {
+		if !c.firstOfRecord(uint32(row)) {
+			continue
+		}
 		switch {
-		case !c.firstOfRecord(uint32(row)):
-		case rejected[record]:
+		case hasRejected[record]:
 			out.rejected = append(out.rejected, uint32(row))
-		case !kept[record]:
+		case !hasPlaced[record]:
 			out.late = append(out.late, uint32(row))
-		case late[record]:
+		case hasLate[record]:
 			c.late++
 		}
 	}

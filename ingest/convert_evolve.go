@@ -105,38 +105,52 @@ func (f *follower) widened(column string, reason decode.Reason) *schema.Schema {
 	return nil
 }
 
-// declareTypes corrects what the values of a record suggest for new columns and fields by its JSON
-// Schema. No record is decided here, so it does not matter if a node cannot find the schema.
+// declareTypes corrects the columns that a record needs by its JSON Schema, and returns why, or a
+// wait for that schema.
+//
+// The type of a new column is guessed from its first value. For example, the price 5 suggests an
+// integer, which would reject 5.5 later. If the schema declares a number, the column becomes a float
+// instead. No record is decided here, so it does not matter if a node cannot find the schema.
 func (d *converter) declareTypes(why *rejection, r *kgo.Record) *rejection {
 	if why == nil || why.needs == nil || !recordformat.Of(d.row.Options.Format).JSONSchemas {
 		return why
 	}
+
 	frame, framed := decode.FrameOf(d.load(r))
 	d.unload()
 	if !framed {
 		return why
 	}
-	s, err := d.schemas.Schema(frame.ID)
+	declared, err := d.schemas.Schema(frame.ID)
 	if errors.Is(err, decode.ErrWait) {
 		return d.schemas.waiting(r.Timestamp)
+	} else if err != nil {
+		return why
 	}
-	o, next := d.row.Options, why.needs
-	for i := 0; err == nil && i < len(next.Columns); i++ {
-		c, path := &next.Columns[i], next.Columns[i].Field
-		if c.Since != next.Version && !c.EvolvedIn(next.Version) {
+
+	options, next := d.row.Options, why.needs
+	for i := range next.Columns {
+		// An existing column matters too if this change adds fields inside it.
+		column := &next.Columns[i]
+		if column.Since != next.Version && !column.EvolvedIn(next.Version) {
 			continue
-		} else if i < len(o.Schema.Columns) {
-			path = decode.JoinPath(o.Path(i))
 		}
-		decode.EachSource(c, json.Declared(s, o.FromRoot(path)), func(c *schema.Column, f decode.Field) {
+		path := column.Field
+		if i < len(options.Schema.Columns) {
+			path = decode.JoinPath(options.Path(i))
+		}
+
+		decode.EachSource(column, json.Declared(declared, options.FromRoot(path)), func(c *schema.Column, field decode.Field) {
+			if c.Since != next.Version { // it may have stored values, so its type stays
+				return
+			}
 			switch kind := c.Type.Kind; {
-			case c.Since != next.Version:
-			case (kind == schema.Int64 || kind == schema.Decimal) && json.AllowsFractions(f):
+			case (kind == schema.Int64 || kind == schema.Decimal) && json.AllowsFractions(field):
 				c.Type = schema.Type{Kind: schema.Float64}
-			case (kind == schema.UUID || kind == schema.Date) && f.Type.Kind == schema.String:
-				c.Type = f.Type
-			case kind == schema.JSON && o.TypedNested && f.Inner != nil:
-				evolve.Retype(next, c, f)
+			case (kind == schema.UUID || kind == schema.Date) && field.Type.Kind == schema.String:
+				c.Type = field.Type
+			case kind == schema.JSON && options.TypedNested && field.Inner != nil:
+				evolve.Retype(next, c, field)
 			}
 		})
 	}

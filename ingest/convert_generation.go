@@ -64,7 +64,7 @@ func (d *converter) useGeneration(versions *SettingsVersions, s offsets.Source, 
 func (w *worker) useGenerationAt(offset int64) error {
 	until, err := w.converter.useGeneration(w.versions, w.source, offset)
 	if err != nil && !errors.Is(err, errNoGeneration) {
-		w.failWith(Failed, failure{codes.Reason{Text: err.Error()}, offset})
+		w.failWith(Failed, failure{Reason: codes.Reason{Text: err.Error()}, offset: offset})
 		return errRestartOwner
 	}
 	w.versionEnd = min(w.versionEnd, until)

@@ -21,7 +21,7 @@ import (
 // convertFormer appends the delete of the former key if the record has one, and reports whether it
 // did. why is the result of convert for r. The old row is deleted even if the new one is skipped.
 func (d *converter) convertFormer(r *kgo.Record, why *rejection, rows *batch.Builder) bool {
-	if !d.row.Event.Moved || why != nil && why != &noRow {
+	if !d.row.Event.Moved || (why != nil && why != &noRow) {
 		return false
 	}
 	d.row.Event.Former = true
@@ -46,6 +46,7 @@ func (f formerRows) without(rows unplaced) unplaced {
 // addFormer marks the last appended row as the delete of a former key.
 func (d *decoded) addFormer(offset int64, record int32) {
 	d.formers = append(d.formers, uint32(len(d.offsets)))
-	d.offsets, d.records = append(d.offsets, offset), append(d.records, record)
+	d.offsets = append(d.offsets, offset)
+	d.records = append(d.records, record)
 	d.addOp(batch.Delete)
 }

@@ -58,37 +58,48 @@ type sourceCheck struct {
 // knownMax bounds sourceCheck.known.
 const knownMax = 4096
 
-// init derives the guard from the options with which the format was created.
+// init derives the guard from the options with which the format was created. The guard must know
+// which source tables and keys the table can hold without mixing up their rows.
 func (s *sourceCheck) init(row *decode.Row, o *decode.Options) {
-	g := mirror.Guard{Source: o.Source, Appends: !o.Changes, MayShare: o.Envelope != nil}
-	for i, c := range o.Schema.Columns {
-		inKey, field := slices.Contains(o.Schema.Key, i), debezium.RowField(o, i)
-		namesTable := debezium.NamesTable(o, i)
+	guard := mirror.Guard{Source: o.Source, Appends: !o.Changes, MayShare: o.Envelope != nil}
+	for i, column := range o.Schema.Columns {
+		inKey := slices.Contains(o.Schema.Key, i)
+		field, namesTable := debezium.RowField(o, i), debezium.NamesTable(o, i)
 		if o.Envelope != nil {
 			field, namesTable = envelope.RowField(o, i), envelope.NamesTable(o, i)
 		}
+
 		switch {
 		case namesTable:
-			g.Combines = true
-			g.Separates = g.Separates || inKey || slices.Contains(row.Options.Tested, i)
-		case inKey && o.Add[c.Name] == "key":
-			g.RecordKey = true
+			// Such a column keeps the source tables apart only if the key has it, or a filter tests it.
+			guard.Combines = true
+			guard.Separates = guard.Separates || inKey || slices.Contains(row.Options.Tested, i)
+		case inKey && o.Add[column.Name] == "key":
+			guard.RecordKey = true
 		case inKey && field != "":
-			g.KeyFields = append(g.KeyFields, strings.ToLower(field))
+			guard.KeyFields = append(guard.KeyFields, strings.ToLower(field))
 		case field != "":
 			s.fields = append(s.fields, strings.ToLower(field))
 		}
 	}
-	g.Stores = func(field string) bool {
+
+	// With evolve or rescue, a field is stored even if it has no column yet.
+	guard.Stores = func(field string) bool {
 		if o.Evolve || o.Rescue != "" {
 			return !o.Dropped([]string{field})
 		}
-		return slices.Contains(s.fields, field) || slices.Contains(g.KeyFields, field)
+		return slices.Contains(s.fields, field) || slices.Contains(guard.KeyFields, field)
 	}
+
 	if o.Envelope != nil && o.Envelope.Only != "" {
-		s.only, g.Table = o.Envelope.Only, cmp.Or(g.Table, o.Envelope.Only)
+		s.only = o.Envelope.Only
+		guard.Table = cmp.Or(guard.Table, o.Envelope.Only)
 	}
-	s.guard, s.enforces, s.local, s.known = g, rule.Applies(rule.SourceChecks, o.Rules), &mirror.History{}, map[string]mirror.Outcome{}
+
+	s.guard = guard
+	s.enforces = rule.Applies(rule.SourceChecks, o.Rules)
+	s.local = &mirror.History{}
+	s.known = map[string]mirror.Outcome{}
 }
 
 // Admits implements decode.SourceCheck.
@@ -206,7 +217,8 @@ func (s *sourceCheck) finish(r *kgo.Record, why *rejection, table *schema.Schema
 // absentColumns lists the columns that the source table no longer has. Together with a new column,
 // that is the only sign of a rename if the source sends no DDL.
 func (s *sourceCheck) absentColumns() (changes []mirror.Change) {
-	names, table := slices.Clone(s.event.Columns), mirror.Storable(string(s.event.Table))
+	names := slices.Clone(s.event.Columns)
+	table := mirror.Storable(string(s.event.Table))
 	for name := range decode.FieldsOf(s.event.Row, 0) {
 		names = append(names, string(name))
 	}
@@ -229,11 +241,13 @@ func (o *Options) converter(v *SettingsVersion, s *schema.Schema) (*converter, e
 
 // watch makes a worker's check record what it finds in a topic.
 func (s *sourceCheck) watch(topic offsets.TopicID) {
-	s.reports, s.topic = s.enforces && s.mirrors != nil, topic
+	s.reports = s.enforces && s.mirrors != nil
+	s.topic = topic
 }
 
 // audit records the changes that an earlier release has passed unnoticed. All settings versions
 // share the history.
 func (s *sourceCheck) audit(h *mirror.History) {
-	s.reports, s.local = !s.enforces && s.mirrors != nil, h
+	s.reports = !s.enforces && s.mirrors != nil
+	s.local = h
 }

@@ -31,7 +31,7 @@ type schemaSource struct {
 
 func newSchemaSource(o *decode.Options, client *registry.Client) *schemaSource {
 	format := recordformat.Of(o.Format)
-	return &schemaSource{registry: client, optional: format.JSONSchemas || format.InlineSchemas && !o.Edition2()}
+	return &schemaSource{registry: client, optional: format.JSONSchemas || (format.InlineSchemas && !o.Edition2())}
 }
 
 // answersMax bounds the answers that a converter keeps.
@@ -46,7 +46,7 @@ func (s *schemaSource) Schema(id decode.SchemaID) (*decode.WriterSchema, error) 
 	switch {
 	case found != nil:
 		return found, nil
-	case answered || s.optional && s.registry == nil:
+	case answered || (s.optional && s.registry == nil):
 		return nil, decode.ErrUnknownSchema
 	}
 	s.missing = id

@@ -144,10 +144,15 @@ func (p *timeBounds) checkValue(v, recorded int64) *rejection {
 // rejection explains to the record's producer what is wrong, and the likely cause.
 func (p *timeBounds) rejection(v, recorded int64) *rejection {
 	at, now := p.micros(v), recorded*1000
-	code, far, side, bound, key := tooOld, now-at, "before", p.past, "past"
+	code, far := tooOld, now-at
+	side := "before"
+	key, bound := "past", p.past
 	if at > now {
-		code, far, side, bound, key = tooFarAhead, at-now, "after", p.future, "future"
+		code, far = tooFarAhead, at-now
+		side = "after"
+		key, bound = "future", p.future
 	}
+
 	unit := ""
 	if !p.isDate {
 		unit = fmt.Sprintf("; numbers are read as %s (timestamp_unit, or the column's unit in fields)", units[p.unit].name)

@@ -36,7 +36,7 @@ func newRepeatedDeletes(o *decode.Options, s *schema.Schema) *repeatedDeletes {
 	if !hasRowVersions || !recordformat.Of(o.Format).Debezium || !rule.Applies(rule.SkipRepeatedDeletes, o.Rules) {
 		return nil
 	}
-	return &repeatedDeletes{s.VersionColumn(), map[topicPartition]deleteEvent{}}
+	return &repeatedDeletes{version: s.VersionColumn(), last: map[topicPartition]deleteEvent{}}
 }
 
 // repeats reports whether the last row, which is the delete of a record, only repeats the preceding one.

@@ -36,7 +36,8 @@ type Direct struct {
 
 // Qualify gives all rows a clause. With a condition, there must be only one.
 func (d *Direct) Qualify(clause batch.Clause) {
-	d.clause, d.Reported = clause, map[uint32]string{}
+	d.clause = clause
+	d.Reported = map[uint32]string{}
 	for _, row := range d.Unplaced {
 		d.Reported[row] = "null"
 	}
@@ -100,14 +101,18 @@ func (noNewRanges) EnsureRange(context.Context, string, int64) error { return Er
 func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Source, first int64) (sum Answer, err error) {
 	var mu sync.Mutex
 	err = w.each(ctx, d.chunk, func(ctx context.Context, s *slot) error {
-		g := offsets.Segment{Source: source, Start: first, Range: offsets.Range{Next: first}}
+		segment := offsets.Segment{Source: source, Start: first, Range: offsets.Range{Next: first}}
 		for rows := s.rows; len(rows) > 0; {
+			// A ledger rejects a hole, so each segment starts where the previous one ended, and also
+			// covers the offsets of the rows for other tablets.
 			n := w.entryRows(d, rows)
-			g.First, g.Next = g.Next, first+int64(rows[n-1])+1
-			segments := []offsets.Segment{g}
-			a, err := w.answerOf(ctx, s.tablet, d.chunk, rows[:n], func(e *batch.Write, r uint32) {
+			segment.First, segment.Next = segment.Next, first+int64(rows[n-1])+1
+			segments := []offsets.Segment{segment}
+			answer, err := w.answerOf(ctx, s.tablet, d.chunk, rows[:n], func(e *batch.Write, r uint32) {
 				d.addClause(e, len(e.Delta))
-				e.Segments, e.Segment, e.Delta = segments, append(e.Segment, 0), append(e.Delta, uint32(first+int64(r)-g.First))
+				e.Segments = segments
+				e.Segment = append(e.Segment, 0)
+				e.Delta = append(e.Delta, uint32(first+int64(r)-segment.First))
 			})
 			if errors.Is(err, ErrTabletGone) && d.clause.If == "" {
 				return nil // its range was dropped meanwhile, and would have taken these rows with it
@@ -115,10 +120,14 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 			if err != nil {
 				return err
 			}
+
+			// The tablets are written concurrently, and share the sum and the reports in d.
 			mu.Lock()
-			sum.Timestamp, sum.Rows, sum.Seen = max(sum.Timestamp, a.Timestamp), sum.Rows+a.Rows, sum.Seen+a.Seen
-			for i := 0; i < n && a.Report != nil; i++ {
-				d.note(a.Report, rows[i], first+int64(rows[i]))
+			sum.Timestamp = max(sum.Timestamp, answer.Timestamp)
+			sum.Rows += answer.Rows
+			sum.Seen += answer.Seen
+			for i := 0; i < n && answer.Report != nil; i++ {
+				d.note(answer.Report, rows[i], first+int64(rows[i]))
 			}
 			mu.Unlock()
 			rows = rows[n:]
@@ -130,7 +139,8 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 
 // entryRows returns how many of the rows fit in the next entry, at least one.
 func (w *TableWriter) entryRows(d *Direct, rows []uint32) (n int) {
-	most, width := w.rowsMax(d.chunk.op), 0
+	most := w.rowsMax(d.chunk.op)
+	width := 0
 	for i := range d.chunk.view.Columns {
 		if t := d.chunk.view.Columns[i].Type; t.Layout() == schema.Bytes {
 			width += 4

@@ -186,10 +186,14 @@ func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
 	if !slices.Contains(queue, own) {
 		return nil
 	}
-	n, rows, size, first := 0, 0, 0, queue[0]
+
+	// The entry ends at the first part that cannot join it, so that later parts cannot starve that one.
+	first := queue[0]
+	var n, rows, size int
 	var conditional, plain []*putPart
 	for _, part := range queue {
-		rows, size = rows+len(part.rows), size+part.chunk.rows.Bytes()
+		rows += len(part.rows)
+		size += part.chunk.rows.Bytes()
 		fits := rows <= w.rowsMax(first.chunk.op) && size <= replayEntryBytes
 		sameTable := part.chunk.schema.Version == first.chunk.schema.Version && part.chunk.expiryColumn == first.chunk.expiryColumn
 		if n > 0 && (!fits || part.epoch != first.epoch || !sameTable) {
@@ -204,41 +208,61 @@ func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
 		}
 		n++
 	}
+
 	l.mu.queue = slices.Delete(queue, 0, n)
 	return append(conditional, plain...)
 }
 
-// send writes one entry, and completes its parts.
+// send writes the parts as one entry, and tells each its share of the outcome.
 func (p *Putter) send(w *TableWriter, l *putLane, parts []*putPart) {
+	// The entry is shared, so it must not end with the context of the caller that happens to send it.
 	ctx, cancel := context.WithTimeout(p.Context, PutLimit)
 	defer cancel()
-	var a Answer
+
+	// The entry takes its offsets from the lane, which has none before its claim. If that fails, the
+	// rows have certainly not been written.
+	var answer Answer
 	err := l.claim(ctx, w)
 	sent := err == nil
 	if sent {
-		a, err = w.send(ctx, l.tablet, l.entry(parts))
+		answer, err = w.send(ctx, l.tablet, l.entry(parts))
 	}
+
+	// If the tablet has seen the rows before, an earlier attempt was applied and its answer was lost.
+	// That matters only if the tablet may have ignored some of them, because the callers get that count.
 	switch c := parts[0].chunk; {
 	case errors.Is(err, errStale): // the ledger accepts a duplicate whatever its epoch, so no attempt was applied
 		sent, err = false, ErrFenced
 	case err != nil:
 		err = fmt.Errorf("tablet %d: %w", l.tablet, err)
-	case a.Seen > 0 && (c.op != batch.Upsert && c.op != batch.Merge || c.schema.VersionColumn() >= 0):
+	case answer.Seen > 0 && c.mayIgnoreRows():
 		err = errAnswerLost
 	}
+
+	// Ignored has a bit for each offset, and the parts got their offsets in this order. A caller reads
+	// its part as soon as done is closed, so that comes last.
 	row := 0
 	for _, part := range parts {
 		for end := row + len(part.rows); row < end; row++ {
-			if row/8 < len(a.Ignored) {
-				part.ignored += int(a.Ignored[row/8] >> (row % 8) & 1)
+			if row/8 < len(answer.Ignored) {
+				part.ignored += int(answer.Ignored[row/8] >> (row % 8) & 1)
 			}
 		}
-		part.timestamp, part.report, part.sent, part.err = a.Timestamp, a.Report, sent, err
-		if _, rejected := a.Report.Rejection(0, part.first); rejected && part.key != "" {
+		part.timestamp = answer.Timestamp
+		part.report = answer.Report
+		part.sent = sent
+		part.err = err
+		if _, rejected := answer.Report.Rejection(0, part.first); rejected && part.key != "" {
 			part.err = nil // the ledger has kept that answer
 		}
 		close(part.done)
 	}
+}
+
+// mayIgnoreRows reports whether a row of a put may have no effect, because of its operation or of the
+// stored row's version.
+func (c *chunk) mayIgnoreRows() bool {
+	return (c.op != batch.Upsert && c.op != batch.Merge) || c.schema.VersionColumn() >= 0
 }
 
 // claim starts the lane's epoch, if it has none. It learns the position from the rejection of a hole.

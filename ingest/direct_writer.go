@@ -35,7 +35,8 @@ type TableWriter struct {
 func (w *TableWriter) WriteRows(ctx context.Context, table string, rows *batch.Builder, op batch.Op) error {
 	return w.withFreshLayout(ctx, table, func(l *Layout) error {
 		c := newSystemChunk(l.Schema)
-		c.rows, c.op = rows, op
+		c.rows = rows
+		c.op = op
 		c.seal()
 		if _, err := c.route(ctx, w.Router, table, l); err != nil {
 			return err

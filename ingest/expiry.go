@@ -98,7 +98,8 @@ func (e *Expiry) boundAt(kind schema.Kind, at int64) int64 {
 // expireAt gives all rows of a sealed chunk the same time.
 func (c *chunk) expireAt(e *Expiry, at int64) {
 	if column := c.schema.ByID(e.Column); column != nil {
-		c.expiryColumn, c.bounds = e.Column, slices.Repeat([]int64{e.boundAt(column.Type.Kind, at)}, c.view.Rows)
+		c.expiryColumn = e.Column
+		c.bounds = slices.Repeat([]int64{e.boundAt(column.Type.Kind, at)}, c.view.Rows)
 	}
 }
 
@@ -112,24 +113,34 @@ func (c *chunk) addTimes(e *batch.Write, row uint32) {
 	}
 }
 
-// expireByRecords gives each row of a sealed chunk the time of its record. If the chunk's dead letters
-// cannot hold the expiry, it abandons the chunk and stops the owner.
+// expireByRecords gives each row of a sealed chunk its bound: a stored row whose time is below it
+// has expired, so the write starts a new row instead of changing that one.
+//
+// The bound follows from the record's timestamp, but only as far as no refresh of the row can still
+// be waiting (see Expiry). If the chunk's dead letters cannot hold the expiry, it abandons the chunk
+// and stops the owner.
 func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
+	// The dead letters must hold back other writers, even if this chunk's rows need no bounds.
 	held, err := w.holdExpiry(c)
 	if err != nil {
 		c.abandoned.Store(true)
 		w.stop()
 		return
 	}
-	e, options := w.layout.Expiry, &w.converter.row.Options
-	if replacesRows := options.Op == batch.Upsert && !c.keeps; e == nil || replacesRows {
+
+	// An upsert that keeps no stored value has the same result whether or not the row has expired.
+	expiry, options := w.layout.Expiry, &w.converter.row.Options
+	if replacesRows := options.Op == batch.Upsert && !c.keeps; expiry == nil || replacesRows {
 		return
 	}
-	column := c.schema.ByID(e.Column)
+	column := c.schema.ByID(expiry.Column)
 	if column == nil {
 		return
 	}
-	ordered, unordered := e.recordTimes(w.source.Connector)
+
+	// A record may pass its connector's watermark only if all records of its row are in this partition.
+	// If that is known for the entire chunk, the two limits become equal, and no key is compared below.
+	ordered, unordered := expiry.recordTimes(w.source.Connector)
 	ordered, unordered = min(ordered, held), min(unordered, held)
 	switch w.orderOf(records) {
 	case noneOrdered:
@@ -137,19 +148,25 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 	case allOrdered:
 		unordered = ordered
 	}
-	c.expiryColumn = e.Column
-	latest := (e.Now + clockAheadMax.Microseconds()) / 1000
+
+	// A record without a timestamp, or with one from a wrong clock, keeps the time 0, at which nothing
+	// has expired.
+	c.expiryColumn = expiry.Column
+	latest := (expiry.Now + clockAheadMax.Microseconds()) / 1000
 	for row, i := range c.records {
-		r, at := records[i], int64(0)
-		if recorded := r.Timestamp.UnixMilli(); recorded > 0 && recorded <= latest {
+		record := records[i]
+		at := int64(0)
+		if recorded := record.Timestamp.UnixMilli(); recorded > 0 && recorded <= latest {
 			at = min(recorded*1000, ordered)
 		}
-		if at > unordered && !c.isKeyedBy(r.Key, row) {
+		if at > unordered && !c.isKeyedBy(record.Key, row) {
 			at = unordered
 		}
-		c.bounds = append(c.bounds, e.boundAt(column.Type.Kind, at))
+		c.bounds = append(c.bounds, expiry.boundAt(column.Type.Kind, at))
 	}
-	expired := c.spareForExpiredWrites(e.boundAt(column.Type.Kind, e.watermarkOf(w.source.Connector)))
+
+	// This compares each row's own time with its bound, so the bounds must be complete.
+	expired := c.spareForExpiredWrites(expiry.boundAt(column.Type.Kind, expiry.watermarkOf(w.source.Connector)))
 	if expired > 0 && options.Op == batch.Merge {
 		w.counters.recentCounts.countExpired(expired)
 	}
@@ -204,7 +221,7 @@ func (c *chunk) expireByOwnTimes(e *Expiry) {
 // row. Their dead letters then held nothing, so a row that has expired is absent for them too.
 func (c *chunk) expireClaims(e *Expiry) {
 	c.expireAt(e, e.Now)
-	c.replays = len(e.Watermarks) > 0 || c.expiryColumn != 0 && c.schema.ByID(e.Column).Merge == schema.MergeMin
+	c.replays = len(e.Watermarks) > 0 || (c.expiryColumn != 0 && c.schema.ByID(e.Column).Merge == schema.MergeMin)
 	if !c.replays {
 		c.spareForExpiredWrites(batch.NothingExpired)
 	}

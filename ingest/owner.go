@@ -113,10 +113,14 @@ func newOwner(s *session, topic string, at Checkpoint, committed int64) *owner {
 	}
 	o.ctx, o.cancel = context.WithCancel(s.ctx)
 	o.mu.tracker = offsets.NewTracker(start)
-	o.mu.position, o.mu.nextFromKafka, o.mu.checkpoint = start, start, start
-	o.mu.committed, o.mu.high = committed, -1
+	o.mu.position = start
+	o.mu.nextFromKafka = start
+	o.mu.checkpoint = start
+	o.mu.committed = committed
+	o.mu.high = -1
 	o.mayBeCopy = at.Mark.Tail.Empty()
-	o.mu.tails, o.mu.epoch = []chunkTail{{start, at.Mark.Tail}}, at.Mark.Epoch
+	o.mu.tails = []chunkTail{{start, at.Mark.Tail}}
+	o.mu.epoch = at.Mark.Epoch
 	o.mu.state = Running
 	return o
 }
@@ -124,10 +128,13 @@ func newOwner(s *session, topic string, at Checkpoint, committed int64) *owner {
 // ledgerSource returns the source as segments name it.
 func (o *owner) ledgerSource() offsets.Source { return o.source.InRun(o.inRun) }
 
-// push queues work, and reports whether the partition should now be paused.
+// push queues records or a gap for the worker, and reports whether the caller must pause the
+// partition. high is the end of the partition's log, or negative if it is unknown.
 func (o *owner) push(it workItem, high int64) (pause bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
+	// The end of the log counts for the lag, even if nothing is queued.
 	now := time.Now()
 	if high >= 0 {
 		o.mu.high, o.mu.highAt = high, now
@@ -139,25 +146,36 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	if len(it.records) == 0 && it.gap.Empty() {
 		return false
 	}
+
+	// The time without work must not count as a stall.
 	if o.mu.queued == 0 {
 		o.mu.progressAt = now
 		o.mu.speed.begin(now)
 	}
+
+	// The item notes where its predecessor ended, before that offset moves, so that the worker can
+	// detect a lost item.
 	it.from = o.mu.nextFromKafka
 	o.mu.queue = append(o.mu.queue, it)
 	o.mu.queued += it.bytes
 	o.session.heldBytes.Add(it.bytes)
 	o.mu.nextFromKafka = max(o.mu.nextFromKafka, it.gap.Next)
+
+	// Records prove that the partition has recovered from the errors of earlier fetches.
 	if n := len(it.records); n > 0 {
 		if o.mu.reason != "" {
 			o.attempted(WorkFetch, nil)
 		}
-		o.mu.reason, o.mu.rejections = "", nil // the partition has recovered
+		o.mu.reason = ""
+		o.mu.rejections = nil
 		o.mu.waiting = waiting{}
 		o.mu.ages.fetched(it.records, high, now)
 		o.mu.nextFromKafka = it.records[n-1].Offset + 1
 	}
 	wait.Signal(o.wake)
+
+	// A resumed partition may have to wait for the fetch in flight. So a long queue is not paused if it
+	// would run empty sooner than that.
 	limit := o.session.options.PartitionBytes
 	if o.mu.queued > limit && !o.mu.paused && !o.mu.speed.within(now, o.session.connector.fetchWait()) {
 		o.mu.paused, o.mu.resumeAt = true, limit/2
@@ -212,9 +230,12 @@ func (o *owner) begin() bool {
 	return true
 }
 
-// finish is called once for each chunk, when its last piece is released.
+// finish is called once for each chunk, when its last piece is released. It frees the chunk's memory.
+// If all pieces were applied, decided is set, and the watermark may pass the chunk.
 func (o *owner) finish(c *chunk, decided bool) {
 	o.session.options.Release(c.bytes + c.reserved)
+
+	// Once the owner is draining, stop has already taken all its bytes out of the session's.
 	o.mu.Lock()
 	o.mu.outstanding--
 	if !o.mu.draining {
@@ -227,17 +248,22 @@ func (o *owner) finish(c *chunk, decided bool) {
 	if resume {
 		o.mu.paused = false
 	}
+
+	// A draining owner still tracks its chunks, so that its last checkpoint includes them. Chunks are
+	// decided in any order, so the watermark may stay below this one.
 	if decided && !o.dead.Load() {
 		o.mu.tracker.Done(c.span)
 		if low := o.mu.tracker.Low(); low >= c.span.Next {
 			o.mu.ages.advanced(low, usableTime(time.UnixMilli(c.newest), o.mu.progressAt))
 		}
 		if c.late > 0 {
-			o.mu.late = append(o.mu.late, lateRecords{c.span.Next, c.late})
+			o.mu.late = append(o.mu.late, lateRecords{next: c.span.Next, records: c.late})
 		}
 	}
 	o.closeIdleLocked()
 	o.mu.Unlock()
+
+	// The rest calls the session and callbacks, which must not happen under the owner's lock.
 	o.session.options.reached(Tracked)
 	o.session.memoryFreed()
 	if resume {
@@ -329,7 +355,9 @@ func (o *owner) failWith(state State, f failure) {
 	o.mu.Lock()
 	first := o.mu.state == Running
 	if first {
-		o.mu.state, o.mu.reason, o.mu.failure = state, f.Text, f
+		o.mu.state = state
+		o.mu.reason = f.Text
+		o.mu.failure = f
 	}
 	o.mu.Unlock()
 	o.stop()
@@ -344,7 +372,9 @@ func (o *owner) replaceFailure(state State, reason codes.Reason) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.mu.state == Failed {
-		o.mu.state, o.mu.reason, o.mu.failure = state, reason.Text, failure{Reason: reason}
+		o.mu.state = state
+		o.mu.reason = reason.Text
+		o.mu.failure = failure{Reason: reason}
 		o.logStopped(state, reason.Text)
 	}
 }
@@ -433,6 +463,7 @@ func (o *owner) setTransientError(reason string) {
 func (o *owner) checkpointed(at Checkpoint) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.mu.checkpoint, o.mu.published = max(o.mu.checkpoint, at.Next), at.Mark
+	o.mu.checkpoint = max(o.mu.checkpoint, at.Next)
+	o.mu.published = at.Mark
 	o.countLateLocked()
 }

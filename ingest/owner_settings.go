@@ -123,37 +123,49 @@ func (o *Options) settingsVersions() (*SettingsVersions, error) {
 	return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
 }
 
-// useSettingsAt prepares the worker for the record at an offset. The first call pins the owner's
-// versions. If there are newer ones, the owner restarts.
-func (w *worker) useSettingsAt(l *Layout, offset int64) error {
-	now, err := w.session.options.settingsVersions()
+// useSettingsAt gives the worker the converter for the record at an offset. The first call pins the
+// owner's settings versions. If there are newer ones, it restarts the owner and returns
+// errRestartOwner.
+func (w *worker) useSettingsAt(layout *Layout, offset int64) error {
+	current, err := w.session.options.settingsVersions()
 	if err != nil {
 		return err
 	}
 	if w.versions == nil {
-		w.versions = now
+		w.versions = current
 	}
-	i, until := w.versions.at(w.source, offset)
+
+	// The owner cannot switch to newer versions, because it may already have decoded records after the
+	// offset at which they start. Its successor reads those again.
+	index, until := w.versions.at(w.source, offset)
 	switch {
-	case now.Version != w.versions.Version:
-		w.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", now.Version, w.versions.Version))
+	case current.Version != w.versions.Version:
+		w.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", current.Version, w.versions.Version))
 		return errRestartOwner
-	case i < 0:
+	case index < 0:
 		w.rejected(fmt.Sprintf("the settings for offset %d are no longer kept: it is below the checkpoint", offset))
 		return errRestartOwner
 	}
-	w.versionEnd, w.paused = until, now.Paused
-	s := w.versions.Each[i].schema(l)
-	if w.converter != nil && i == w.version && sameSchema(w.schema, s) {
+	w.versionEnd = until
+	w.paused = current.Paused
+
+	// This runs before each chunk, so the converter is kept for as long as it fits.
+	version := &w.versions.Each[index]
+	rowSchema := version.schema(layout)
+	if w.converter != nil && index == w.version && sameSchema(w.schema, rowSchema) {
 		return nil
 	}
-	d, err := w.session.options.converter(&w.versions.Each[i], s)
+
+	created, err := w.session.options.converter(version, rowSchema)
 	if err != nil {
 		return err
 	}
-	d.source.watch(w.source.Topic)
-	d.source.prepare = w.recordEarlierSources
-	w.converter, w.version, w.schema, w.pool = d, i, s, w.session.connector.chunks(s)
+	created.source.watch(w.source.Topic)
+	created.source.prepare = w.recordEarlierSources
+	w.converter = created
+	w.version = index
+	w.schema = rowSchema
+	w.pool = w.session.connector.chunks(rowSchema)
 	return nil
 }
 

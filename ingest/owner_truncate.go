@@ -39,7 +39,8 @@ func (d *converter) truncationOutcome() *rejection {
 // truncate turns c into a truncation chunk. The first call makes the record wait, which ends the
 // current chunk before it. The record is then retried as the first of a new chunk.
 func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *rejection) {
-	offset, scope := r.Offset, w.converter.scope()
+	offset := r.Offset
+	scope := w.converter.scope()
 	if w.mayTruncate == offset+1 {
 		c.truncates, c.scope = true, scope
 		return nil
@@ -66,7 +67,8 @@ func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *rejection) {
 func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	o, offset := w.session.options, r.Offset
+	o := w.session.options
+	offset := r.Offset
 	connectors, err := o.TableConnectors(ctx)
 	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.Decided(w.source) {
 		return err

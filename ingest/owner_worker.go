@@ -47,7 +47,8 @@ type worker struct {
 func (o *owner) run() {
 	defer close(o.workerDone)
 	w := &worker{owner: o, handed: o.start, letters: &deadLetterWriter{owner: o}, tail: o.watermark().Mark.Tail}
-	w.router = &waitReportingRouter{o.session.options.Router, w}
+	w.router = &waitReportingRouter{Router: o.session.options.Router, worker: w}
+
 	for {
 		it, ok := o.next()
 		if !ok {
@@ -74,26 +75,17 @@ func (o *owner) follows(first, previous int64) bool {
 	return first == previous
 }
 
-// process turns the records of one poll into chunks and recycles them.
-//
-// An owner that drops records must stop. Its context may have been cancelled with the session's, in
-// which case nothing has stopped it yet.
+// process turns the records of one poll into chunks, and recycles them. If it cannot process all of
+// them, it stops the owner.
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
-		at := records[0].Offset
-		if err := w.prepareFor(at); err != nil {
+		if !w.mayStartChunk(records[0]) {
 			break
 		}
-		if w.stopsAtCut(at) {
-			break
-		}
-		if w.stopsForCopy() || !w.admits(records[0]) || w.stopsAtLateCopy(records[0]) || w.stopsAsNewCopy() {
-			break
-		}
-		if err := w.recallLetters(at); err != nil {
-			break
-		}
-		n, bytes := w.nextChunkSize(records)
+
+		// All the chunk's memory is reserved before decoding. A worker that waited for more while it
+		// held some could deadlock with the others (chunk_expansion.go).
+		count, bytes := w.nextChunkSize(records)
 		if !w.begin() {
 			break
 		}
@@ -101,11 +93,15 @@ func (w *worker) process(records []*kgo.Record) {
 			w.abandon()
 			break
 		}
-		n, waits := w.processChunk(records[:n], bytes)
+
+		consumed, waits := w.processChunk(records[:count], bytes)
 		if !w.mayOverflow() { // otherwise the chunk holds them
-			recycle(records[:n])
+			recycle(records[:consumed])
 		}
-		records = records[n:]
+		records = records[consumed:]
+
+		// The worker waits here, between two chunks, so that the records before the undecided one are
+		// applied meanwhile, and a revocation finds no open chunk.
 		if waits == nil {
 			continue
 		}
@@ -113,13 +109,37 @@ func (w *worker) process(records []*kgo.Record) {
 			break
 		}
 	}
+
+	// An owner that drops records must stop, or its next segment would cover them. Nothing has stopped
+	// it yet if its context was cancelled together with the session's.
 	if len(records) > 0 {
 		w.stop()
 	}
+
 	if w.converter != nil {
 		w.converter.schemas.forget()
 	}
 	recycle(records)
+}
+
+// mayStartChunk prepares the worker for a chunk that starts with a record. It reports false if the
+// owner must not process that record.
+func (w *worker) mayStartChunk(first *kgo.Record) bool {
+	// The settings come first, because they say whether the connector is paused, and at which cut.
+	if err := w.prepareFor(first.Offset); err != nil {
+		return false
+	}
+	if w.stopsAtCut(first.Offset) {
+		return false
+	}
+
+	// A ledger recognizes a record only by its source and offset. So it cannot protect the table from
+	// a log that was rewritten, or from another topic with the same records.
+	if w.stopsForCopy() || !w.admits(first) || w.stopsAtLateCopy(first) || w.stopsAsNewCopy() {
+		return false
+	}
+
+	return w.recallLetters(first.Offset) == nil
 }
 
 // recallLetters reads the dead letters that decide the outcome of records from an offset on.
@@ -162,12 +182,15 @@ const spanMax = 1 << 30
 // all have the same settings version and leader epoch.
 func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	for n < len(records) && n < w.session.options.ChunkRows {
-		size := recordBytes(records[n])
-		if n > 0 && (bytes+size > w.session.options.ChunkBytes || records[n].Offset-records[0].Offset > spanMax ||
-			records[n].Offset >= min(w.versionEnd, w.chunkEnd)) {
+		record, first := records[n], records[0]
+		size := recordBytes(record)
+		tooLarge := bytes+size > w.session.options.ChunkBytes || record.Offset-first.Offset > spanMax
+		if n > 0 && (tooLarge || record.Offset >= min(w.versionEnd, w.chunkEnd)) {
 			break
 		}
-		if records[n].LeaderEpoch != records[0].LeaderEpoch || w.mayBeStored(records[n]) {
+
+		// mayStartChunk checks only the first record of a chunk, so such a record must start the next.
+		if record.LeaderEpoch != first.LeaderEpoch || w.mayBeStored(record) {
 			break
 		}
 		bytes += size
@@ -223,123 +246,220 @@ func (w *worker) prepareFor(offset int64) error {
 	}, errRestartOwner)
 }
 
-// processChunk decodes and sends one run of records. The records must stay valid until it returns,
-// because a row whose range is rejected becomes a dead letter with its record's bytes.
+// processChunk turns a run of records into one chunk, and queues its rows and dead letters. The
+// caller has registered the chunk with begin, and has acquired bytes for the records. They must
+// stay valid until it returns, because a row whose range is rejected becomes a dead letter with its
+// record's bytes.
 //
-// It returns how many records it consumed. If the next one cannot be decided yet, waits has the
-// reason.
-func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, waits *rejection) {
-	done, w.converter.expansion = len(records), expansion{allowed: bytes + freeExpansion + w.reserves}
-	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
-	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
-	c.first = records[0].Offset
-	c.pending.Store(1)
-	w.counters.recentCounts.countRecords(len(records)) // before any of them is rejected
-	var failed failure
-	all := records
-	for i, r := range records {
-		full := w.converter.outgrew(bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
-		if !full && !r.Attrs.IsControl() {
-			failed, waits = w.row(c, r, int32(i))
-		}
-		if waits == &outgrown {
-			waits, full = nil, true
-		}
-		if waits != nil || full {
-			done = i
-			w.unaccount(c, records[i:])
-		}
-		if failed.Text != "" || waits != nil || full {
-			c.span.Next = max(r.Offset, c.span.First)
-			records = records[:i] // the earlier records are valid
-			break
-		}
-	}
+// The chunk may end early. For example, if the third of five records has a schema that is not
+// fetched yet, the chunk has the first two: consumed is 2, and waits says how to fetch the schema.
+// The caller passes the other three again.
+func (w *worker) processChunk(records []*kgo.Record, bytes int64) (consumed int, waits *rejection) {
+	c := w.newChunk(records, bytes)
+	end := w.fillChunk(c, records)
+	included := records[:end.included]
+
+	// Only a tablet can find that a sum overflows, which is after this call has returned. The dead
+	// letter then needs the record, so the chunk keeps its records until it is released.
 	if w.mayOverflow() {
-		c.held = all[:done]
+		c.held = records[:end.consumed]
 	}
+
+	// The size of the rows is known at last, so other partitions can have the memory that was reserved
+	// in vain. They should not wait for routing, which may have to create a range.
 	w.finalizeExpansion(c)
+
+	// Counting and routing read the view of the rows that sealing creates.
 	c.packs = w.layout.Packs
 	c.sealFor(w.layout)
 	w.countChunk(c)
 	w.session.options.reached(Decoded)
-	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
-	if w.converter.outgrew(bytes) {
+
+	// Rows that are much larger than their records would pile up, because the partition's backpressure
+	// counts only the records. So the worker will wait for such a chunk. The channel must exist before
+	// the rows are queued, because it also keeps them from lingering.
+	outgrew := w.converter.outgrew(bytes)
+	if outgrew {
 		c.released = make(chan struct{})
-		defer w.awaitChunk(c)
 	}
-	left = c.formers.without(left)
-	if w.converter.batches {
-		left = c.finalizeBatches(left)
+
+	// A record that fails in routing precedes the one at which decoding has failed, if there is one.
+	failed := end.failed
+	if earlier := w.dispatch(c, included); earlier.Text != "" {
+		failed = earlier
 	}
-	if err != nil {
-		c.abandoned.Store(true)
-		w.stop() // the next segment would cover this chunk
-	} else {
-		failed = w.rejectRows(c, records, left.rejected, failed)
-		w.expireByRecords(c, records)
-		if !c.abandoned.Load() {
-			w.decideLate(c, records, left.late)
-			w.session.options.reached(Routed)
-			repaired := w.findRepaired(c, records, left)
-			if w.sendDeadLetters(c) {
-				w.markRepaired(c, repaired)
-				w.send(c)
-			}
-		}
-	}
+
 	if row := w.converter.row; row.MixedKey != "" {
 		w.counters.recentCounts.noteMixedKey(row.MixedKey)
 		row.MixedKey = ""
 	}
+
+	// An abandoned chunk may leave dead letters unsent, which must not join those of another chunk.
 	w.letters.reset()
-	w.advance(c, records)
+
+	// The worker's own reference has kept the chunk undecided, however fast the tablets were. It is
+	// released only after advance, because the watermark may then pass the chunk, and needs the tail
+	// that advance records. Releasing may also recycle the records.
+	w.advance(c, included)
 	c.release(true)
+
+	// A bad record stops the partition only here, so that the records before it are still delivered.
 	if failed.Text != "" {
 		w.failWith(Failed, failed)
 	}
-	return done, waits
+
+	if outgrew {
+		w.awaitChunk(c)
+	}
+	return end.consumed, end.waits
 }
 
-// row decodes one record into c, or turns it into a dead letter. failed is why the partition must
-// stop, and waits is why the record cannot be decided yet.
-func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failed failure, waits *rejection) {
-	at := r.Timestamp.UnixMilli()
-	c.newest = max(c.newest, at)
-	if c.oldest == 0 || at < c.oldest {
-		c.oldest = at
+// newChunk returns an empty chunk for records, to which the worker holds the only reference.
+func (w *worker) newChunk(records []*kgo.Record, bytes int64) *chunk {
+	c := &chunk{decoded: w.pool.get(len(records)), owner: w.owner, schema: w.schema, settingsVersion: w.versions.Version, bytes: bytes}
+
+	// The span starts where the previous one ended, not at the first record. The watermark advances
+	// only over contiguous spans, so offsets without a record must belong to some chunk.
+	c.span = offsets.Range{First: w.position, Next: records[len(records)-1].Offset + 1}
+	c.first = records[0].Offset
+	c.pending.Store(1)
+	return c
+}
+
+// fillEnd says where fillChunk has stopped, and why.
+type fillEnd struct {
+	included int        // the records that the chunk decides
+	consumed int        // those that no later chunk gets: the included ones, or all after a failure
+	waits    *rejection // why the next record cannot be decided yet, or nil
+	failed   failure    // why the partition must stop at the next record
+}
+
+// fillChunk converts records to the rows and dead letters of c, until the chunk is full or a record
+// cannot join it. It shortens the chunk's span to the records that it has included.
+func (w *worker) fillChunk(c *chunk, records []*kgo.Record) fillEnd {
+	w.converter.expansion = expansion{allowed: c.bytes + freeExpansion + w.reserves}
+
+	// The records are counted before any of them is rejected, so that the status never sees more dead
+	// letters than records.
+	w.counters.recentCounts.countRecords(len(records))
+
+	for i, record := range records {
+		var failed failure
+		var waits *rejection
+		full := w.converter.outgrew(c.bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
+		if !full && !record.Attrs.IsControl() {
+			failed, waits = w.addRecord(c, record, int32(i))
+		}
+
+		// A record whose rows exceed the reservation needs no wait. The next chunk reserves enough.
+		if waits == &outgrown {
+			waits, full = nil, true
+		}
+		if !full && waits == nil && failed.Text == "" {
+			continue
+		}
+
+		// The chunk ends before this record. A later chunk acquires memory for the rest again, unless
+		// the partition stops.
+		c.span.Next = max(record.Offset, c.span.First)
+		if failed.Text != "" {
+			return fillEnd{included: i, consumed: len(records), failed: failed}
+		}
+		w.unaccount(c, records[i:])
+		return fillEnd{included: i, consumed: i, waits: waits}
 	}
-	if w.overflowed.has(r.Offset) {
-		return w.rejectRecord(r, &overflowedBefore), nil
+	return fillEnd{included: len(records), consumed: len(records)}
+}
+
+// dispatch routes the rows of a sealed chunk, decides those that have no tablet, and queues the dead
+// letters and the other rows. If it cannot, it abandons the chunk. failed is set if the partition
+// must stop at a row whose range the table rejects.
+func (w *worker) dispatch(c *chunk, records []*kgo.Record) (failed failure) {
+	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
+	if err != nil {
+		c.abandoned.Store(true)
+		w.stop() // the next segment would cover this chunk
+		return failure{}
 	}
-	op, why := w.converter.convert(r, c.rows)
+
+	// Routing decides rows, but a record must have one outcome. The delete of a former key does not
+	// count for it, and the rows of a batch count together.
+	left = c.formers.without(left)
+	if w.converter.batches {
+		left = c.finalizeBatches(left)
+	}
+
+	// A dead letter may refresh a row when it is replayed, so it holds the expiry back. The rejected
+	// rows must therefore be dead letters before the other rows get their times.
+	failed = w.rejectRows(c, records, left.rejected)
+	w.expireByRecords(c, records)
+	if c.abandoned.Load() {
+		return failed
+	}
+
+	// Both of these add to what sendDeadLetters sends.
+	w.decideLate(c, records, left.late)
+	w.session.options.reached(Routed)
+	repaired := w.findRepaired(c, records, left)
+
+	// The dead letters go first, because some must be applied before any later row is sent
+	// (deadletter_unknown_schema.go), or before an earlier run's dead letter is marked as repaired
+	// (deadletter_rewound.go).
+	if w.sendDeadLetters(c) {
+		w.markRepaired(c, repaired)
+		w.send(c)
+	}
+	return failure{}
+}
+
+// addRecord adds one record to c, as rows or as a dead letter. index is its position among the
+// chunk's records. It adds nothing if it returns failed, which is why the partition must stop, or
+// waits, which is why the record cannot be decided yet.
+func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed failure, waits *rejection) {
+	timestamp := record.Timestamp.UnixMilli()
+	c.newest = max(c.newest, timestamp)
+	if c.oldest == 0 || timestamp < c.oldest {
+		c.oldest = timestamp
+	}
+
+	// A record that is already a dead letter must not also become a row, although its sum may fit by
+	// this time.
+	if w.overflowed.has(record.Offset) {
+		return w.rejectRecord(record, &overflowedBefore), nil
+	}
+
+	op, why := w.converter.convert(record, c.rows)
 	if w.converter.rowless > 0 && (why == nil || why.skip) {
 		w.counters.rowless.Add(int64(w.converter.rowless))
 	}
+
 	switch {
 	case why == nil:
 		for _, op := range w.converter.rowOps(op) {
-			c.offsets = append(c.offsets, r.Offset)
-			c.records = append(c.records, i)
+			c.offsets = append(c.offsets, record.Offset)
+			c.records = append(c.records, index)
 			c.addOp(op)
 		}
 		if len(w.converter.rescued) > 0 {
 			w.rescued = sumRescued(w.rescued, w.converter.rescued)
 		}
 	case why == &truncation:
-		waits = w.truncate(c, r)
+		waits = w.truncate(c, record)
 	case why.await != nil, why == &outgrown:
 		waits = why
 	case why.needs != nil && w.version == len(w.versions.Each)-1:
+		// Only the newest settings can change the table. Under older ones, the record is a dead letter.
 		waits = w.session.options.tableChange(w.versions.Version, why.needs)
 	case why.skip:
 		w.counters.skipped.Add(1)
-		w.letters.skip(r)
+		w.letters.skip(record)
 	default:
-		failed = w.rejectRecord(r, why)
+		failed = w.rejectRecord(record, why)
 	}
-	if w.converter.convertFormer(r, why, c.rows) {
-		c.addFormer(r.Offset, i)
+
+	// An update that changes the primary key also deletes the former row, even if the new one is skipped.
+	if w.converter.convertFormer(record, why, c.rows) {
+		c.addFormer(record.Offset, index)
 	}
 	return failed, waits
 }
@@ -347,25 +467,26 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failed failure, waits *r
 // rejectRecord applies the bad record policy.
 func (w *worker) rejectRecord(r *kgo.Record, why *rejection) failure {
 	if w.session.options.BadRecords == BadRecordFail {
-		return failure{codes.Reasonf(codes.BadRecord, "bad record at offset %d: %s", r.Offset, why.message), r.Offset}
+		return failure{Reason: codes.Reasonf(codes.BadRecord, "bad record at offset %d: %s", r.Offset, why.message), offset: r.Offset}
 	}
 	w.counters.letter(why)
 	w.letters.add(r, why)
 	return failure{}
 }
 
-// rejectRows turns rows whose range the table rejects into dead letters.
-func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32, failed failure) failure {
+// rejectRows turns rows whose range the table rejects into dead letters. If the partition must stop
+// at such a row instead, it abandons the chunk and returns why.
+func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32) failure {
 	for _, row := range rejected {
-		r := records[c.records[row]]
-		if f := w.rejectRecord(r, &rangeRejected); f.Text != "" {
+		record := records[c.records[row]]
+		if failed := w.rejectRecord(record, &rangeRejected); failed.Text != "" {
 			// The chunk may hold later rows, which must not be sent. They are read again after a
 			// restart.
 			c.abandoned.Store(true)
-			return f
+			return failed
 		}
 	}
-	return failed
+	return failure{}
 }
 
 // send queues the rows of c for their tablets.
@@ -380,6 +501,7 @@ func (w *worker) send(c *chunk) {
 		w.sendTruncation(c)
 		return
 	}
+
 	c.pending.Add(int32(len(c.slots)))
 	size := c.entryBytes()
 	lingers, hurry := w.lingers(c)
@@ -389,6 +511,7 @@ func (w *worker) send(c *chunk) {
 		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1), lingers: lingers,
 			scattered: len(c.slots) > scatteredInFlight})
 	}
+
 	if hurry {
 		w.session.options.Sender.endLinger()
 	}
@@ -413,7 +536,9 @@ func (w *worker) queue(tablet uint64, p piece) {
 		l = &lane{owner: w.owner, next: w.start, queued: w.start}
 		w.lanes[tablet] = l
 	}
-	p.lane, p.after, l.queued = l, l.queued, p.chunk.span.Next
+	p.lane = l
+	p.after = l.queued
+	l.queued = p.chunk.span.Next
 	w.session.options.Sender.send(tablet, p)
 }
 
@@ -445,6 +570,7 @@ func (w *worker) writeGap(it workItem) {
 	if !w.begin() {
 		return
 	}
+
 	c := &chunk{owner: w.owner, span: lost}
 	c.pending.Store(1)
 	if w.markQueued(c) {

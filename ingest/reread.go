@@ -139,25 +139,29 @@ func (r *Rereader) StartAt(i int, offset int64) {
 	}
 }
 
-// find fills in the topics and ranges of the sources.
+// find fills in each source's topic, and the part of its wanted offsets that Kafka still has.
 func (r *Rereader) find(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
+	// A source has only its topic's id, and Kafka lists offsets by name. A topic that was deleted gets
+	// no name, even if it was recreated.
 	names, err := r.topicNames(ctx)
 	if err != nil {
 		return r.explain(err)
 	}
 	var topics []string
 	for i := range r.sources {
-		s := &r.sources[i]
-		s.Topic = names[s.Source.Topic]
-		if s.Topic != "" && !slices.Contains(topics, s.Topic) {
-			topics = append(topics, s.Topic)
+		source := &r.sources[i]
+		source.Topic = names[source.Source.Topic]
+		if source.Topic != "" && !slices.Contains(topics, source.Topic) {
+			topics = append(topics, source.Topic)
 		}
 	}
-	if len(topics) == 0 {
+	if len(topics) == 0 { // no names would mean all
 		return nil
 	}
+
 	admin := kadm.NewClient(r.client)
 	for {
 		starts, err := admin.ListStartOffsets(ctx, topics...)
@@ -168,12 +172,16 @@ func (r *Rereader) find(ctx context.Context) error {
 		if err != nil {
 			return r.explain(err)
 		}
+
+		// This may extend the wanted offsets, so it precedes begin.
 		if !r.options.Since.IsZero() {
 			if err := r.checkStarts(ctx, starts); err != nil {
 				return r.explain(err)
 			}
 		}
-		// A partition's new leader may briefly report fewer records than the old one.
+
+		// A partition's new leader may briefly report fewer records than the old one. So an early end
+		// counts as a loss only if it lasts until the timeout.
 		if err = r.begin(starts, ends); err == nil {
 			break
 		}
@@ -181,6 +189,7 @@ func (r *Rereader) find(ctx context.Context) error {
 			return err
 		}
 	}
+
 	r.findPolicies(ctx, admin, topics)
 	return nil
 }
@@ -206,7 +215,8 @@ var errEndsEarly = errors.New("records were lost at its end (unclean leader elec
 // begin compares the wanted offsets with those that Kafka has.
 func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 	clear(r.positions)
-	r.next, r.unfinished = make([]int64, len(r.sources)), 0
+	r.next = make([]int64, len(r.sources))
+	r.unfinished = 0
 	for i := range r.sources {
 		s := &r.sources[i]
 		if s.Topic == "" {
@@ -310,36 +320,34 @@ func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 	if r.unfinished > 0 {
 		r.consume()
 	}
-	moved, waits := time.Now(), false
+
+	progressAt := time.Now()
+	waitsLonger := false
 	for r.unfinished > 0 {
+		// A poll returns only when it has something, so it needs a timeout for a stall to be noticed.
 		poll, cancel := context.WithTimeout(ctx, time.Second)
 		fetches := r.client.PollFetches(poll)
 		cancel()
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		progress := false
-		for i := range fetches {
-			for j := range fetches[i].Topics {
-				t := &fetches[i].Topics[j]
-				for k := range t.Partitions {
-					n, err := r.fetched(ctx, t, &t.Partitions[k], visit)
-					if err != nil {
-						return err
-					}
-					progress = progress || n > 0
-				}
-			}
+
+		progress, err := r.polled(ctx, fetches, visit)
+		if err != nil {
+			return err
 		}
 		if progress {
-			moved = time.Now()
+			progressAt = time.Now()
 			continue
 		}
-		if time.Since(moved) > r.options.Patience {
+
+		// A broker that reads from tiered storage may need longer than a fetch waits. The longer wait
+		// starts early enough to succeed before the timeout, and only once, because it replaces the client.
+		if time.Since(progressAt) > r.options.Patience {
 			return r.stuck()
 		}
-		if !waits && time.Since(moved) > r.options.Patience/4 {
-			waits = true
+		if !waitsLonger && time.Since(progressAt) > r.options.Patience/4 {
+			waitsLonger = true
 			if err := r.waitLonger(); err != nil {
 				return err
 			}
@@ -347,6 +355,23 @@ func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 		wait.Sleep(ctx, pollPause) // errors may be returned immediately
 	}
 	return nil
+}
+
+// polled handles the fetches of one poll, and reports whether they had records of an unfinished source.
+func (r *Rereader) polled(ctx context.Context, fetches kgo.Fetches, visit func(*Reread) error) (progress bool, _ error) {
+	for i := range fetches {
+		for j := range fetches[i].Topics {
+			topic := &fetches[i].Topics[j]
+			for k := range topic.Partitions {
+				count, err := r.fetched(ctx, topic, &topic.Partitions[k], visit)
+				if err != nil {
+					return false, err
+				}
+				progress = progress || count > 0
+			}
+		}
+	}
+	return progress, nil
 }
 
 // waitLonger switches to a client whose fetches wait for remoteWait, for brokers that read from
@@ -393,37 +418,47 @@ func (r *Rereader) stuck() error {
 }
 
 // fetched handles the fetch of one partition and returns how many records it had.
-func (r *Rereader) fetched(ctx context.Context, t *kgo.FetchTopic, p *kgo.FetchPartition, visit func(*Reread) error) (int, error) {
-	i, ours := r.positions[topicPartition{t.Topic, p.Partition}]
+func (r *Rereader) fetched(ctx context.Context, topic *kgo.FetchTopic, partition *kgo.FetchPartition,
+	visit func(*Reread) error) (int, error) {
+	i, ours := r.positions[topicPartition{topic.Topic, partition.Partition}]
 	if !ours || r.next[i] >= r.sources[i].Wanted.Next {
-		recycle(p.Records)
+		recycle(partition.Records)
 		return 0, nil
 	}
-	s := &r.sources[i]
-	if t.TopicID != [16]byte{} && offsets.TopicID(t.TopicID) != s.Source.Topic {
-		return 0, fmt.Errorf("ingest: topic %s was deleted and recreated while it was read: run verify again", t.Topic)
+
+	// The client consumes by name, and a recreated topic has other records at the same offsets.
+	source := &r.sources[i]
+	if topic.TopicID != [16]byte{} && offsets.TopicID(topic.TopicID) != source.Source.Topic {
+		return 0, fmt.Errorf("ingest: topic %s was deleted and recreated while it was read: run verify again", topic.Topic)
 	}
-	n := len(p.Records)
-	if n > 0 {
-		if err := r.converter.take(ctx, s, i, r.next[i], p.Records, visit); err != nil {
-			return n, err
+
+	// A fetch may have both records and an error. The records come first, because the error concerns
+	// the offsets after them, which may not be wanted at all.
+	count := len(partition.Records)
+	if count > 0 {
+		if err := r.converter.take(ctx, source, i, r.next[i], partition.Records, visit); err != nil {
+			return count, err
 		}
 		r.moveTo(i, r.converter.out.Span.Next)
 	}
-	if p.Err == nil {
-		return n, nil
+	if partition.Err == nil {
+		return count, nil
 	}
-	if errors.Is(p.Err, kerr.OffsetOutOfRange) && r.next[i] < s.Wanted.Next {
-		return n, r.skipDeleted(ctx, i, visit)
+
+	// Offsets that can never be read are reported to visit, so that the rest can still be verified.
+	unfinished := r.next[i] < source.Wanted.Next
+	if errors.Is(partition.Err, kerr.OffsetOutOfRange) && unfinished {
+		return count, r.skipDeleted(ctx, i, visit)
 	}
 	var large *kgo.ErrDecompressTooLarge
-	if errors.As(p.Err, &large) && r.next[i] < s.Wanted.Next {
-		return n, r.skip(&Reread{Source: i, TooLarge: true}, large.NextOffset, visit)
+	if errors.As(partition.Err, &large) && unfinished {
+		return count, r.skip(&Reread{Source: i, TooLarge: true}, large.NextOffset, visit)
 	}
-	if kerr.IsRetriable(p.Err) || errors.Is(p.Err, context.DeadlineExceeded) {
-		return n, nil
+
+	if kerr.IsRetriable(partition.Err) || errors.Is(partition.Err, context.DeadlineExceeded) {
+		return count, nil
 	}
-	return n, fmt.Errorf("ingest: %s/%d at offset %d: %w", t.Topic, p.Partition, r.next[i], p.Err)
+	return count, fmt.Errorf("ingest: %s/%d at offset %d: %w", topic.Topic, partition.Partition, r.next[i], partition.Err)
 }
 
 func (r *Rereader) moveTo(i int, next int64) {

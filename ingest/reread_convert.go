@@ -96,7 +96,8 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 		}
 		// Unusable settings matter only if a record needs them. A connector that was out of the
 		// definition while its columns changed has a version that names the old ones.
-		c.converters, c.unusable = append(c.converters, d), append(c.unusable, err)
+		c.converters = append(c.converters, d)
+		c.unusable = append(c.unusable, err)
 	}
 	return nil
 }
@@ -130,77 +131,117 @@ func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, nex
 	}
 }
 
-// convert converts a run of records of one settings version, and returns how many it consumed. It
-// fails if their offsets do not increase. The rows have the table's columns regardless of the
-// version's schema: a column that the version lacks gets its default or null, as in the table.
+// convert converts the first records into c.out, and returns how many it consumed. next is the first
+// offset that no earlier run has covered. Like a chunk, the run has one settings version and a
+// bounded size. It fails if the offsets do not increase.
 func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int64, records []*kgo.Record) (int, error) {
-	i, until := c.versions.at(s.Source, max(records[0].Offset, next))
-	if err := c.recallUnknown(ctx, s, i); err != nil {
+	// Each record must get the outcome that it had in ingestion. So it needs the settings and the
+	// generation of its offset, and the dead letters that are final.
+	first := max(records[0].Offset, next)
+	version, versionEnd := c.versions.at(s.Source, first)
+	converter := c.converters[version]
+	if err := c.recallUnknown(ctx, s, version); err != nil {
 		return 0, err
 	}
-	generationEnd, err := c.converters[i].useGeneration(c.versions, s.Source, max(records[0].Offset, next))
+	generationEnd, err := converter.useGeneration(c.versions, s.Source, first)
 	if err != nil {
 		return 0, fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
 	}
-	until = min(until, generationEnd)
-	c.converters[i].expanded = 0
-	// One builder serves all versions: with schema evolution, there may be hundreds.
-	if of := c.versions.Each[i].schema(&Layout{Schema: c.options.Schema}); c.rows == nil || !sameSchema(of, c.schema) {
-		c.schema, c.rows = of, batch.NewBuilder(of.Columns, min(len(records), c.options.Connector.ChunkRows))
-	}
-	c.rows.Reset()
-	c.letters.Reset()
-	c.source, c.records = s.Source, records
-	c.offsets, c.from, c.ops, c.formers = c.offsets[:0], c.from[:0], c.ops[:0], c.formers[:0]
-	c.out = Reread{Span: offsets.Range{First: next}, Batches: c.converters[i].batches, chunk: c}
-	n, bytes := 0, int64(0)
-	for ; n < len(records) && n < c.options.Connector.ChunkRows && bytes < int64(c.options.Connector.ChunkBytes); n++ {
-		r := records[n]
-		if r.Offset < next {
+	until := min(versionEnd, generationEnd)
+	converter.expanded = 0
+	c.beginRun(s.Source, version, next, records)
+
+	limits := &c.options.Connector
+	consumed := 0
+	for bytes := int64(0); consumed < len(records) && consumed < limits.ChunkRows && bytes < limits.ChunkBytes; consumed++ {
+		record := records[consumed]
+		if record.Offset < next {
 			return 0, fmt.Errorf("ingest: %s/%d: offset went back below %d: the partition's log was rewritten",
 				s.Topic, s.Source.Partition, next)
 		}
-		if r.Offset >= s.Wanted.Next {
+
+		// A record after the wanted range proves that the rest of the range has none. The source is then
+		// complete, and its other records are dropped.
+		if record.Offset >= s.Wanted.Next {
 			c.out.Holes += s.Wanted.Next - next
 			next = s.Wanted.Next
-			n = len(records)
+			consumed = len(records)
 			break
 		}
-		if r.Offset >= until || c.converters[i].outgrew(c.options.Connector.ChunkBytes) {
+		if record.Offset >= until || converter.outgrew(limits.ChunkBytes) {
 			break
 		}
-		bytes += recordBytes(r)
-		c.out.Holes += r.Offset - next
-		next = r.Offset + 1
-		if r.Attrs.IsControl() {
+
+		// A transaction's marker has no outcome, but its offset is not a hole.
+		bytes += recordBytes(record)
+		c.out.Holes += record.Offset - next
+		next = record.Offset + 1
+		if record.Attrs.IsControl() {
 			continue
 		}
-		c.out.Records++
-		op, why, err := c.converters[i].convertWaiting(ctx, r, c.rows)
-		if err != nil {
+		if err := c.addRecord(ctx, converter, consumed); err != nil {
 			return 0, err
 		}
-		switch {
-		case why == nil:
-			for _, op := range c.converters[i].rowOps(op) {
-				c.addRow(r.Offset, n, op)
-			}
-		case why == &truncation:
-			c.out.Truncations, c.out.Scopes = append(c.out.Truncations, r.Offset), append(c.out.Scopes, c.converters[i].scope())
-		case !why.skip:
-			appendDeadLetter(c.letters, s.Source, r, why)
-		default:
-			c.out.Skipped++
-		}
-		if c.converters[i].convertFormer(r, why, c.rows) {
-			c.formers = append(c.formers, uint32(len(c.offsets)))
-			c.addRow(r.Offset, n, batch.Delete)
-		}
 	}
-	c.out.Span.Next = next
+
+	// The rows are compared with the table, so they get its columns, whatever the version's schema is.
+	// A column that the version lacks gets its default or null, as in the table.
 	rows := c.rows.View()
-	c.out.Rows, c.out.Letters, c.out.Offsets = *FillWritten(&rows, c.ops, c.options.Schema.Columns), c.letters.View(), c.offsets
-	return n, nil
+	c.out.Span.Next = next
+	c.out.Rows = *FillWritten(&rows, c.ops, c.options.Schema.Columns)
+	c.out.Letters = c.letters.View()
+	c.out.Offsets = c.offsets
+	return consumed, nil
+}
+
+// beginRun discards the last result, and starts one at the offset next for records of a settings version.
+func (c *rereadConverter) beginRun(source offsets.Source, version int, next int64, records []*kgo.Record) {
+	// One builder serves all versions: with schema evolution, there may be hundreds.
+	rowSchema := c.versions.Each[version].schema(&Layout{Schema: c.options.Schema})
+	if c.rows == nil || !sameSchema(rowSchema, c.schema) {
+		c.schema = rowSchema
+		c.rows = batch.NewBuilder(rowSchema.Columns, min(len(records), c.options.Connector.ChunkRows))
+	}
+
+	c.rows.Reset()
+	c.letters.Reset()
+	c.source = source
+	c.records = records
+	c.offsets = c.offsets[:0]
+	c.from = c.from[:0]
+	c.ops = c.ops[:0]
+	c.formers = c.formers[:0]
+	c.out = Reread{Span: offsets.Range{First: next}, Batches: c.converters[version].batches, chunk: c}
+}
+
+// addRecord adds the outcome of the record at an index of c.records to the result.
+func (c *rereadConverter) addRecord(ctx context.Context, converter *converter, index int) error {
+	record := c.records[index]
+	c.out.Records++
+	op, why, err := converter.convertWaiting(ctx, record, c.rows)
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case why == nil:
+		for _, op := range converter.rowOps(op) {
+			c.addRow(record.Offset, index, op)
+		}
+	case why == &truncation:
+		c.out.Truncations = append(c.out.Truncations, record.Offset)
+		c.out.Scopes = append(c.out.Scopes, converter.scope())
+	case !why.skip:
+		appendDeadLetter(c.letters, c.source, record, why)
+	default:
+		c.out.Skipped++
+	}
+
+	if converter.convertFormer(record, why, c.rows) {
+		c.formers = append(c.formers, uint32(len(c.offsets)))
+		c.addRow(record.Offset, index, batch.Delete)
+	}
+	return nil
 }
 
 // FillWritten is rowset.Fill for rows that were written with some operations. A partial update keeps
@@ -225,5 +266,7 @@ func FillWritten(rows *batch.Batch, ops []batch.Op, columns []schema.Column) *ba
 }
 
 func (c *rereadConverter) addRow(offset int64, record int, op batch.Op) {
-	c.offsets, c.from, c.ops = append(c.offsets, offset), append(c.from, int32(record)), append(c.ops, op)
+	c.offsets = append(c.offsets, offset)
+	c.from = append(c.from, int32(record))
+	c.ops = append(c.ops, op)
 }

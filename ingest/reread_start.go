@@ -19,35 +19,44 @@ func (r *Rereader) checkStarts(ctx context.Context, starts kadm.ListedOffsets) e
 	admin := kadm.NewClient(r.client)
 	oldest := map[string]kadm.ListedOffsets{} // by topic
 	for i := range r.sources {
-		s := &r.sources[i]
-		first, ok := starts.Lookup(s.Topic, s.Source.Partition)
-		if !ok || first.Err != nil || first.Offset >= s.Wanted.First {
+		source := &r.sources[i]
+		first, ok := starts.Lookup(source.Topic, source.Source.Partition)
+		if !ok || first.Err != nil || first.Offset >= source.Wanted.First {
 			continue
 		}
-		s.Skipped = s.Wanted.First - first.Offset
-		if s.Source.Partition == 0 {
+		source.Skipped = source.Wanted.First - first.Offset
+
+		// Partition 0 is as old as its topic, so it cannot have been added.
+		if source.Source.Partition == 0 {
 			continue
 		}
+
+		// A list of start offsets has no timestamps, but a search from the time 0 has.
 		var err error
-		if oldest[s.Topic] == nil {
-			if oldest[s.Topic], err = admin.ListOffsetsAfterMilli(ctx, 0, s.Topic); err != nil {
+		if oldest[source.Topic] == nil {
+			if oldest[source.Topic], err = admin.ListOffsetsAfterMilli(ctx, 0, source.Topic); err != nil {
 				return err
 			}
 		}
-		written := oldest[s.Topic][s.Topic][s.Source.Partition].Timestamp
+		written := oldest[source.Topic][source.Topic][source.Source.Partition].Timestamp
 		if written <= r.options.Since.UnixMilli() {
 			continue
 		}
-		later, err := admin.ListOffsetsAfterMilli(ctx, written, s.Topic)
+
+		// The entire topic may be newer than the connector, and then start_from was right. It was wrong
+		// only if the connector had already read from the topic when this partition got its first record.
+		later, err := admin.ListOffsetsAfterMilli(ctx, written, source.Topic)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(r.options.Sources, func(o RereadSource) bool {
-			p := o.Source.Partition
-			return o.Source.Topic == s.Source.Topic && p < s.Source.Partition &&
-				later[s.Topic][p].Offset > max(o.Wanted.First, starts[s.Topic][p].Offset)
-		}) {
-			s.Wanted.First, s.Skipped = first.Offset, 0
+		wasReadBefore := func(other RereadSource) bool {
+			partition := other.Source.Partition
+			return other.Source.Topic == source.Source.Topic && partition < source.Source.Partition &&
+				later[source.Topic][partition].Offset > max(other.Wanted.First, starts[source.Topic][partition].Offset)
+		}
+		if slices.ContainsFunc(r.options.Sources, wasReadBefore) {
+			source.Wanted.First = first.Offset
+			source.Skipped = 0
 		}
 	}
 	return nil

@@ -45,7 +45,7 @@ type RangeTablets struct {
 
 // sameSchema compares two schemas of one table. A catalog may return a copy each time.
 func sameSchema(a, b *schema.Schema) bool {
-	return a == b || a.Version == b.Version && reflect.DeepEqual(a, b)
+	return a == b || (a.Version == b.Version && reflect.DeepEqual(a, b))
 }
 
 // find returns the index of v's range, or -1. Ranges are in ascending order.
@@ -82,66 +82,80 @@ type unplaced struct {
 	late     []uint32 // their range is below the floor
 }
 
-// route groups a chunk's rows by tablet into c.slots, and returns the rows whose range the table
-// does not accept. It fails only if ctx is done.
-//
-// Consecutive rows usually share a range, so the current range's slots are indexed by bucket. A map
-// from tablet to slot would cost a lookup per row.
-func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (out unplaced, err error) {
+// route groups a sealed chunk's rows by tablet into c.slots, and returns the rows whose range the
+// table does not accept. It creates missing ranges, and fails only if ctx is done.
+func (c *chunk) route(ctx context.Context, router Router, table string, l *Layout) (out unplaced, err error) {
 	if l.Inspect != nil && (c.mixed || c.op != batch.Delete) {
 		l.Inspect(&c.view)
 	}
-	n := c.view.Rows
-	c.hashes = slices.Grow(c.hashes[:0], n)[:n]
-	s := cmp.Or(c.schema, l.Schema) // the columns may have other positions in the layout's version
-	batch.HashRows(s, &c.view, 0, n, c.hashes)
+
+	// The rows are read by the chunk's own schema, because the columns may have other positions in the
+	// layout's version.
+	s := cmp.Or(c.schema, l.Schema)
+	rows := c.view.Rows
+	c.hashes = slices.Grow(c.hashes[:0], rows)[:rows]
+	batch.HashRows(s, &c.view, 0, rows, c.hashes)
+	var rangeColumn *batch.Column
+	if s.Range != nil {
+		rangeColumn = &c.view.Columns[s.Range.Column]
+	}
+
+	// Consecutive rows usually share a range, so the current range's slots are indexed by bucket. A map
+	// from tablet to slot would cost a lookup per row.
 	c.slots = c.slots[:0]
 	clear(c.slotOfTablet)
-	var column *batch.Column
-	if rg := s.Range; rg != nil {
-		column = &c.view.Columns[rg.Column]
-	}
-	var at *RangeTablets // the current range
-	var place []int32    // bucket -> slot, or -1 if not looked up yet
-	checked := false     // whether the chunk is scattered
-	for i := range n {
-		v := int64(0)
-		if column != nil {
-			v = column.Int(i)
+	var current *RangeTablets
+	var slotOfBucket []int32 // -1 if it is not looked up yet
+	routerChosen := false
+	for row := range rows {
+		value := int64(0)
+		if rangeColumn != nil {
+			value = rangeColumn.Int(row)
 		}
-		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
-			at = l.open(v)
-			if at == nil && column != nil && !checked && v >= l.Floor {
-				checked = true
-				r = routerFor(r, l, column)
+
+		if current == nil || value < current.Low || (value >= current.High && current.High != math.MaxInt64) {
+			// The first missing range may be one of many, which are faster to create together. Finding
+			// that out reads the entire column, so it happens at most once.
+			current = l.open(value)
+			if current == nil && rangeColumn != nil && !routerChosen && value >= l.Floor {
+				routerChosen = true
+				router = routerFor(router, l, rangeColumn)
 			}
-			if at == nil {
-				l, at, err = ensure(ctx, r, table, l, v)
+
+			// The later rows use the layout that has the new range.
+			if current == nil {
+				l, current, err = ensure(ctx, router, table, l, value)
 			}
 			if errors.Is(err, ErrRangeDropped) {
-				out.late, err = append(out.late, uint32(i)), nil
+				out.late = append(out.late, uint32(row))
+				err = nil
 				continue
 			} else if errors.Is(err, ErrRangeRefused) {
-				out.rejected, err = append(out.rejected, uint32(i)), nil
+				out.rejected = append(out.rejected, uint32(row))
+				err = nil
 				continue
 			} else if err != nil {
 				return unplaced{}, err
 			}
-			place = slices.Grow(c.slotOfBucket[:0], len(at.Tablets))[:len(at.Tablets)]
-			c.slotOfBucket = place
-			for b := range place {
-				place[b] = -1
+
+			// The same buckets have other tablets in this range.
+			slotOfBucket = slices.Grow(c.slotOfBucket[:0], len(current.Tablets))[:len(current.Tablets)]
+			c.slotOfBucket = slotOfBucket
+			for bucket := range slotOfBucket {
+				slotOfBucket[bucket] = -1
 			}
 		}
-		b := 0
-		if len(place) > 1 {
-			b = l.Schema.TabletOf(c.hashes[i], len(place))
+
+		// A tablet gets its slot only with its first row, so that no piece is empty.
+		bucket := 0
+		if len(slotOfBucket) > 1 {
+			bucket = l.Schema.TabletOf(c.hashes[row], len(slotOfBucket))
 		}
-		if place[b] < 0 {
-			place[b] = c.slotOf(at.Tablets[b])
+		if slotOfBucket[bucket] < 0 {
+			slotOfBucket[bucket] = c.slotOf(current.Tablets[bucket])
 		}
-		s := &c.slots[place[b]]
-		s.rows = append(s.rows, uint32(i))
+		target := &c.slots[slotOfBucket[bucket]]
+		target.rows = append(target.rows, uint32(row))
 	}
 	return out, nil
 }
@@ -158,7 +172,8 @@ func (c *chunk) slotOf(tablet uint64) int32 {
 		c.slots = append(c.slots, slot{})
 	}
 	s := &c.slots[n]
-	s.tablet, s.rows = tablet, s.rows[:0]
+	s.tablet = tablet
+	s.rows = s.rows[:0]
 	if c.slotOfTablet == nil {
 		c.slotOfTablet = map[uint64]int32{}
 	}

@@ -90,7 +90,10 @@ func (p *decodedPool) getBlocks() *tabletBlocks {
 
 // putBlocks returns b to the pool, or drops it if the pool is full.
 func (p *decodedPool) putBlocks(b *tabletBlocks) {
-	b.firstRow, b.offsets, b.bounds, b.ops = b.firstRow[:0], b.offsets[:0], b.bounds[:0], b.ops[:0]
+	b.firstRow = b.firstRow[:0]
+	b.offsets = b.offsets[:0]
+	b.bounds = b.bounds[:0]
+	b.ops = b.ops[:0]
 	b.size = b.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()

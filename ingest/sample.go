@@ -98,7 +98,8 @@ func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
 				first = taken.First
 			}
 			if more := min(atOnce, n, first-all.First); more > 0 {
-				last[int32(p)], n = offsets.Range{First: first - more, Next: all.Next}, n-more
+				last[int32(p)] = offsets.Range{First: first - more, Next: all.Next}
+				n -= more
 			}
 		}
 	}
@@ -123,7 +124,8 @@ func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]of
 			span, wanted := left[r.Partition]
 			taken := wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < most
 			if taken && (keep == nil || keep(r.Key, r.Value)) {
-				s.Records, size = append(s.Records, copyOf(r)), size+kafkaBytes(r)
+				s.Records = append(s.Records, copyOf(r))
+				size += kafkaBytes(r)
 			}
 			if wanted && r.Offset >= span.Next-1 {
 				delete(left, r.Partition)

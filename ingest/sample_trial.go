@@ -60,7 +60,10 @@ func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 	if err != nil {
 		return nil, err
 	}
-	t, rows, follower := &Trial{}, batch.NewBuilder(v.Schema.Columns, 16), c.follower
+
+	// Without its follower, the converter accepts a record whose fields have no columns, and calls
+	// visit. The fields must be listed there, because the next row of a batch replaces them.
+	follower := c.follower
 	if !evolves {
 		c.follower = nil
 	}
@@ -69,23 +72,31 @@ func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 			listed(follower.format.Fields())
 		}
 	}
+
+	trial := &Trial{}
+	rows := batch.NewBuilder(v.Schema.Columns, 16)
 	for i := range records {
 		switch op, why, err := c.convertWaiting(ctx, kafkaRecord(&records[i]), rows); {
 		case err != nil:
 			return nil, err
 		case why != nil && why.needs != nil:
-			t.Needs = cmp.Or(t.Needs, why.needs)
+			// A connector would change the table for the first such record, so that one counts.
+			trial.Needs = cmp.Or(trial.Needs, why.needs)
 		case why != nil && !why.skip:
-			t.Refused, t.RefusedCodes = append(t.Refused, why.message), append(t.RefusedCodes, why.code)
+			trial.Refused = append(trial.Refused, why.message)
+			trial.RefusedCodes = append(trial.RefusedCodes, why.code)
 		case why != nil && why != &truncation:
-			t.Skipped++
+			trial.Skipped++
 		case why == nil && op != batch.Truncate:
-			t.Rescued += min(1, len(c.rescued))
+			trial.Rescued += min(1, len(c.rescued))
 			for _, op := range c.rowOps(op) {
-				t.Records, t.Ops = append(t.Records, i), append(t.Ops, op)
+				trial.Records = append(trial.Records, i)
+				trial.Ops = append(trial.Ops, op)
 			}
 		}
 	}
-	t.Rows, t.Sources = rows.View(), c.source.local.Identities
-	return t, nil
+
+	trial.Rows = rows.View()
+	trial.Sources = c.source.local.Identities
+	return trial, nil
 }

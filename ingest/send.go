@@ -168,7 +168,8 @@ func (s *Sender) send(tablet uint64, p piece) {
 	if !q.mu.queued.small() {
 		wait.Signal(q.filled)
 	}
-	if !p.lingers && !p.ticks || 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes {
+	halfFull := 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes
+	if (!p.lingers && !p.ticks) || halfFull {
 		wait.Signal(q.due)
 	}
 	if !p.ticks {
@@ -195,7 +196,8 @@ func (q *tabletQueue) run() {
 		}
 		q.takeSlot()
 		q.sender.limiter.wait(q.sender.ctx)
-		pieces, began := q.take(), time.Now()
+		pieces := q.take()
+		began := time.Now()
 		rests := loadOf(pieces).small() && !pieces[len(pieces)-1].ticks
 		q.deliver(pieces)
 		q.freeSlot()
@@ -219,10 +221,14 @@ func (q *tabletQueue) more() bool {
 func (q *tabletQueue) take() []piece {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	rows, keeping, bytes, n := 0, 0, 0, 0
+
+	// The entry ends at the first piece that cannot join it, because an owner's segments must reach the
+	// tablet in order.
+	var rows, keeping, bytes, n int
 	for n < len(q.mu.pieces) {
 		p, first := &q.mu.pieces[n], &q.mu.pieces[0]
-		rows, bytes = rows+p.rows, bytes+p.bytes
+		rows += p.rows
+		bytes += p.bytes
 		if p.chunk.grows {
 			keeping += p.rows
 		}
@@ -235,10 +241,15 @@ func (q *tabletQueue) take() []piece {
 		}
 		n++
 	}
+
 	out := append([]piece(nil), q.mu.pieces[:n]...)
-	q.mu.pieces, q.mu.queued = slices.Delete(q.mu.pieces, 0, n), load{}
+	q.mu.pieces = slices.Delete(q.mu.pieces, 0, n)
+	q.mu.queued = load{}
+
+	// Pieces that did not fit are due at once, because waiting would only let the queue grow. Otherwise a
+	// signal for the pieces that were taken must not hurry the next entry.
 	for _, token := range []chan struct{}{q.filled, q.due} {
-		if len(q.mu.pieces) > 0 { // they did not fit, so waiting would only let the queue grow
+		if len(q.mu.pieces) > 0 {
 			wait.Signal(token)
 		} else if len(token) > 0 {
 			<-token
@@ -247,23 +258,34 @@ func (q *tabletQueue) take() []piece {
 	return out
 }
 
-// deliver sends pieces until they are applied or their owners are dead.
+// deliver sends pieces as one entry, until they are applied or their owners are dead. It releases
+// each piece once.
+//
+// An entry is applied entirely or not at all, and may have the pieces of many owners. If one owner's
+// segment is rejected, that owner restarts, and the next round sends the other pieces in a new entry.
 func (q *tabletQueue) deliver(pieces []piece) {
 	for {
+		// checkChains kills an owner whose pieces would leave a hole, so it precedes the drop.
 		checkChains(pieces)
 		pieces = dropOfDeadOwners(pieces)
 		if len(pieces) == 0 {
 			return
 		}
+
+		// No segment can reach a distant piece. This round then only advances its lane with an entry
+		// without rows, and the next round sends the pieces.
 		var distant *piece
 		if pieces[0].distant() {
 			distant = &pieces[0]
 		}
 		entry, owners := q.sender.build(pieces, distant)
 		q.sender.options.reached(EntryBuilt)
+
 		answer, err := q.write(pieces, entry)
 		switch {
 		case errors.Is(err, ErrTabletGone):
+			// New owners route the records again. Pieces that no restart removes are sent again, after a
+			// pause.
 			q.sender.options.Logger.Warn("tablet gone", "tablet", q.tablet, "segments", len(owners))
 			if q.restartOwners(pieces, nil, "its tablet was dropped") {
 				continue
@@ -272,22 +294,29 @@ func (q *tabletQueue) deliver(pieces []piece) {
 				releaseAll(pieces, false)
 				return
 			}
+
 		case err != nil:
-			q.restartOwners(pieces, nil, "its entry was abandoned") // their next segments would cover these rows
+			// The rows may not be applied, and their owners' next segments would cover them.
+			q.restartOwners(pieces, nil, "its entry was abandoned")
 			releaseAll(pieces, false)
 			return
+
 		case answer.Status == Applied && distant != nil:
 			distant.lane.next, distant.after = distant.chunk.first, distant.chunk.first
+
 		case answer.Status == Applied:
+			// The dead letters of overflows must be applied before the chunks are decided, and before the
+			// next entry lets the ledger forget them (deadletter_overflow.go).
 			q.merges = mergeRowsAfter(answer)
 			if answer.Report != nil {
 				q.writeOverflows(pieces, owners, answer.Report)
 			}
 			q.applied(pieces, answer)
 			return
+
 		default:
-			// A rejected entry changed nothing. The owner of the rejected segment restarts from its
-			// checkpoint. The other owners' rows are sent in a new entry.
+			// The entry was rejected, and changed nothing. All its owners restart only if the answer
+			// names none of their segments.
 			if answer.Segment < len(owners) {
 				q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
 				continue
@@ -349,7 +378,8 @@ const quietFor = 10 * time.Second
 // write sends an entry until there is a response. It fails with ErrTabletGone, or if the sender is
 // closed or the write is cancelled.
 func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err error) {
-	tries, ctx := 0, q.sender.ctx
+	tries := 0
+	ctx := q.sender.ctx
 	began, logAfter := time.Now(), quietFor
 	if pieces[len(pieces)-1].ticks {
 		ctx = wait.WithDelay(ctx)

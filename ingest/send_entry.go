@@ -40,10 +40,13 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	w := &b.write
 	schema := pieces[0].chunk.schema
 	w.Reset(batch.Header{Kind: batch.KindWrite, SchemaVersion: schema.Version}, pieces[0].chunk.noted)
-	w.Packs, w.Key = pieces[0].chunk.packs, schema.Key
+	w.Packs = pieces[0].chunk.packs
+	w.Key = schema.Key
 	b.keys.Begin(schema)
 	w.Expiry.Column = pieces[0].chunk.expiryColumn
-	b.all, b.bounds, b.owners = b.all[:0], b.bounds[:0], b.owners[:0]
+	b.all = b.all[:0]
+	b.bounds = b.bounds[:0]
+	b.owners = b.owners[:0]
 	columns := len(schema.Columns)
 	b.columns = slices.Grow(b.columns[:0], len(pieces)*columns)[:len(pieces)*columns]
 	mixed := false
@@ -64,8 +67,10 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 // add adds the rows of a piece, which are in o. mixed reports whether their operations differ from
 // earlier ones.
 func (b *entryBuilder) add(p *piece, o *origin) (mixed bool) {
-	w, segment := &b.write, b.segment(p)
-	row, first := rowOrigin{op: o.op}, int64(0)
+	w := &b.write
+	segment := b.segment(p)
+	row := rowOrigin{op: o.op}
+	first := int64(0)
 	if p.lane != nil {
 		row.segment, first = uint16(segment), w.Segments[segment].First
 	}
@@ -104,7 +109,8 @@ func (b *entryBuilder) segment(p *piece) int {
 	if p.lane == nil && !p.chunk.noted {
 		return 0
 	}
-	w, o := &b.write, p.chunk.ownerOf()
+	w := &b.write
+	o := p.chunk.ownerOf()
 	if i := slices.Index(b.owners, o); i >= 0 {
 		w.Segments[i].Next = max(w.Segments[i].Next, p.chunk.span.Next) // the dead letter of an overflow follows later ones
 		return i

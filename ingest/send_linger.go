@@ -20,13 +20,14 @@ const (
 	lingerShare = 3
 )
 
-// lingers reports whether the pieces of c may wait for later ones. If it also returns hurry, the
-// caller must call Sender.hurry once they are queued.
+// lingers reports whether the pieces of c may wait for later ones. If it also returns endLinger,
+// the caller must call Sender.endLinger once they are queued.
 func (w *worker) lingers(c *chunk) (lingers, endLinger bool) {
 	w.mu.Lock()
 	backlog := w.mu.high - c.span.Next
 	w.mu.Unlock()
-	s, before := w.session, w.lingered
+	s := w.session
+	before := w.lingered
 	w.lingered = backlog >= int64(s.options.ChunkRows) && c.released == nil
 	if !w.lingered {
 		return false, before

@@ -38,7 +38,10 @@ func (t *tick) delay(p *piece) time.Duration {
 		if period.Sub(t.period) != tickEvery {
 			t.current = load{}
 		}
-		t.period, t.first, t.current, t.before = period, now, load{}, t.current
+		t.period = period
+		t.first = now
+		t.before = t.current
+		t.current = load{}
 	}
 	t.current.rows += max(p.rows, 1)
 	t.current.bytes += int(p.chunk.bytes) * p.rows / max(p.chunk.count, 1)

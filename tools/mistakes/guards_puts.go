@@ -14,7 +14,7 @@ func putGuards() []guard {
 	return []guard{
 		one("a resent entry is applied twice", "store/apply_rows.go", `p.Offset(row) < x.floors[p.Segment[row]]`,
 			`$code && !($broken && p.Segments[0].Source.OfPuts())`, "TestResentPutIsAppliedOnce", `1\|a`),
-		one("a lost count is reported as 0", lanes, `a.Seen > 0`, never, "TestResentPutIsAppliedOnce", "want an unknown outcome"),
+		one("a lost count is reported as 0", lanes, `answer.Seen > 0`, never, "TestResentPutIsAppliedOnce", "want an unknown outcome"),
 		one("a process continues its predecessor's offsets", lanes, `next := a.Position + offsets.PutEpoch`,
 			"$code\nif $broken {\nnext = max(a.Position, 1)\n}", "TestPutsOfEarlierProcessAreDuplicates", `1\|late`),
 		one("a rebuild fences no tablet", "connector/internal/job/rebuild/rebuilder.go", `t.Table == s.Old`, never, fences, "want rejections"),

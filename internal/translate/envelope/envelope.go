@@ -50,8 +50,11 @@ func New(o decode.Options) (decode.Format, error) {
 	}
 	t := &translator{Source: s, options: o, history: o.Op == batch.Insert,
 		keepsUnknown: o.Evolve || o.RefuseUnknownFields || o.Rescue != ""}
-	t.options.Unread, o.Fields, o.Changes = nil, maps.Clone(o.Fields), true
-	t.types.pads, t.types.labels = rule.Applies(rule.PaddedBinary, o.Rules), o.Source.Labels
+	t.options.Unread = nil
+	o.Fields = maps.Clone(o.Fields)
+	o.Changes = true
+	t.types.pads = rule.Applies(rule.PaddedBinary, o.Rules)
+	t.types.labels = o.Source.Labels
 	var origin []int
 	for i, c := range o.Schema.Columns {
 		inKey, path := slices.Contains(o.Schema.Key, i), t.options.Path(i)
@@ -182,7 +185,8 @@ func (t *translator) rows(a action, event Object, text []byte, outer Object, out
 		emit(op, padded)
 	}
 	op := Content(event.At(t.Op))
-	logged, moves := t.Binlog && rule.Applies(rule.KeepUnloggedColumns, t.options.Rules) && bytes.EqualFold(op, []byte("update")), false
+	logged := t.Binlog && rule.Applies(rule.KeepUnloggedColumns, t.options.Rules) && bytes.EqualFold(op, []byte("update"))
+	moves := false
 	for i := 0; i < len(changes) && !t.history; i++ {
 		if former, err := t.check(&changes[i]); err != nil {
 			return err
@@ -208,7 +212,9 @@ func (t *translator) rows(a action, event Object, text []byte, outer Object, out
 
 // changes splits an event by row.
 func (t *translator) changes(a action, event Object, text []byte) (all []change, _ error) {
-	rows, befores, keys := Elements(event.At(t.Row)), Elements(event.At(t.Before)), Elements(event.At(t.Key))
+	rows := Elements(event.At(t.Row))
+	befores := Elements(event.At(t.Before))
+	keys := Elements(event.At(t.Key))
 	if t.Row == decode.WholeValue {
 		rows = [][]byte{text}
 	}
@@ -284,7 +290,7 @@ func (t *translator) check(c *change) (former Object, _ error) {
 				Got:  "a key of another type",
 				Want: `the column's, because 7 and "7" are two documents: use a table and a pipeline for each type`}
 		}
-		moved = moved || c.action != remove && was != nil && !bytes.Equal(was, is)
+		moved = moved || (c.action != remove && was != nil && !bytes.Equal(was, is))
 	}
 	if c.action == merge && (moved || t.tested) { // the table may not have the row
 		got := "a partial update of a row that where may have left out"

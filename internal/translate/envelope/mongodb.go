@@ -38,7 +38,7 @@ func (t *translator) patch(update Object) (row Object, ok bool) {
 		for i := 0; i < len(path)-1 && at != nil; i++ {
 			literal := at.Inside[strings.Join(path[i:], ".")] != nil // a name with a dot is written in the same way
 			at = at.Inside[path[i]]
-			if literal || at != nil && at.Columns != nil || at == nil && t.keepsUnknown {
+			if literal || (at != nil && at.Columns != nil) || (at == nil && t.keepsUnknown) {
 				at = nil
 				if !t.options.Dropped(path) {
 					return nil, false
@@ -82,7 +82,7 @@ func nest(edits []edit, tree *decode.PathTree) (o Object, ok bool) {
 // otherwise keep. It fails if a column holds the object, and would get these nulls too.
 func replacing(value []byte, tree *decode.PathTree, held bool) (_ []byte, ok bool) {
 	o := parse(value)
-	if tree == nil || tree.Inside == nil || o == nil && value[0] != '[' {
+	if tree == nil || tree.Inside == nil || (o == nil && value[0] != '[') {
 		return value, true
 	} else if o == nil { // the decoder reads [] as an empty object
 		return value, len(Elements(value)) > 0
@@ -108,7 +108,7 @@ func replacing(value []byte, tree *decode.PathTree, held bool) (_ []byte, ok boo
 func changesType(v []byte, column schema.Type) bool {
 	if column.Kind == schema.String {
 		o := parse(v)
-		return decode.IsNumber(v) || v[0] == '{' && len(o) == 1 && bytes.HasPrefix(o[0].Name, []byte("$number"))
+		return decode.IsNumber(v) || (v[0] == '{' && len(o) == 1 && bytes.HasPrefix(o[0].Name, []byte("$number")))
 	}
 	return v[0] == '"' && column.Kind >= schema.Int8 && column.Kind <= schema.Decimal
 }

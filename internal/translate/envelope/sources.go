@@ -113,12 +113,19 @@ func resolve(e *decode.ChangeEnvelope, added bool) (*Source, error) {
 	if !ok {
 		return nil, fmt.Errorf("envelope %q needs a newer release: upgrade nyala on this node", e.Like)
 	}
-	s.Op, s.Row, s.Before = cmp.Or(e.Op, s.Op), cmp.Or(e.Row, s.Row), cmp.Or(e.Before, s.Before)
-	s.Like, s.Key, s.Types, s.Only = e.Like, cmp.Or(e.Key, s.Key), cmp.Or(e.Types, s.Types), e.Only
+	s.Op = cmp.Or(e.Op, s.Op)
+	s.Row = cmp.Or(e.Row, s.Row)
+	s.Before = cmp.Or(e.Before, s.Before)
+	s.Like = e.Like
+	s.Key = cmp.Or(e.Key, s.Key)
+	s.Types = cmp.Or(e.Types, s.Types)
+	s.Only = e.Only
 	if e.Table != nil {
 		s.Table = e.Table
 	}
-	s.BeforePrefix, s.actions, s.listed = e.BeforePrefix, map[string]action{}, map[string]bool{}
+	s.BeforePrefix = e.BeforePrefix
+	s.actions = map[string]action{}
+	s.listed = map[string]bool{}
 	if added {
 		maps.Copy(s.actions, s.Added)
 	}

@@ -77,14 +77,16 @@ func (p *part) bind(o *decode.Options) (err error) {
 	if at < 0 || !o.Schema.Columns[at].Type.Keyable() {
 		return errors.New("the table has no such key column")
 	}
-	p.typ, p.member = o.Schema.Columns[at].Type, append(decode.AppendQuoted(nil, []byte(p.Column)), ':')
+	p.typ = o.Schema.Columns[at].Type
+	p.member = append(decode.AppendQuoted(nil, []byte(p.Column)), ':')
 	if p.Pattern != "" {
 		if p.pattern, err = parseTimePattern(p.Pattern); err != nil {
 			return err
 		}
 		p.Encoding, p.Length = cmp.Or(p.Encoding, Text), cmp.Or(p.Length, len(p.Pattern))
 	}
-	p.Encoding, p.unit = cmp.Or(p.Encoding, o.HBase.Encoding, Bytes), o.TimestampUnit
+	p.Encoding = cmp.Or(p.Encoding, o.HBase.Encoding, Bytes)
+	p.unit = o.TimestampUnit
 	if p.Unit != "" {
 		if p.unit, err = decode.ParseUnit(p.Unit); err != nil {
 			return err

@@ -32,7 +32,7 @@ func (p *part) appendValue(dst, v []byte) (_ []byte, want string) {
 		return append(dst, number...), ""
 	case kind == schema.UUID && p.Encoding == Text:
 		id, err := schema.ParseValue(p.typ, string(v))
-		if err != nil || !bytes.Equal(v, schema.AppendText(nil, p.typ, id)) && string(v) != hex.EncodeToString(id.Bytes) {
+		if err != nil || (!bytes.Equal(v, schema.AppendText(nil, p.typ, id)) && string(v) != hex.EncodeToString(id.Bytes)) {
 			return nil, "a UUID in lower case; a string column takes any text"
 		}
 		v = id.Bytes

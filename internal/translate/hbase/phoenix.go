@@ -82,10 +82,12 @@ func phoenixDecimal(v []byte) (number string, ok bool) {
 	if len(v) < 2 || len(v) > 1+digitsMax {
 		return "0", len(v) == 1 && v[0] == zero
 	}
-	sign, exponent, digits := "", v[0], v[1:]
+	sign := ""
+	exponent := v[0]
+	digits := v[1:]
 	if v[0] < zero {
 		sign, exponent = "-", ^v[0]
-		if digits, ok = bytes.CutSuffix(digits, []byte{terminator}); !ok && len(digits) < digitsMax || len(digits) == 0 {
+		if digits, ok = bytes.CutSuffix(digits, []byte{terminator}); (!ok && len(digits) < digitsMax) || len(digits) == 0 {
 			return "", false
 		}
 	}
@@ -95,7 +97,7 @@ func phoenixDecimal(v []byte) (number string, ok bool) {
 			b = terminator - b
 		}
 		digit := b - 1
-		if digit > 99 || digit == 0 && (i == 0 || i == len(digits)-1) {
+		if digit > 99 || (digit == 0 && (i == 0 || i == len(digits)-1)) {
 			return "", false
 		}
 		text = append(text, '0'+digit/10, '0'+digit%10)
@@ -119,7 +121,7 @@ func appendPhoenix(dst, v []byte, t schema.Type, unsigned bool) (_ []byte, want 
 		return appendValue(dst, v, t, false)
 	case isTime(t) && n != 8 && n != phoenixTimestampBytes:
 		return nil, "a DATE, TIME or TIMESTAMP of Phoenix"
-	case !isTime(t) && (n > t.Width() || n&(n-1) != 0 || isFloat && n < 4): // the column may have been widened
+	case !isTime(t) && (n > t.Width() || n&(n-1) != 0 || (isFloat && n < 4)): // the column may have been widened
 		return nil, fmt.Sprintf("a number of %d bytes, as Phoenix writes it", t.Width())
 	case unsigned && v[0] >= 0x80:
 		return nil, "one of Phoenix's UNSIGNED types, because hbase.unsigned lists the cell"

@@ -36,7 +36,9 @@ func Parse(s []byte) (r Record, ok bool) {
 	if n <= 0 || at == len(s) || s[at] > 1 {
 		return r, false
 	}
-	r.Timestamp, r.Delete, at = timestamp, s[at] == 1, at+1
+	r.Timestamp = timestamp
+	r.Delete = s[at] == 1
+	at++
 	for _, field := range []*[]byte{&r.Value, &r.Qualifier, &r.Family, &r.Table} {
 		*field, at = avro.ReadBytes(s, at)
 		if at < 0 {

@@ -29,9 +29,10 @@ func parseTimePattern(text string) (timePattern, error) {
 		if at < 0 {
 			break
 		}
-		p.mask, p.offsets = strings.Replace(p.mask, field, strings.Repeat("0", len(field)), 1), append(p.offsets, at)
+		p.mask = strings.Replace(p.mask, field, strings.Repeat("0", len(field)), 1)
+		p.offsets = append(p.offsets, at)
 	}
-	unknown := func(c rune) bool { return unicode.IsLetter(c) && c != 'T' && c != 'Z' || c == '\'' }
+	unknown := func(c rune) bool { return (unicode.IsLetter(c) && c != 'T' && c != 'Z') || c == '\'' }
 	if p.offsets == nil || strings.ContainsFunc(p.mask, unknown) || strings.ContainsFunc(text, unicode.IsDigit) {
 		return p, fmt.Errorf("got pattern %q, want the first few of %s, with punctuation, T or Z", text, strings.Join(timeFields[:], ", "))
 	}

@@ -30,7 +30,8 @@ type translator struct {
 
 // New creates the format.
 func New(o decode.Options) (decode.Format, error) {
-	s, t := o.Schema, &translator{Options: o, columns: map[string]*schema.Column{}}
+	s := o.Schema
+	t := &translator{Options: o, columns: map[string]*schema.Column{}}
 	key := slices.IndexFunc(s.Key, func(i int) bool { return o.Add[s.Columns[i].Name] == "" })
 	if s.CellVersionsColumn() < 0 || key < 0 {
 		return nil, errors.New("decode: the format hbase needs a table with cell_versions, and a column for the row key")
@@ -39,7 +40,9 @@ func New(o decode.Options) (decode.Format, error) {
 		return nil, &decode.SettingError{Setting: "where",
 			Err: errors.New("a record of HBase has only one cell, so a condition can test only the primary key")}
 	}
-	t.key, t.version, t.cellVersions = &s.Columns[s.Key[key]], &s.Columns[s.VersionColumn()], &s.Columns[s.CellVersionsColumn()]
+	t.key = &s.Columns[s.Key[key]]
+	t.version = &s.Columns[s.VersionColumn()]
+	t.cellVersions = &s.Columns[s.CellVersionsColumn()]
 	for _, path := range o.DroppedPaths() {
 		t.columns[strings.Join(path, ".")] = nil
 	}
@@ -67,13 +70,13 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	}
 	cell, qualified := t.qualifiers.cellOf(&r)
 	column, known := t.columns[cell]
-	unwanted := column == nil && (known || !t.Evolve && !t.RefuseUnknownFields) && !strings.HasSuffix(cell, batch.AllCells)
+	unwanted := column == nil && (known || (!t.Evolve && !t.RefuseUnknownFields)) && !strings.HasSuffix(cell, batch.AllCells)
 	if unwanted && r.Delete && rule.Applies(rule.HBaseDroppedCellDeletes, t.Rules) {
 		// It may be the last cell of a row from before the drop.
 		unwanted = !slices.ContainsFunc(t.Schema.Dropped, func(d schema.Former) bool { return d.Cell == cell })
 	}
-	unwanted = unwanted || r.Delete && t.qualifiers != nil && !qualified // of another family
-	if unwanted && !t.Probe || t.HBase.Table != "" && t.HBase.Table != string(r.Table) {
+	unwanted = unwanted || (r.Delete && t.qualifiers != nil && !qualified) // of another family
+	if (unwanted && !t.Probe) || (t.HBase.Table != "" && t.HBase.Table != string(r.Table)) {
 		return nil
 	}
 	err := t.beginRow(r.Row)

@@ -98,7 +98,7 @@ func appendValue(dst, v []byte, t schema.Type, isText bool) (_ []byte, want stri
 		unscaled.Lsh(unscaled, uint(8*len(v[5:]))).Add(unscaled, new(big.Int).SetBytes(v[5:]))
 		return fmt.Appendf(dst, "%se%d", unscaled, -integerOf(v[:4])), ""
 	case kind == schema.Bool:
-		if len(v) != 1 || v[0] > 1 && v[0] != 0xff {
+		if len(v) != 1 || (v[0] > 1 && v[0] != 0xff) {
 			return nil, "a boolean" + orText
 		}
 		return strconv.AppendBool(dst, v[0] != 0), ""
@@ -113,6 +113,6 @@ func appendValue(dst, v []byte, t schema.Type, isText bool) (_ []byte, want stri
 // isNarrowerNumber reports whether a value may date from before its column was widened. A short text
 // must not become a number.
 func isNarrowerNumber(v []byte, t schema.Type, width int) bool {
-	hasNumberLength := len(v) == 4 || len(v) <= 2 && t.Integral()
+	hasNumberLength := len(v) == 4 || (len(v) <= 2 && t.Integral())
 	return len(v) < width && hasNumberLength && KindOf(v) != schema.String
 }

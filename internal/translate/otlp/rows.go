@@ -132,7 +132,9 @@ func (w *walk) ok() bool {
 // level adds the rows of a message that is a row or encloses some.
 func (w *walk) level(m *message, data []byte) {
 	var s slots
-	row, unknown, before := len(w.row), len(w.unknown), w.rows
+	row := len(w.row)
+	unknown := len(w.unknown)
+	before := w.rows
 	w.needsMark = w.needsMark || m.name == "Span" || m.name == "Metric"
 	w.members(m, data, &s, true)
 	if !m.encloses {
@@ -173,7 +175,8 @@ func (w *walk) logTime(m *message, s *slots) {
 }
 
 func (w *walk) addRow() {
-	w.rows, w.known = w.rows+1, w.known || len(w.unknown) == 0
+	w.rows++
+	w.known = w.known || len(w.unknown) == 0
 	if w.out == nil || !w.ok() {
 		return
 	}
@@ -201,7 +204,7 @@ func (w *walk) members(m *message, data []byte, s *slots, isTop bool) {
 		if f.form == inline {
 			w.members(f.message, v.b, &slots{}, isTop)
 		}
-		if f.form == inline || f.form == rows || f.optional && !s.has(f) {
+		if f.form == inline || f.form == rows || (f.optional && !s.has(f)) {
 			continue
 		} else if isTop && f.message != nil {
 			w.asJSON = w.typed[f.column]

@@ -138,14 +138,19 @@ func compile(d protoreflect.MessageDescriptor, prefix string, values map[protore
 		case strings.HasSuffix(name, "_id"):
 			f.form = id
 		}
-		m.fields, m.encloses = append(m.fields, f), m.encloses || f.form == rows
-		m.byNumber[f.number], m.byName[name], m.byName[from.JSONName()] = f, f, f
+		m.fields = append(m.fields, f)
+		m.encloses = m.encloses || f.form == rows
+		m.byNumber[f.number] = f
+		m.byName[name] = f
+		m.byName[from.JSONName()] = f
 	}
 	return m
 }
 
 func (f *field) compileMessage(from protoreflect.FieldDescriptor, values map[protoreflect.Name]*message) {
-	name, inner, prefix := string(from.Name()), from.Message(), ""
+	name := string(from.Name())
+	inner := from.Message()
+	prefix := ""
 	switch level, _, _ := strings.Cut(name, "_"); {
 	case inner.Name() == "AnyValue":
 		f.form = anyValue

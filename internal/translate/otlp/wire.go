@@ -82,7 +82,9 @@ func (w *walk) scan(m *message, data []byte, s *slots) {
 			if f.list {
 				v.b = data[first[number] : at+size]
 			}
-			s.of[number], s.seen, w.marked = v, s.seen|1<<number, w.marked || f.name == w.mark
+			s.of[number] = v
+			s.seen |= 1 << number
+			w.marked = w.marked || f.name == w.mark
 		}
 		at += size
 	}
