@@ -80,9 +80,13 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	var moved []*owner
 	for _, o := range owners {
 		if at, changed := o.toPublish(); changed {
-			raised, moved = append(raised, at), append(moved, o)
+			raised = append(raised, at)
+			moved = append(moved, o)
 		}
 	}
+
+	// The commit comes last, and only after a success, so that Kafka never shows more progress than
+	// the cluster has stored.
 	if len(raised) > 0 {
 		if s.options.Checkpointing != nil {
 			s.options.Checkpointing(ctx, s.connector)
@@ -99,6 +103,7 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	for i, o := range moved {
 		o.checkpointed(raised[i])
 	}
+
 	if commit {
 		s.commit(ctx, owners)
 	}
@@ -116,6 +121,8 @@ func (s *session) commit(ctx context.Context, owners []*owner) {
 	if req.MemberID == "" {
 		return
 	}
+
+	// Each owner gets a topic entry of its own, so sent[i] belongs to req.Topics[i].
 	var sent []*owner
 	for _, o := range owners {
 		next, epoch, ok := o.toCommit()
@@ -123,17 +130,22 @@ func (s *session) commit(ctx context.Context, owners []*owner) {
 			continue
 		}
 		metadata := s.options.committer().commitMetadata(o.source.Topic)
-		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = o.source.Partition, next, epoch, &metadata
-		t := kmsg.NewOffsetCommitRequestTopic()
-		t.Topic, t.TopicID = o.topic, o.source.Topic
-		t.Partitions = append(t.Partitions, p)
-		req.Topics = append(req.Topics, t)
+		partition := kmsg.NewOffsetCommitRequestTopicPartition()
+		partition.Partition = o.source.Partition
+		partition.Offset, partition.LeaderEpoch = next, epoch
+		partition.Metadata = &metadata
+		topic := kmsg.NewOffsetCommitRequestTopic()
+		topic.Topic, topic.TopicID = o.topic, o.source.Topic
+		topic.Partitions = append(topic.Partitions, partition)
+		req.Topics = append(req.Topics, topic)
 		sent = append(sent, o)
 	}
 	if len(sent) == 0 {
 		return
 	}
+
+	// If any partition fails, no owner counts as committed, and the next round sends all of them
+	// again.
 	resp, err := req.RequestWith(ctx, s.client)
 	if err == nil {
 		err = commitErrors(resp)
@@ -143,6 +155,7 @@ func (s *session) commit(ctx context.Context, owners []*owner) {
 		s.options.Logger.Debug("commit failed", "error", err)
 		return
 	}
+
 	for i, o := range sent {
 		o.committed(req.Topics[i].Partitions[0].Offset)
 	}
@@ -204,6 +217,7 @@ func (s *session) finish(ctx context.Context) {
 func (s *session) drainAndForget(ctx context.Context, places []topicPartition, commit bool) {
 	<-s.gate
 	defer s.unlock()
+
 	var owners []*owner
 	s.mu.Lock()
 	for _, p := range places {
@@ -215,17 +229,25 @@ func (s *session) drainAndForget(ctx context.Context, places []topicPartition, c
 	if len(owners) > 0 {
 		s.options.reached(Revoking)
 	}
+
+	// The owners share one deadline, so they drain concurrently.
 	var wg sync.WaitGroup
 	for _, o := range owners {
 		wg.Go(func() { o.drain(ctx) })
 	}
 	wg.Wait()
+
+	// The drain may have used up ctx. What was decided by then is still worth publishing, because
+	// the next owner need not read it again.
 	if len(owners) > 0 && s.ctx.Err() == nil {
 		s.options.reached(Drained)
 		last, cancel := context.WithTimeout(s.ctx, requestTimeout)
 		s.publish(last, owners, commit)
 		cancel()
 	}
+
+	// The owners are removed while the gate is still held, so the checkpointer cannot publish for
+	// partitions that another member may have by then.
 	s.mu.Lock()
 	for _, p := range places {
 		delete(s.mu.owners, p)

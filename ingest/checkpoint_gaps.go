@@ -96,7 +96,7 @@ func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) e
 		firsts.Each(func(l kadm.ListedOffset) {
 			source := offsets.Source{Connector: o.Name, Topic: offsets.TopicID(topics[l.Topic].ID), Partition: l.Partition}
 			if next, _ := o.Checkpoint(source); l.Err == nil && l.Offset < next {
-				logs = append(logs, Gap{source, l.Topic, offsets.Range{First: l.Offset, Next: next}, reason})
+				logs = append(logs, Gap{Source: source, Topic: l.Topic, Range: offsets.Range{First: l.Offset, Next: next}, Reason: reason})
 			}
 		})
 	}
@@ -125,16 +125,16 @@ func (s *session) topicsOf(ctx context.Context, candidates []candidate) (map[off
 func (o *Options) startGaps(candidates []candidate) (gaps []Gap) {
 	known := o.knownTopics()
 	for _, c := range candidates {
-		g := Gap{c.source, c.topic, offsets.Range{First: c.first, Next: c.start}, GapStartFrom}
+		gap := Gap{Source: c.source, Topic: c.topic, Range: offsets.Range{First: c.first, Next: c.start}, Reason: GapStartFrom}
 		if c.commit.Offset >= 0 {
-			g.Reason = GapGroupCommit
-		} else if from, ok := o.awaited(c.source); ok && g.Empty() {
-			g.First, g.Reason = min(from, g.Next), GapExpired
-		} else if g.Empty() && c.partition >= known[c.source.Topic].Existing {
-			g.First, g.Reason = 0, GapExpired
+			gap.Reason = GapGroupCommit
+		} else if from, ok := o.awaited(c.source); ok && gap.Empty() {
+			gap.First, gap.Reason = min(from, gap.Next), GapExpired
+		} else if gap.Empty() && c.partition >= known[c.source.Topic].Existing {
+			gap.First, gap.Reason = 0, GapExpired
 		}
-		if _, begun := o.Checkpoint(c.source); known != nil && !begun && !g.Empty() {
-			gaps = append(gaps, g)
+		if _, begun := o.Checkpoint(c.source); known != nil && !begun && !gap.Empty() {
+			gaps = append(gaps, gap)
 		}
 	}
 	return gaps
@@ -148,7 +148,8 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 	var sources []offsets.Source
 	var starts []int64
 	for _, c := range candidates {
-		sources, starts = append(sources, c.source), append(starts, c.start)
+		sources = append(sources, c.source)
+		starts = append(starts, c.start)
 	}
 	if gaps := s.options.startGaps(candidates); len(gaps) > 0 {
 		if err := s.options.Accounts.NoteStarts(ctx, sources, starts, gaps); err != nil {
@@ -180,6 +181,8 @@ func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.Topic
 	if err := v.recordTopics(ctx, topics); err != nil {
 		return
 	}
+
+	// Kafka cannot tell where a deleted topic ended, so each survey remembers what is unread.
 	for _, p := range found.Unread {
 		if p.Next >= 0 {
 			v.connector.traceOf(p.TopicID).observe(p.Partition, p.Next, p.End)
@@ -189,14 +192,17 @@ func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.Topic
 		p := o.status(found.At)
 		v.connector.traceOf(p.TopicID).observe(p.Partition, p.Checkpoint, p.HighWatermark)
 	}
+
 	for id, t := range v.options.knownTopics() {
 		switch trace := v.connector.traceOf(id); {
 		case offsets.TopicID(topics[t.Name].ID) == id:
-			trace.fetched, trace.missing, trace.noted = found.At, time.Time{}, false
+			trace.fetched = found.At
+			trace.missing = time.Time{}
+			trace.noted = false
 			if v.connector.idle.Load() {
 				trace.fetched = time.Time{}
 			}
-		case (!t.Deleted || !trace.noted && len(trace.unread) > 0) && v.options.selects(t.Name):
+		case (!t.Deleted || (!trace.noted && len(trace.unread) > 0)) && v.options.selects(t.Name):
 			v.accountDeleted(ctx, t)
 		}
 	}
@@ -220,7 +226,7 @@ func (v *surveyor) isDeleted(ctx context.Context, t KnownTopic) bool {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return v.idsAreGone(ctx, t.ID)
 	}
-	return errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && ids[t.Name] != t.ID
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || (err == nil && ids[t.Name] != t.ID)
 }
 
 // accountDeleted reports a topic once two surveys have found it deleted. One may have reached a

@@ -75,7 +75,8 @@ func New(o Options) (*Connector, error) {
 	c := &Connector{options: o, made: time.Now(), done: make(chan struct{}), restart: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.survey.Store(&Survey{})
-	c.pauseMarks, c.traces = map[string]string{}, map[offsets.TopicID]*topicTrace{}
+	c.pauseMarks = map[string]string{}
+	c.traces = map[offsets.TopicID]*topicTrace{}
 	c.mu.startingSince = c.made
 	go c.supervise()
 	return c, nil
@@ -166,10 +167,14 @@ func (c *Connector) runSession() bool {
 	if c.ctx.Err() != nil {
 		return false
 	}
+
 	select {
 	case <-c.restart: // the new session satisfies this request
 	default:
 	}
+
+	// A session's client joins the group as soon as it exists, so these checks come first. Each
+	// blocks until it is worth repeating.
 	if !c.mayReadKafka() {
 		return true
 	}
@@ -179,9 +184,13 @@ func (c *Connector) runSession() bool {
 	if !c.mayJoinGroup() {
 		return true
 	}
+
+	// The client does not connect yet, so only its options can be wrong. Another attempt would fail
+	// in the same way, and is left to Restart.
 	s, err := newSession(c)
 	c.mu.Lock()
-	c.mu.session, c.mu.failure, c.mu.reason = s, "", ""
+	c.mu.session = s
+	c.mu.failure, c.mu.reason = "", ""
 	if err != nil {
 		c.mu.failure = err.Error()
 	}
@@ -194,11 +203,16 @@ func (c *Connector) runSession() bool {
 			return false
 		}
 	}
+
 	go s.poll()
 	s.spawn(s.checkpointer)
 	s.spawn(s.survey)
 	s.spawn(s.watchLagging)
-	ctx, again := context.Background(), true
+
+	// The caller of Close decides how long the session may drain. Any other end is followed by a
+	// new session, which must not wait for longer than DrainTimeout.
+	ctx := context.Background()
+	again := true
 	select {
 	case <-c.ctx.Done():
 		again = false
@@ -216,6 +230,7 @@ func (c *Connector) runSession() bool {
 		defer cancel()
 		ctx = bounded
 	}
+
 	s.close(ctx)
 	c.mu.Lock()
 	c.mu.session = nil

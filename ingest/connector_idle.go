@@ -30,17 +30,23 @@ func (c *Connector) watchIdle() error {
 		return err
 	}
 	defer client.Close()
+
+	// The surveyor needs a session. This one has no owners, and its client is not a group member.
 	s := &session{connector: c, options: &c.options, client: client}
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
 	defer s.cancel()
 	s.mu.commits = map[topicPartition]string{}
-	v := &surveyor{s, kadm.NewClient(client), map[topicPartition]*unreadHistory{}}
+	watcher := &surveyor{session: s, admin: kadm.NewClient(client), unread: map[topicPartition]*unreadHistory{}}
+
 	c.setIdle(true)
 	defer c.setIdle(false)
-	s.leaveAsStaticMember(s.ctx) // the membership outlasts a crash
+
+	// A static membership outlasts a crash, and would keep the group from being empty.
+	s.leaveAsStaticMember(s.ctx)
+
 	for {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
-		found, err := v.surveyIdle(ctx)
+		found, err := watcher.surveyIdle(ctx)
 		cancel()
 		if isOtherKafka(err) { // Kafka has responded, and the status explains the rest from the catalog
 			found = &Survey{At: found.At}
@@ -49,6 +55,7 @@ func (c *Connector) watchIdle() error {
 			found.Failed = err.Error()
 		}
 		c.publish(found)
+
 		every := surveyEvery
 		if c.missedTopic { // confirm it soon, because nothing else shows it
 			every, c.missedTopic = recreatedPause, false
@@ -67,8 +74,10 @@ func (c *Connector) watchIdle() error {
 func (c *Connector) setIdle(idle bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.started, c.mu.startingSince = false, time.Now()
-	c.mu.failure, c.mu.excluded, c.mu.reason, c.mu.broker, c.mu.notices = "", "", "", "", nil
+	c.mu.started = false
+	c.mu.startingSince = time.Now()
+	c.mu.failure, c.mu.excluded, c.mu.reason, c.mu.broker = "", "", "", ""
+	c.mu.notices = nil
 	c.survey.Store(&Survey{At: c.survey.Load().At})
 	c.idle.Store(idle)
 }
@@ -84,12 +93,15 @@ func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 	if len(topics) == 0 {
 		return out, nil
 	}
+
 	v.holdGroup(ctx, topics)
 	out.Partitions = countPartitions(topics)
 	v.listUnread(out, topics, &assignments{counts: v.options.CountsIdle == nil || v.options.CountsIdle()})
 	if err := v.measureLag(ctx, out, topics); err != nil {
 		return out, err
 	}
+
+	// Retention continues during a pause, so the operator must learn of it before records are lost.
 	starts, err := v.admin.ListStartOffsets(ctx, topics.Names()...)
 	if err != nil {
 		return out, fmt.Errorf("ingest: start offsets: %w", err)
@@ -100,6 +112,7 @@ func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 		config, _ := configs.On(p.Topic, nil)
 		p.Expiry, p.Expired = expiry(p, starts[p.Topic][p.Partition].Offset, config, out.At)
 	}
+
 	v.connector.assigned()
 	v.learnTails(ctx, out.Unread, starts)
 	return out, nil

@@ -295,13 +295,17 @@ func (o Options) withDefaults() Options {
 	if o.Freshness == nil {
 		o.Freshness = func(float64, int) {}
 	}
+
 	setDefault(&o.Logger, slog.Default())
 	o.Instance = o.Cluster.instance(o.Instance)
 	o.Logger = o.Logger.With("connector", o.Name)
+
+	// Later defaults derive from earlier ones, so the order matters.
 	setDefault(&o.SessionBytes, 64<<20)
 	setDefault(&o.PartitionBytes, o.SessionBytes/2)
 	setDefault(&o.ChunkRows, 4096) // 8,192 and 16,384 were no faster, even with 256 tablets
 	setDefault(&o.ChunkBytes, min(2<<20, o.SessionBytes/16))
+
 	setDefault(&o.CheckpointEvery, o.stretched(time.Second, checkpointEveryMax))
 	setDefault(&o.DrainTimeout, 5*time.Second)
 	setDefault(&o.SessionTimeout, 10*time.Second)

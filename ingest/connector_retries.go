@@ -49,7 +49,8 @@ func (o *owner) attempted(work string, err error) {
 // TLS failed. An unreachable seed broker is harmless while another one responds.
 func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, err error) {
 	detail := fmt.Sprintf("broker %s:%d", broker.Host, broker.Port)
-	if conn != nil && !unanswered(err) || c.options.Kafka.loginRemedy(err) != "" {
+	responded := conn != nil && !unanswered(err)
+	if responded || c.options.Kafka.loginRemedy(err) != "" {
 		c.attempted(WorkConnect, detail, nil)
 		c.attempted(WorkLogin, detail, err)
 	} else if broker.NodeID >= 0 {

@@ -66,7 +66,8 @@ func (w *deadLetterWriter) add(r *kgo.Record, why *rejection) {
 		w.chunk.released = make(chan struct{}) // rows wait for it: see sendDeadLetters
 	}
 	if run := o.session.options.Run; run > 0 {
-		w.chunk.op, why = batch.Upsert, why.inRun(run) // see deadletter_rewound.go
+		w.chunk.op = batch.Upsert // see deadletter_rewound.go
+		why = why.inRun(run)
 	}
 	appendDeadLetter(w.chunk.rows, o.source, r, why)
 	w.chunk.offsets = append(w.chunk.offsets, r.Offset)
@@ -144,13 +145,20 @@ func (w *deadLetterWriter) send(parent *chunk) {
 		return
 	}
 	c := w.chunk
-	c.parent, c.owner, c.settingsVersion, c.reachedWhenDecided = parent, w.owner, parent.settingsVersion, LetterWritten
-	c.noted, c.span = true, offsets.Range{Next: w.next}
+	c.parent = parent
+	c.owner = w.owner
+	c.settingsVersion = parent.settingsVersion
+	c.reachedWhenDecided = LetterWritten
+	c.noted = true
+	c.span = offsets.Range{Next: w.next}
 	w.owner.session.options.reached(LetterSending)
+
+	// The chunk counts one reference for this function, so that it is not released before all its
+	// parts are queued.
 	parent.pending.Add(1)
 	c.pending.Store(1 + int32(len(w.produce)))
 	for _, r := range w.produce {
-		w.owner.session.letters.produce(&pendingDeadLetter{w.owner, c, r})
+		w.owner.session.letters.produce(&pendingDeadLetter{owner: w.owner, chunk: c, record: r})
 	}
 	w.owner.sendSystem(c, schema.DeadLettersTable)
 	c.release(true)
@@ -159,7 +167,9 @@ func (w *deadLetterWriter) send(parent *chunk) {
 
 // reset discards unsent dead letters.
 func (w *deadLetterWriter) reset() {
-	w.chunk, w.next, w.earliest, w.produce = nil, 0, 0, w.produce[:0]
+	w.chunk = nil
+	w.next, w.earliest = 0, 0
+	w.produce = w.produce[:0]
 }
 
 // sendSystem routes the rows of a system table and queues them.
@@ -197,7 +207,9 @@ func (w *deadLetterWriter) gap(parent *chunk, lost offsets.Range, reason string)
 	c := newSystemChunk(schema.Gaps())
 	AppendGap(c.rows, o.source, o.topic, lost, reason, time.Now().UnixMicro())
 	c.offsets = append(c.offsets, lost.First)
-	c.parent, c.owner, c.reachedWhenDecided = parent, o, GapWritten
+	c.parent = parent
+	c.owner = o
+	c.reachedWhenDecided = GapWritten
 	o.session.options.reached(GapSending)
 	parent.pending.Add(1)
 	c.pending.Store(1)

@@ -43,41 +43,49 @@ const (
 // Send writes claims to their table, and returns the outcome of each.
 func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (outcomes []ClaimOutcome, err error) {
 	outcomes = make([]ClaimOutcome, len(claims))
-	err = w.withFreshLayout(ctx, table, func(l *Layout) error {
-		c, err := chunkOfClaims(l, claims)
+	err = w.withFreshLayout(ctx, table, func(layout *Layout) error {
+		c, err := chunkOfClaims(layout, claims)
 		if err != nil {
 			return err
 		}
-		left, err := c.route(ctx, w.Router, table, l)
+		left, err := c.route(ctx, w.Router, table, layout)
 		if err != nil {
 			return err
 		}
 		left = c.formers.without(left)
-		for _, r := range append(left.rejected, left.late...) {
-			outcomes[c.records[r]] = ClaimUnplaced
+		for _, row := range append(left.rejected, left.late...) {
+			outcomes[c.records[row]] = ClaimUnplaced
 		}
-		var mu sync.Mutex // the rows of a batch are in several tablets
-		note := func(row uint32, o ClaimOutcome) {
+
+		// A claim may have rows in several tablets, which are written concurrently. It gets the
+		// highest of their outcomes.
+		var mu sync.Mutex
+		note := func(row uint32, outcome ClaimOutcome) {
 			mu.Lock()
 			defer mu.Unlock()
 			if !c.formers.has(row) {
-				outcomes[c.records[row]] = max(outcomes[c.records[row]], o)
+				outcomes[c.records[row]] = max(outcomes[c.records[row]], outcome)
 			}
 		}
-		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
-			next := w.lane(ctx, s.tablet, c.schema)
+
+		// Each claim counts as seen until it is sent, and only those from the tablet's position on
+		// are sent.
+		return w.each(ctx, c, func(ctx context.Context, target *slot) error {
+			next := w.lane(ctx, target.tablet, c.schema)
 			var rows []uint32
-			for _, r := range s.rows {
-				i := c.records[r]
-				note(r, ClaimSeen)
-				if k := &claims[i]; k.UnlessDeleted != 0 || k.UnlessWritten != 0 { // only the response says whether it was rejected
-					next[k.Source] = min(next[k.Source], k.Sequence)
+			for _, row := range target.rows {
+				i := c.records[row]
+				note(row, ClaimSeen)
+				// A claim with a condition is sent again, because only the response says whether it
+				// was rejected.
+				if claim := &claims[i]; claim.UnlessDeleted != 0 || claim.UnlessWritten != 0 {
+					next[claim.Source] = min(next[claim.Source], claim.Sequence)
 				}
 				if claims[i].Sequence >= next[claims[i].Source] {
-					rows = append(rows, r)
+					rows = append(rows, row)
 				}
 			}
-			return w.sendRows(ctx, s.tablet, c, rows, claims, note)
+			return w.sendRows(ctx, target.tablet, c, rows, claims, note)
 		})
 	})
 	return outcomes, err
@@ -94,36 +102,40 @@ type ClaimedKey struct {
 // AllKeysByTablet returns the keys that claims write or delete. It creates no range, and omits the keys that
 // have none.
 func (w *ClaimWriter) AllKeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
-	l, err := w.Router.Layout(table)
+	layout, err := w.Router.Layout(table)
 	if err != nil {
 		return nil, err
 	}
-	c := &chunk{decoded: newDecoded(l.Schema, len(claims)), schema: l.Schema}
+
+	// The keys are routed as a chunk, so that each gets the tablet that Send would write it to.
+	c := &chunk{decoded: newDecoded(layout.Schema, len(claims)), schema: layout.Schema}
 	var ops []batch.Op // per row
 	for i := range claims {
-		p, err := batch.ParseWrite(alignedCopy(claims[i].Row))
+		parsed, err := batch.ParseWrite(alignedCopy(claims[i].Row))
 		if err != nil {
 			return nil, err
 		}
-		for row, op := range ClaimOps(p, claims[i].Op) {
-			appendKey(c.rows, l.Schema, &p.Batch, row)
+		for row, op := range ClaimOps(parsed, claims[i].Op) {
+			appendKey(c.rows, layout.Schema, &parsed.Batch, row)
 			c.records = append(c.records, int32(i))
 			ops = append(ops, op)
 		}
 	}
 	c.seal()
-	if _, err := c.route(ctx, noNewRanges{w.Router}, table, l); err != nil {
+	if _, err := c.route(ctx, noNewRanges{w.Router}, table, layout); err != nil {
 		return nil, err
 	}
-	keys, byTablet := batch.NewKeys(l.Schema), map[uint64][]ClaimedKey{}
+
+	keys := batch.NewKeys(layout.Schema)
+	byTablet := map[uint64][]ClaimedKey{}
 	keys.Append(&c.view, 0, c.view.Rows)
-	for _, s := range c.slots {
-		for _, row := range s.rows {
+	for _, target := range c.slots {
+		for _, row := range target.rows {
 			key := ClaimedKey{Claim: int(c.records[row]), Key: keys.At(int(row)), Op: ops[row]}
-			if position := l.Schema.VersionColumn(); position >= 0 {
+			if position := layout.Schema.VersionColumn(); position >= 0 {
 				key.Version = c.view.Columns[position].Version(int(row))
 			}
-			byTablet[s.tablet] = append(byTablet[s.tablet], key)
+			byTablet[target.tablet] = append(byTablet[target.tablet], key)
 		}
 	}
 	return byTablet, nil
@@ -161,62 +173,78 @@ func (w *ClaimWriter) lane(ctx context.Context, tablet uint64, s *schema.Schema)
 // ones.
 func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, rows []uint32, claims []Claim,
 	note func(row uint32, o ClaimOutcome)) error {
-	next, most := w.lane(ctx, tablet, c.schema), w.EntryRows
-	setDefault(&most, replayEntryRows)
+	next := w.lane(ctx, tablet, c.schema)
+	rowsMax := w.EntryRows
+	setDefault(&rowsMax, replayEntryRows)
 	claimOf := func(row uint32) *Claim { return &claims[c.records[row]] }
+
 	for len(rows) > 0 {
+		// An entry ends only between claims. The rows of a claim share one sequence number, so the
+		// tablet would deduplicate a second part.
 		n, size := 0, 0
 		for ; n < len(rows); n++ {
 			if n == 0 || claimOf(rows[n]) != claimOf(rows[n-1]) {
 				size += len(claimOf(rows[n]).Row)
 			}
-			if n > 0 && (n >= most || size > replayEntryBytes) && claimOf(rows[n]) != claimOf(rows[n-1]) { // a claim is never split
+			if n > 0 && (n >= rowsMax || size > replayEntryBytes) && claimOf(rows[n]) != claimOf(rows[n-1]) {
 				break
 			}
 		}
+
+		// Each source gets one segment, from the tablet's position to its last claim in this entry.
 		segments := []offsets.Segment{}
-		of := map[offsets.Source]int{}
-		for k, r := range rows[:n] {
-			if k > 0 && claimOf(r) == claimOf(rows[k-1]) {
+		segmentOf := map[offsets.Source]int{}
+		for k, row := range rows[:n] {
+			if k > 0 && claimOf(row) == claimOf(rows[k-1]) {
 				continue
 			}
-			source, after := claimOf(r).Source, claimOf(r).Sequence+1
-			i, ok := of[source]
+			source := claimOf(row).Source
+			after := claimOf(row).Sequence + 1
+			i, ok := segmentOf[source]
 			if !ok {
-				i, of[source] = len(segments), len(segments)
+				i = len(segments)
+				segmentOf[source] = i
 				segments = append(segments, offsets.Segment{Source: source, Range: offsets.Range{First: next[source]}})
 			}
 			assert.That(after > segments[i].Next, "ingest: claims of %s are not in order: %d after %d", source, after-1, segments[i].Next-1)
 			segments[i].Next = after
 		}
-		guarded := slices.ContainsFunc(rows[:n], func(r uint32) bool { return claimOf(r).UnlessWritten != 0 })
-		answer, err := w.answerOf(ctx, tablet, c, rows[:n], func(e *batch.Write, r uint32) {
-			i := of[claimOf(r).Source]
-			e.Segments, e.Segment = segments, append(e.Segment, uint16(i))
-			e.Delta = append(e.Delta, uint32(claimOf(r).Sequence-segments[i].First))
+
+		// An entry has UnlessWritten for all its rows, or for none.
+		guarded := slices.ContainsFunc(rows[:n], func(row uint32) bool { return claimOf(row).UnlessWritten != 0 })
+		answer, err := w.answerOf(ctx, tablet, c, rows[:n], func(e *batch.Write, row uint32) {
+			i := segmentOf[claimOf(row).Source]
+			e.Segments = segments
+			e.Segment = append(e.Segment, uint16(i))
+			e.Delta = append(e.Delta, uint32(claimOf(row).Sequence-segments[i].First))
 			if guarded {
-				e.UnlessWritten = append(e.UnlessWritten, claimOf(r).unlessWrittenByOthers())
+				e.UnlessWritten = append(e.UnlessWritten, claimOf(row).unlessWrittenByOthers())
 			}
 		})
 		if err != nil {
 			return err
 		}
-		for _, r := range rows[min(answer.Seen, n):n] {
-			note(r, ClaimSent)
+
+		// The response only counts the duplicates, which are the oldest claims. It reports
+		// rejections for those too, so all rows are looked up.
+		for _, row := range rows[min(answer.Seen, n):n] {
+			note(row, ClaimSent)
 		}
-		for _, r := range rows[:n] {
-			k := claimOf(r)
-			switch why, rejected := answer.Report.Rejection(of[k.Source], k.Sequence); {
+		for _, row := range rows[:n] {
+			claim := claimOf(row)
+			switch why, rejected := answer.Report.Rejection(segmentOf[claim.Source], claim.Sequence); {
 			case rejected && why.Column == 0:
-				note(r, ClaimDeleted)
+				note(row, ClaimDeleted)
 			case rejected:
-				note(r, ClaimOverflowed)
-			case k.Replayed != nil && answer.Seen == 0: // a duplicate was written at an unknown time
-				*k.Replayed = answer.Timestamp
+				note(row, ClaimOverflowed)
+			case claim.Replayed != nil && answer.Seen == 0: // a duplicate was written at an unknown time
+				*claim.Replayed = answer.Timestamp
 			}
 		}
-		for _, g := range segments {
-			next[g.Source] = g.Next
+
+		// The position moves only after a response, so that a failed entry leaves no hole.
+		for _, segment := range segments {
+			next[segment.Source] = segment.Next
 		}
 		rows = rows[n:]
 	}

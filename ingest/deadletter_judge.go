@@ -142,14 +142,17 @@ func (j *Judge) prepare() error {
 func (j *Judge) use(s *schema.Schema) error {
 	c, err := j.options.converter(j.settings, s)
 	if err == nil {
-		j.converter, j.schema, j.rows = c, s, batch.NewBuilder(s.Columns, 1)
+		j.converter = c
+		j.schema = s
+		j.rows = batch.NewBuilder(s.Columns, 1)
 	}
 	return err
 }
 
 // ensureRanges rejects the record if the range of any row is rejected, or those of all were dropped.
 func (j *Judge) ensureRanges(ctx context.Context, dry bool) (*rejection, error) {
-	column, outcome := j.rows.View().Columns[j.schema.Range.Column], &rangeDropped
+	column := j.rows.View().Columns[j.schema.Range.Column]
+	outcome := &rangeDropped
 	for row := range j.converter.rowOps(0) {
 		if why, err := j.ensureRange(ctx, column.Int(row), dry); err != nil || why == &rangeRejected {
 			return why, err
@@ -255,7 +258,8 @@ func (c *chunk) addClaim(l *Layout, p *batch.Parsed, claim *Claim, i int32) erro
 		if err := appendRow(c.rows, l, &p.Batch, row, op); err != nil {
 			return err
 		}
-		c.offsets, c.records = append(c.offsets, claim.Sequence), append(c.records, i)
+		c.offsets = append(c.offsets, claim.Sequence)
+		c.records = append(c.records, i)
 		c.addOp(op)
 	}
 	return nil
@@ -287,7 +291,7 @@ func appendRow(rows *batch.Builder, l *Layout, from *batch.Batch, row int, op ba
 		default:
 			return fmt.Errorf("the row has no value for the required column %s, which was added later", want.Name)
 		}
-		if at >= 0 && from.Columns[at].IsKept(row) || at < 0 && op.KeepsUnknown() {
+		if (at >= 0 && from.Columns[at].IsKept(row)) || (at < 0 && op.KeepsUnknown()) {
 			k.KeepLast()
 		}
 	}

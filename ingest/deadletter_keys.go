@@ -63,7 +63,8 @@ func (p *RefreshProbe) Keys(ctx context.Context, source offsets.Source, l *DeadL
 
 // read is Keys with one decoder. The error says that some row could not be read.
 func (p *RefreshProbe) read(d *probeDecoder, r decode.Record, visit func(key []byte)) (unread error) {
-	keys, readsTime := batch.NewKeys(d.table), slices.Contains(d.columns, p.time)
+	keys := batch.NewKeys(d.table)
+	readsTime := slices.Contains(d.columns, p.time)
 	for op, err := range d.elements(&r) {
 		row := d.rows.View()
 		writes := err == nil && row.Rows > 0 && op != batch.Delete

@@ -81,7 +81,8 @@ func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter)
 			}
 			fits, err = d.match(p, r)
 		}
-		matches, known = matches || fits, known || fits || err == nil
+		matches = matches || fits
+		known = known || fits || err == nil
 	}
 	return matches, known, nil
 }
@@ -130,7 +131,10 @@ func newProbeDecoder(v *SettingsVersion, schemas *registry.Client, columns []int
 	if slices.ContainsFunc(d.columns, func(i int) bool { return use.Includes(v.Schema.Columns[i].Name) }) {
 		d.offsetUse = use
 	}
-	o.Schema, o.Schemas, o.Check, d.source.table = v.Schema, d.schemas, &d.source, o.Source.Table
+	o.Schema = v.Schema
+	o.Schemas = d.schemas
+	o.Check = &d.source
+	d.source.table = o.Source.Table
 	var err error
 	d.Decoder, err = transform.NewProbe(v.Settings.Transforms, o, func(i int) bool { return slices.Contains(d.columns, i) }, newFormat)
 	if err != nil {
@@ -152,7 +156,7 @@ func (d *probeDecoder) match(p *Probe, r decode.Record) (fits bool, unread error
 				err = decode.ErrNoRow
 			}
 		}
-		fits = fits || err == nil && p.fits(d.table, values)
+		fits = fits || (err == nil && p.fits(d.table, values))
 		d.rows.Reset()
 		if err != nil && unread != decode.ErrWait {
 			unread = err

@@ -73,7 +73,8 @@ func (w *worker) markRepaired(parent *chunk, repaired []int64) {
 	if len(repaired) == 0 {
 		return
 	}
-	c, now := newSystemChunk(schema.Replays()), schema.Value{Int: time.Now().UnixMicro()}
+	c := newSystemChunk(schema.Replays())
+	now := schema.Value{Int: time.Now().UnixMicro()}
 	text := func(s string) schema.Value { return schema.Value{Bytes: []byte(s)} }
 	for _, offset := range repaired {
 		for i, v := range []schema.Value{
@@ -83,7 +84,10 @@ func (w *worker) markRepaired(parent *chunk, repaired []int64) {
 			c.rows.Columns[i].AppendValue(v)
 		}
 	}
-	c.offsets, c.parent, c.owner, c.reachedWhenDecided = repaired, parent, w.owner, LetterWritten
+	c.offsets = repaired
+	c.parent = parent
+	c.owner = w.owner
+	c.reachedWhenDecided = LetterWritten
 	parent.pending.Add(1)
 	c.pending.Store(1)
 	w.sendSystem(c, schema.ReplaysTable)

@@ -70,7 +70,8 @@ func (p *deadLetterProducer) produce(l *pendingDeadLetter) {
 
 // done is called once for each dead letter.
 func (l *pendingDeadLetter) done(err error) {
-	s, at := l.owner.session, topicPartition{l.owner.topic, l.owner.source.Partition}
+	s := l.owner.session
+	at := topicPartition{l.owner.topic, l.owner.source.Partition}
 	about := subject{"dead letter topic", at}
 	switch {
 	case err == nil:
@@ -173,7 +174,7 @@ func (p *deadLetterProducer) rejects(stamp time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	d := time.Until(stamp)
-	return p.mu.ahead > 0 && d >= p.mu.ahead || p.mu.behind > 0 && -d >= p.mu.behind
+	return (p.mu.ahead > 0 && d >= p.mu.ahead) || (p.mu.behind > 0 && -d >= p.mu.behind)
 }
 
 func headerOf(r *kgo.Record, name string) string {

@@ -78,39 +78,45 @@ func parseLZ4(src []byte) (f lz4Frame, ok bool) {
 // It returns false for any other input, and for a frame that exceeds the pool's largest buffer. The
 // library decodes those.
 func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
-	f, ok := parseLZ4(src)
+	frame, ok := parseLZ4(src)
 	if !ok {
 		return nil, false
 	}
+
+	// The client clears a buffer's entire capacity after each use, so one that is too large costs
+	// time. The last frame's ratio, plus 3 %, is the best guess of this one's.
 	size := decompressBufferSize(len(src))
-	if last := p.lz4Percent.Load(); last > 0 { // the client clears a buffer's entire capacity after each use
+	if last := p.lz4Percent.Load(); last > 0 {
 		size = min(size, int(int64(len(src))*(last+last/32)/100))
 	}
-	dst := p.buffer(max(size, f.sizeKnown))
-	n := 0
-	for rest := f.blocks; ; {
-		block, plain, next, ok := f.next(rest)
+	dst := p.buffer(max(size, frame.sizeKnown))
+
+	written := 0
+	for rest := frame.blocks; ; {
+		block, plain, next, ok := frame.next(rest)
 		switch {
-		case !ok || block == nil && f.sizeKnown >= 0 && n != f.sizeKnown:
+		case !ok || (block == nil && frame.sizeKnown >= 0 && written != frame.sizeKnown):
 			p.PutDecompressBytes(dst)
 			return nil, false
 		case block == nil:
-			p.lz4Percent.Store(100 * int64(n) / int64(len(src)))
-			return dst[:n], true
+			p.lz4Percent.Store(100 * int64(written) / int64(len(src)))
+			return dst[:written], true
 		}
+
+		// A block does not state its decoded size, so the buffer doubles until the block fits.
 		for {
-			wrote, fits := f.decode(dst, n, block, plain)
+			wrote, fits := frame.decode(dst, written, block, plain)
 			if fits {
-				n += wrote
+				written += wrote
 				break
 			}
-			// any valid block would have fit, or the buffer is at its limit
-			if cap(dst)-n >= f.blockMax || cap(dst) >= lz4BufferMax {
+			// The block is corrupt if any valid one would have fit.
+			if cap(dst)-written >= frame.blockMax || cap(dst) >= lz4BufferMax {
 				p.PutDecompressBytes(dst)
 				return nil, false
 			}
 			larger := p.buffer(min(2*cap(dst), lz4BufferMax))
-			copy(larger[:n], dst[:n])
+			copy(larger[:written], dst[:written])
 			p.PutDecompressBytes(dst)
 			dst = larger
 		}

@@ -80,11 +80,13 @@ func (s *session) retryRejectedOffset(o *owner, first, end int64) {
 // outOfRange determines whether o's next offset is before the start of the log or after its end,
 // and applies the policy.
 func (s *session) outOfRange(o *owner) {
+	// Brokers list offsets by topic name. The topic's id is checked first, because the bounds of a
+	// recreated topic say nothing about the owner's offset.
 	var first, end int64
-	var other string
+	var recreated string
 	err := retry(s.ctx, func() error {
-		other = s.recreated(o)
-		if other != "" {
+		recreated = s.recreated(o)
+		if recreated != "" {
 			return nil
 		}
 		admin := kadm.NewClient(s.client)
@@ -96,22 +98,23 @@ func (s *session) outOfRange(o *owner) {
 		if err != nil {
 			return err
 		}
-		a, _ := starts.Lookup(o.topic, o.source.Partition)
-		b, _ := ends.Lookup(o.topic, o.source.Partition)
-		if a.Err != nil || b.Err != nil {
-			return fmt.Errorf("ingest: offsets of %s/%d: %w", o.topic, o.source.Partition, errorOr(a.Err))
+		start, _ := starts.Lookup(o.topic, o.source.Partition)
+		last, _ := ends.Lookup(o.topic, o.source.Partition)
+		if start.Err != nil || last.Err != nil {
+			return fmt.Errorf("ingest: offsets of %s/%d: %w", o.topic, o.source.Partition, errorOr(start.Err))
 		}
-		first, end = a.Offset, b.Offset
+		first, end = start.Offset, last.Offset
 		return nil
 	})
 	if err != nil {
 		return // the session is closing
 	}
+
 	at := o.nextFromKafka()
 	why := fmt.Sprintf("offset %d is out of range: the log begins at %d and ends at %d", at, first, end)
 	switch {
-	case other != "":
-		o.fail(TopicRecreated, other)
+	case recreated != "":
+		o.fail(TopicRecreated, recreated)
 	case at > end:
 		// The log will reuse these offsets for other records, which would be dropped as duplicates.
 		// No policy allows that.

@@ -32,7 +32,7 @@ func (f *pendingFetches) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ i
 // does not repeat a failed fetch.
 func (f *pendingFetches) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	fetched := kmsg.Key(key) == kmsg.Fetch && (err == nil || errors.Is(err, context.Canceled))
-	if fetched || kmsg.Key(key) == kmsg.ListOffsets && err == nil {
+	if fetched || (kmsg.Key(key) == kmsg.ListOffsets && err == nil) {
 		f.since.Delete(broker.NodeID)
 	}
 }

@@ -48,7 +48,8 @@ const (
 
 func newFetchSize(target int64) *fetchSize {
 	f := &fetchSize{target: target, max: int32(min(fetchBytesMax, max(target, fetchBytesMin)))}
-	f.mu.brokers, f.mu.growth = map[int32]bool{}, 1
+	f.mu.brokers = map[int32]bool{}
+	f.mu.growth = 1
 	f.mu.bytes = min(f.max, fetchBytesFirst, max(fetchBytesFair, f.max/firstShare))
 	return f
 }

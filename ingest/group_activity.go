@@ -34,6 +34,7 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 	if len(connectors) == 0 {
 		return nil, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	client, err := connectors[0].Kafka.newClient(kgo.WithContext(ctx))
@@ -41,25 +42,32 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 		return nil, fmt.Errorf("ingest: consumer groups: %w", err)
 	}
 	defer client.Close()
+
 	var names []string
 	for _, o := range connectors {
 		names = append(names, o.withDefaults().Group)
 	}
 	admin := kadm.NewClient(client)
-	groups, commits := describeGroups(ctx, admin, names...), admin.FetchManyOffsets(ctx, names...)
+	groups := describeGroups(ctx, admin, names...)
+	commits := admin.FetchManyOffsets(ctx, names...)
+
 	out := map[string]GroupActivity{}
 	for i, o := range connectors {
-		name, g := names[i], groups[names[i]]
-		a := GroupActivity{Group: name, Members: o.Cluster.membersOf(g), Commits: map[CommittedPartition]int64{}, Err: g.Err}
-		if len(a.Members) > 0 { // otherwise the group may not exist
-			a.Rebalancing, a.Err = g.State != "Stable", cmp.Or(a.Err, commits[name].Err)
+		name := names[i]
+		group := groups[name]
+		activity := GroupActivity{Group: name, Members: o.Cluster.membersOf(group), Commits: map[CommittedPartition]int64{}, Err: group.Err}
+		if len(activity.Members) > 0 { // otherwise the group may not exist
+			activity.Rebalancing = group.State != "Stable"
+			activity.Err = cmp.Or(activity.Err, commits[name].Err)
 		}
-		for _, c := range commits[name].Fetched.Sorted() {
-			if origin := parseCommit(c.Metadata); origin.of(o.Cluster) {
-				a.Commits[CommittedPartition{origin.topic, c.Partition}] = c.At
+
+		// The commits of tools and of other clusters say nothing about this cluster's nodes.
+		for _, commit := range commits[name].Fetched.Sorted() {
+			if origin := parseCommit(commit.Metadata); origin.of(o.Cluster) {
+				activity.Commits[CommittedPartition{TopicID: origin.topic, Partition: commit.Partition}] = commit.At
 			}
 		}
-		out[o.Name] = a
+		out[o.Name] = activity
 	}
 	return out, nil
 }

@@ -73,6 +73,9 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 // ctx is cancelled when the group revokes the partitions.
 func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-s.clientSet
+
+	// A source is identified by its topic's id. In another Kafka cluster, each topic would look new
+	// and be read from its start, so the cluster is confirmed before anything is recorded.
 	ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...)
 	if err == nil && len(ids) > 0 {
 		err = s.confirmKafka(ctx, slices.Collect(maps.Values(ids)))
@@ -81,6 +84,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
+
 	var candidates []candidate
 	for topic, partitions := range committed {
 		for partition, at := range partitions {
@@ -91,6 +95,9 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	if len(candidates) == 0 {
 		return committed, nil
 	}
+
+	// Whether a partition would repeat stored records depends on where it starts. A copy gets no
+	// checkpoint, because only sources without one are examined, and it would pass the next time.
 	others, err := s.findStarts(ctx, candidates)
 	if err == nil {
 		err = s.findCopies(ctx, candidates, others)
@@ -101,10 +108,14 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	}
 	isCopy := func(c candidate) bool { return c.stop.Text != "" }
 	copies := slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !isCopy(c) })
-	candidates, others = slices.DeleteFunc(candidates, isCopy), slices.DeleteFunc(others, isCopy)
-	var found []int64
+	candidates = slices.DeleteFunc(candidates, isCopy)
+	others = slices.DeleteFunc(others, isCopy)
+
+	// A start is only a proposal. A checkpoint that exists wins, and the owner begins at whichever
+	// the cluster returns.
+	var checkpoints []int64
 	err = retry(ctx, func() (err error) {
-		if found, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
+		if checkpoints, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
 			s.connector.setReason(fmt.Sprintf("cannot create checkpoints for new partitions, retrying: %v", err))
 		}
 		return err
@@ -112,16 +123,21 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	if err != nil {
 		return nil, err
 	}
-	s.noteIgnoredCommits(candidates, found)
+	s.noteIgnoredCommits(candidates, checkpoints)
 	s.options.reached(CheckpointCreated)
+
+	// The logs are checked before any owner exists, so that an owner starts with its checkpoint's
+	// mark, and knows whether its log has diverged.
 	ends := s.listEnds(ctx, candidates)
-	if err := s.checkLogs(ctx, candidates, found, ends); err != nil {
+	if err := s.checkLogs(ctx, candidates, checkpoints, ends); err != nil {
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
+
+	// The client fetches from the offsets that are returned in place of the commits.
 	validates := s.validatesEpochs(ctx, candidates)
 	for i, c := range candidates {
-		at := s.begin(c, found[i], ends)
+		at := s.begin(c, checkpoints[i], ends)
 		if !validates {
 			at = at.WithEpoch(-1)
 		}
@@ -130,6 +146,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	for _, c := range copies {
 		committed[c.topic][c.partition] = s.beginStopped(c)
 	}
+
 	s.spawn(func() { s.noteTopics(s.pollCtx) })
 	s.connector.assigned()
 	return committed, nil
@@ -146,31 +163,38 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	_, begun := s.options.Checkpoint(c.source)
 	c.isNew = !begun
 	s.mu.Lock()
-	made := parseCommit(s.mu.commits[at])
+	origin := parseCommit(s.mu.commits[at])
 	s.mu.Unlock()
+
+	// Explicit start offsets override any commit. Otherwise a commit without Nyala's metadata is
+	// another program's, and is used as it is.
 	if c.isNew && s.options.Start.Offsets != "" {
 		c.commit.Offset = -1
 	}
-	if c.commit.Offset < 0 || made.topic == "" {
+	if c.commit.Offset < 0 || origin.topic == "" {
 		return c
 	}
-	inherited, succeeds := s.options.inheritedStart(c.source, made)
+
+	// Nyala wrote the commit. It is kept only if this connector, in this incarnation, can have
+	// written it for this topic.
+	inherited, succeeds := s.options.inheritedStart(c.source, origin)
 	switch {
 	case c.isNew && succeeds:
 		c.commit = kgo.EpochOffset{Epoch: -1, Offset: inherited}
-	case made.topic != id.String():
+	case origin.topic != id.String():
 		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition,
 			"commit", commit.Offset)
-		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
+		c.commit.Offset = -1
+		c.renewed = origin.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 		return c
 	case c.isNew && s.options.Run == 0 && s.options.Predecessor != nil:
-		c.ignoredCommit, c.committer = commit.Offset, made.cluster
+		c.ignoredCommit, c.committer = commit.Offset, origin.cluster
 		c.commit.Offset = -1
-	case made.cluster.ID == "" && s.options.Life == 0:
+	case origin.cluster.ID == "" && s.options.Life == 0:
 		c.commit.Epoch = -1 // release 0.1.0 also committed epochs from before a gap
-	case made.cluster.ID != s.options.committer().ID:
-		c.ignoredCommit, c.committer = commit.Offset, made.cluster
+	case origin.cluster.ID != s.options.committer().ID:
+		c.ignoredCommit, c.committer = commit.Offset, origin.cluster
 		c.commit.Offset = -1
 	}
 	return c
@@ -211,7 +235,7 @@ func (s *session) noteIgnoredCommits(candidates []candidate, found []int64) {
 	text := fmt.Sprintf("the commits of group %s are ignored, because %s (id %s) wrote them and %s: "+
 		"reading starts at `start_from`: %s",
 		s.options.Group, whose, by.ID, lacks, abridged(which, ", "))
-	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text, time.Now().Add(ignoredShown)})
+	s.connector.noticeUntil(subject{what: "ignoring commits of another cluster"}, notice{text: text, until: time.Now().Add(ignoredShown)})
 }
 
 // ignoredShown is how long the status reports ignored commits.
@@ -252,10 +276,13 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 		s.options.Logger.Warn("the group's commit differs from the checkpoint, which wins",
 			"topic", c.topic, "partition", c.partition, "commit", c.commit.Offset, "checkpoint", start)
 	}
+
+	// Two workers must never send the records of one source.
 	if old := s.owner(c.topicPartition); old != nil {
 		old.kill()
 	}
-	o := newOwner(s, c.topic, Checkpoint{c.source, start, c.mark}, c.commit.Offset)
+
+	o := newOwner(s, c.topic, Checkpoint{Source: c.source, Next: start, Mark: c.mark}, c.commit.Offset)
 	o.isFirst = c.isNew && c.start == start
 	if c.commit.Offset < 0 && c.start == start {
 		o.readingSince = time.Now()
@@ -264,12 +291,17 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 		o.setEnd(end.Offset, o.began.Add(-listEndsTimeout)) // the request is not older
 	}
 	s.adopt(c.topicPartition, o)
+
+	// Pause reaches only the topics that had an owner when it was called. The partition itself may
+	// still be paused for a previous owner.
 	if s.connector.isPaused() {
 		s.client.PauseFetchTopics(c.topic)
 	}
 	s.client.ResumeFetchPartitions(map[string][]int32{c.topic: {c.partition}})
 	s.options.reached(OwnerBegan)
 	s.options.Logger.Info("partition assigned", "topic", c.topic, "partition", c.partition, "start", start)
+
+	// A partition that must not be read keeps its owner, so that the status shows why.
 	if c.stop.Text != "" {
 		o.failWith(Failed, c.stop)
 	}

@@ -53,14 +53,14 @@ func describeMembers(ctx context.Context, admin *kadm.Client, names ...string) m
 	var unknown []string
 	for _, name := range names {
 		g := out[name]
-		if errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" {
+		if errors.Is(g.Err, kerr.GroupIDNotFound) || (g.Err == nil && g.State == "Dead") {
 			unknown = append(unknown, name)
 		}
 	}
 	for name, g := range describeConverted(ctx, admin, unknown) {
 		absent := errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion)
 		beforeKafka4 := out[name].Err == nil // such a broker reports Dead, and may lack the request
-		if absent || g.Err != nil && beforeKafka4 {
+		if absent || (g.Err != nil && beforeKafka4) {
 			out[name].Err = nil
 		} else {
 			out[name] = g
@@ -106,7 +106,10 @@ func describeConverted(ctx context.Context, admin *kadm.Client, names []string) 
 	for _, name := range names {
 		described, ok := groups[name]
 		g := &describedGroup{assigned: map[string]kadm.TopicsSet{}}
-		g.Group, g.State, g.AuthorizedOperations, g.Err = name, described.State, described.AuthorizedOperations, described.Err
+		g.Group = name
+		g.State = described.State
+		g.AuthorizedOperations = described.AuthorizedOperations
+		g.Err = described.Err
 		if !ok {
 			g.Err = errorOr(err)
 		}
@@ -130,14 +133,14 @@ func (o commitOrigin) of(c Cluster) bool {
 // failure is harmless, because the next survey tries again.
 func (v *surveyor) holdGroup(ctx context.Context, topics kadm.TopicDetails) {
 	o := v.options
-	if o.Cluster.ID == "" || o.CountsIdle != nil && !o.CountsIdle() {
+	if o.Cluster.ID == "" || (o.CountsIdle != nil && !o.CountsIdle()) {
 		return
 	}
 	commits, _ := v.admin.FetchOffsets(ctx, o.Group)
 	for _, c := range commits.Sorted() {
 		next, _ := o.Checkpoint(offsets.Source{Connector: o.Name, Topic: offsets.TopicID(topics[c.Topic].ID), Partition: c.Partition})
 		u := v.unread[topicPartition{c.Topic, c.Partition}]
-		final := c.At == next || u != nil && time.Since(u.firstSeen) >= surveyEvery // or its last owner may be about to commit
+		final := c.At == next || (u != nil && time.Since(u.firstSeen) >= surveyEvery) // or its last owner may be about to commit
 		if final && topics.Has(c.Topic) && parseCommit(c.Metadata).of(o.Cluster) {
 			origin, _, _ := strings.Cut(c.Metadata, pauseMark)
 			c.Metadata = fmt.Sprint(origin, pauseMark, time.Now().UnixMilli())
@@ -151,7 +154,8 @@ func (v *surveyor) holdGroup(ctx context.Context, topics kadm.TopicDetails) {
 func (o *Options) pausedHolder(group *describedGroup) (holder Cluster, marks string) {
 	for _, c := range group.commits.Sorted() {
 		if origin := parseCommit(c.Metadata); strings.Contains(c.Metadata, pauseMark) && !origin.of(o.Cluster) {
-			holder, marks = origin.cluster, marks+c.Metadata
+			holder = origin.cluster
+			marks += c.Metadata
 		}
 	}
 	return holder, marks

@@ -79,11 +79,13 @@ func (l *Lookout) use(k Kafka) (w *watch, release func()) {
 // run executes rounds until ctx is done. The last release waits for it.
 func (w *watch) run(ctx context.Context, k Kafka) {
 	defer close(w.done)
+	// Without a client, the rounds still run, so that each connector gets the error.
 	client, noClient := k.newClient(kgo.WithContext(ctx))
 	if noClient == nil {
 		w.client = client
 		defer client.Close()
 	}
+
 	var topics *kadm.TopicDetails
 	var listed time.Time
 	for {
@@ -92,24 +94,29 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 		case <-ctx.Done():
 			return
 		}
+
+		// A round is closed to new groups before its requests begin. So a caller never gets a
+		// description that is older than its call.
 		wait.Sleep(ctx, watchLinger)
 		w.mu.Lock()
-		s := w.mu.next
+		round := w.mu.next
 		w.mu.next = nil
 		w.mu.Unlock()
+
+		// Listing all topics is the costly request, so rounds share its result.
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		if s.err = noClient; s.err == nil && time.Since(listed) >= surveyEvery {
+		if round.err = noClient; round.err == nil && time.Since(listed) >= surveyEvery {
 			var all kadm.TopicDetails
-			if all, s.err = kadm.NewClient(client).ListTopics(ctx); s.err == nil {
+			if all, round.err = kadm.NewClient(client).ListTopics(ctx); round.err == nil {
 				topics, listed = &all, time.Now()
 			}
 		}
-		s.topics = topics
-		if s.err == nil {
-			s.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(s.requested))...)
+		round.topics = topics
+		if round.err == nil {
+			round.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(round.requested))...)
 		}
 		cancel()
-		close(s.done)
+		close(round.done)
 	}
 }
 
@@ -120,16 +127,16 @@ func (w *watch) describe(ctx context.Context, name string) (*describedGroup, *ka
 		w.mu.next = &watchRound{requested: map[string]bool{}, done: make(chan struct{})}
 		wait.Signal(w.wanted)
 	}
-	s := w.mu.next
-	s.requested[name] = true
+	round := w.mu.next
+	round.requested[name] = true
 	w.mu.Unlock()
 	select {
-	case <-s.done:
+	case <-round.done:
 	case <-ctx.Done():
 		return nil, nil, ctx.Err()
 	}
-	if s.err != nil {
-		return nil, nil, s.err
+	if round.err != nil {
+		return nil, nil, round.err
 	}
-	return s.groups[name], s.topics, s.groups[name].Err
+	return round.groups[name], round.topics, round.groups[name].Err
 }

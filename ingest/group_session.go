@@ -82,11 +82,13 @@ const (
 func newSession(c *Connector) (*session, error) {
 	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}),
 		gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
-	s.letters.session, s.stored.turn = s, make(chan struct{}, 1)
+	s.letters.session = s
+	s.stored.turn = make(chan struct{}, 1)
 	s.fetch = newFetchSize(c.options.SessionBytes / fetchShare)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.pollCtx, s.pollStop = context.WithCancel(s.ctx)
-	s.mu.owners, s.mu.commits = map[topicPartition]*owner{}, map[topicPartition]string{}
+	s.mu.owners = map[topicPartition]*owner{}
+	s.mu.commits = map[topicPartition]string{}
 	client, err := s.newClient()
 	if err != nil {
 		s.cancel()
@@ -141,7 +143,10 @@ func (s *session) fail(err error) {
 func (s *session) poll() {
 	defer close(s.ended)
 	defer s.client.AllowRebalance() // leaving the group waits for it
+
 	for {
+		// A command must not wait for records. It is either queued by now, or its sender finds this
+		// interrupt.
 		ctx, cancel := context.WithCancel(s.pollCtx)
 		s.mu.Lock()
 		s.mu.interrupt = cancel
@@ -151,6 +156,7 @@ func (s *session) poll() {
 			// The poll then returns buffered records immediately, and still blocks rebalances.
 			cancel()
 		}
+
 		s.awaitMemory(ctx)
 		fetches := s.client.PollFetches(ctx)
 		cancel()
@@ -159,12 +165,16 @@ func (s *session) poll() {
 			fetches.EachPartition(func(p kgo.FetchTopicPartition) { recycle(p.Records) })
 			return
 		}
+
 		for i := range fetches {
 			s.fetched(&fetches[i])
 		}
 		if bytes, partition, changed := s.fetch.adjust(s.assigned()); changed {
 			s.client.UpdateFetchMaxBytes(bytes, partition)
 		}
+
+		// Commands run after the fetched records are queued, because a seek would otherwise be
+		// followed by records from before it. Rebalances are blocked until they are done.
 		s.mu.Lock()
 		commands := s.mu.commands
 		s.mu.commands = nil
@@ -300,6 +310,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	case errors.As(err, &loss):
 		s.rewritten(o, loss.ConsumedToEpoch, loss.ConsumedTo)
 	case errors.Is(err, kerr.OffsetOutOfRange):
+		// Finding out why takes requests, which must not hold up the poll loop.
 		s.pause(o) // otherwise the client would retry immediately
 		if o.beginOffsetLookup() {
 			s.spawn(func() { s.outOfRange(o) })
@@ -310,6 +321,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 		s.tooLarge(o, tooLarge)
 	case errors.Is(err, errFetchFull): // the batch is fetched again
 	default:
+		// Any other error may pass, so the owner keeps its place and tries again after a delay.
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)
 		o.attempted(WorkFetch, err)
 		o.setTransientError(fmt.Sprintf("cannot fetch from offset %d: %v", o.nextFromKafka(), err))
@@ -336,7 +348,7 @@ func (s *session) execute(c command) {
 		s.pause(o)
 		s.spawn(func() { s.restart(o) })
 	case replaceOwner:
-		next := newOwner(s, o.topic, Checkpoint{o.source, c.start, c.mark}, o.committedOffset())
+		next := newOwner(s, o.topic, Checkpoint{Source: o.source, Next: c.start, Mark: c.mark}, o.committedOffset())
 		next.readingSince, next.isFirst = o.readingSince, o.isFirst
 		next.setOldest(o.oldest())
 		s.adopt(at, next)

@@ -44,7 +44,7 @@ func (o *Options) otherMembers(group *kadm.DescribedGroup) (found []otherMember)
 			continue
 		}
 		if node, c, ok := parseInstance(*m.InstanceID); ok && c.ID != o.Cluster.ID {
-			found = append(found, otherMember{c, node, strings.TrimPrefix(m.ClientHost, "/")})
+			found = append(found, otherMember{cluster: c, node: node, host: strings.TrimPrefix(m.ClientHost, "/")})
 		}
 	}
 	return found
@@ -71,6 +71,9 @@ func (c *Connector) mayJoinGroup() bool {
 	if c.options.Cluster.ID == "" || c.options.Instance == "" {
 		return true
 	}
+
+	// A restored connector may have a group of its own and still share the dead letter topic with
+	// its original, so the original's group is checked too.
 	why, err := c.findOtherCluster(c.options.Group)
 	if original := c.options.OriginalGroup; why == "" && err == nil && original != "" && original != c.options.Group {
 		why, err = c.findOtherCluster(original)
@@ -80,11 +83,14 @@ func (c *Connector) mayJoinGroup() bool {
 				original, c.options.DeadLetterTopic)
 		}
 	}
+
+	// Once another cluster was seen, only a response from Kafka can show that it is gone, and only
+	// after it has had time to restart.
 	switch {
 	case why != "":
 		c.otherClusterSeen = time.Now()
 		c.exclude(why)
-	case c.otherClusterSeen.IsZero() || err == nil && time.Since(c.otherClusterSeen) >= otherClustersGone:
+	case c.otherClusterSeen.IsZero() || (err == nil && time.Since(c.otherClusterSeen) >= otherClustersGone):
 		c.otherClusterSeen = time.Time{}
 		c.exclude("")
 		return true
@@ -92,6 +98,7 @@ func (c *Connector) mayJoinGroup() bool {
 		c.exclude(fmt.Sprintf("another Nyala cluster has just left the consumer group %s: this one joins %s after that",
 			c.options.Group, otherClustersGone))
 	}
+
 	select {
 	case <-time.After(otherClustersPoll):
 	case <-c.restart:

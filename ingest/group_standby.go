@@ -35,7 +35,8 @@ func (o *Options) members() []string {
 // rank returns this node's position in the connector's order of nodes.
 func (o *Options) rank() int {
 	members := o.members()
-	at, n := slices.Index(members, o.Kafka.ClientID), len(members)
+	at := slices.Index(members, o.Kafka.ClientID)
+	n := len(members)
 	if at < 0 {
 		return 0
 	}
@@ -49,31 +50,42 @@ func (c *Connector) standBy() bool {
 	if c.watch == nil || o.rank() == 0 || o.Cluster.ID == "" {
 		return true
 	}
+
 	var counted *kadm.TopicDetails
 	var rights Survey
-	partitions, covered, last := 0, false, time.Now()
+	partitions := 0
+	covered := false // the group has had enough members at some time
+	lastCovered := time.Now()
 	for {
+		// The listing is the same pointer until it is refreshed, so it is matched only once.
 		group, topics, err := c.watch.describe(c.ctx, o.Group)
 		if err == nil && topics != counted {
-			counted, partitions = topics, o.countMatching(*topics)
+			counted = topics
+			partitions = o.countMatching(*topics)
 			if o.Start.Latest && o.knownTopics() == nil {
 				c.existing.CompareAndSwap(nil, new(topics.Names()))
 			}
 		}
+
+		// A needless member only costs requests, whereas a missing one leaves partitions unread. So
+		// the node joins in any doubt, and at once if a group that had enough members has lost one.
 		switch members, usual := o.membersIn(group); {
 		case c.ctx.Err() != nil:
 			return false
 		case err == nil && (!usual || o.rank() < partitions):
 			return true
 		case err == nil && members >= max(partitions, 1):
-			covered, last = true, time.Now()
+			covered = true
+			lastCovered = time.Now()
 			rights = c.surveyRights(rights)
-			c.publish(&Survey{At: last, Partitions: partitions, Absent: rights.Absent, Denied: rights.Denied})
+			c.publish(&Survey{At: lastCovered, Partitions: partitions, Absent: rights.Absent, Denied: rights.Denied})
 			c.exclude("") // the group has no other cluster now
 			c.assigned()
-		case err == nil && covered, time.Since(last) >= standbyTimeout:
+		case err == nil && covered, time.Since(lastCovered) >= standbyTimeout:
 			return true
 		}
+
+		// The connector counts as starting until the group is covered, so it looks more often.
 		every := standbyPoll
 		if !covered {
 			every /= 6
@@ -116,7 +128,7 @@ func (o *Options) membersIn(group *describedGroup) (members int, usual bool) {
 		if m.InstanceID == nil || *m.InstanceID == o.Instance {
 			return 0, false
 		}
-		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || o.Reaches != nil && !o.Reaches(node) {
+		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || (o.Reaches != nil && !o.Reaches(node)) {
 			return 0, false
 		}
 	}

@@ -23,6 +23,8 @@ import (
 // On a first read it also returns the topic's other partitions, whose checkpoints must be created
 // by the same command. Otherwise their owners would treat them as partitions that were added later.
 func (s *session) findStarts(ctx context.Context, candidates []candidate) (others []candidate, err error) {
+	// A source with a commit and a checkpoint needs no request. A new one needs the start of its
+	// log even if it has a commit, because the offsets between them become its gap.
 	var topics []string
 	for i, c := range candidates {
 		candidates[i].start = c.commit.Offset
@@ -33,10 +35,14 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	if len(topics) == 0 {
 		return nil, nil
 	}
+
+	// The topics are recorded first, because the record says which partitions existed when the
+	// connector first selected their topic.
 	known, err := s.topicsOf(ctx, candidates)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: cannot record topics %v: %w", topics, err)
 	}
+
 	firsts, err := kadm.NewClient(s.client).ListStartOffsets(ctx, topics...)
 	starts := maps.Clone(firsts)
 	if err == nil && s.options.Start.skips() {
@@ -45,6 +51,7 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	if err != nil {
 		return nil, fmt.Errorf("ingest: start offsets of topics %v: %w", topics, err)
 	}
+
 	for _, list := range [][]candidate{candidates, others} {
 		for i, c := range list {
 			if !slices.Contains(topics, c.topic) {
@@ -80,8 +87,11 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		if err != nil {
 			return nil, err
 		}
+
+		// A topic that was created or recreated after the connector's start has only new records,
+		// so start_from does not apply to it. Neither does it to a topic that was read before.
 		i := slices.IndexFunc(candidates, func(c candidate) bool { return c.topic == topic })
-		if i < 0 || recorded == nil && s.connector.appeared(topic) ||
+		if i < 0 || (recorded == nil && s.connector.appeared(topic)) ||
 			slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
 			continue
 		}
@@ -91,6 +101,8 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		} else if known {
 			continue
 		}
+
+		// The client has fetched only the commits of this member's partitions.
 		commits, err := kadm.NewClient(s.client).FetchOffsetsForTopics(ctx, s.options.Group, topic)
 		if err == nil {
 			err = commits.Error()
@@ -98,12 +110,15 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) { // a restored connector has not joined yet
 			return nil, err
 		}
+
+		// The caller shares the inner map with its list of first offsets, which must not change.
 		starts[topic] = maps.Clone(starts[topic])
 		for partition := range starts[topic] {
-			newer := s.options.Start.Latest && recorded != nil && partition >= recorded[id].Existing
-			if l, ok := listed.Lookup(topic, partition); ok && !newer {
-				starts[topic][partition] = l
+			addedLater := s.options.Start.Latest && recorded != nil && partition >= recorded[id].Existing
+			if start, ok := listed.Lookup(topic, partition); ok && !addedLater {
+				starts[topic][partition] = start
 			}
+
 			at := topicPartition{topic, partition}
 			if slices.ContainsFunc(candidates, func(c candidate) bool { return c.topicPartition == at }) {
 				continue
@@ -118,6 +133,7 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 			others = append(others, s.candidate(at, id, kgo.EpochOffset{Epoch: commit.LeaderEpoch, Offset: commit.At}))
 		}
 	}
+
 	slices.SortFunc(others, func(a, b candidate) int { return a.source.Compare(b.source) })
 	return others, nil
 }
@@ -172,7 +188,7 @@ func (s *session) noteExisting(ctx context.Context) {
 // All its records are after `latest`, however long the client takes to discover it.
 func (c *Connector) appeared(topic string) bool {
 	names := c.existing.Load()
-	return c.options.Resumed && c.options.Start.Latest || names != nil && !slices.Contains(*names, topic)
+	return (c.options.Resumed && c.options.Start.Latest) || (names != nil && !slices.Contains(*names, topic))
 }
 
 // noteTopics records in the catalog the names of the topics that this node reads. Each survey calls

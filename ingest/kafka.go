@@ -45,6 +45,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 	o := s.options
 	pool := newRecordPool(o.SessionBytes / recordPoolShare)
 	s.decompressor = newBoundedDecompressor(pool, o.SessionBytes/fetchShare)
+
 	opts := []kgo.Opt{
 		kgo.WithContext(s.ctx),
 		kgo.ConsumerGroup(o.Group),
@@ -52,12 +53,21 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.SessionTimeout(s.connector.sessionTimeout()),
 		kgo.HeartbeatInterval(o.Heartbeat),
 		kgo.RebalanceTimeout(o.DrainTimeout + requestTimeout + rebalanceSlack),
+
+		// A commit follows its checkpoint, and an owner must not be revoked while it receives
+		// records.
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
+
+		// The client must not skip offsets by itself: outOfRange records a gap or stops the
+		// partition.
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
+
+		// Control records have offsets too, and the watermark could not pass one that it never saw.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(),
+
 		kgo.FetchMaxBytes(s.fetch.mu.bytes),
 		kgo.FetchMaxWait(s.connector.fetchWait()),
 		kgo.FetchMaxPartitionBytes(partitionOf(s.fetch.mu.bytes, 0)),
@@ -66,12 +76,14 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.WithPools(pool),
 		kgo.WithHooks(brokerHook{s.connector}, s.fetch, &s.pending, &s.throttles, throttleWait{s.ctx}),
 		kafkaclient.LogTo(o.Logger),
+
 		kgo.OnOffsetsFetched(s.offsetsFetched),
 		kgo.AdjustFetchOffsetsFn(s.assign),
 		kgo.OnPartitionsAssigned(s.partitionsAssigned),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { s.revoke(parts, true) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, parts map[string][]int32) { s.revoke(parts, false) }),
 	}
+
 	if o.Instance != "" {
 		opts = append(opts, kgo.InstanceID(o.Instance))
 	}

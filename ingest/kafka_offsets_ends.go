@@ -27,7 +27,7 @@ func (k Kafka) NewLister(ctx context.Context) (*Lister, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
-	return &Lister{client}, nil
+	return &Lister{client: client}, nil
 }
 
 // Close closes the connections.
@@ -143,6 +143,7 @@ func partitionsOf(connector string, names []string, topics map[string]kmsg.Metad
 // setOffsets passes the offset at a special timestamp to set, for each log of a listing. A connector
 // for which one is unknown gets an error, and does not affect the others.
 func (l *Lister) setOffsets(ctx context.Context, listing Listing, timestamp int64, set func(*Log, int64)) {
+	// Connectors may share a partition, which is requested only once.
 	wanted := map[topicPartition]bool{}
 	for _, listed := range listing.Connectors {
 		for _, p := range listed.Logs {
@@ -153,7 +154,9 @@ func (l *Lister) setOffsets(ctx context.Context, listing Listing, timestamp int6
 		return
 	}
 
-	found, failure := map[topicPartition]int64{}, error(nil)
+	// Each leader responds for its own partitions, so one that is down fails only those.
+	found := map[topicPartition]int64{}
+	var failure error
 	for _, shard := range l.client.RequestSharded(ctx, offsetsRequest(maps.Keys(wanted), timestamp, readUncommitted)) {
 		if shard.Err != nil {
 			failure = shard.Err
@@ -170,6 +173,7 @@ func (l *Lister) setOffsets(ctx context.Context, listing Listing, timestamp int6
 		}
 	}
 
+	// A partial list would pass for all of a connector's logs, so the error replaces it.
 	for connector, listed := range listing.Connectors {
 		for i, p := range listed.Logs {
 			offset, ok := found[topicPartition{p.Topic, p.Source.Partition}]

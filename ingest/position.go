@@ -1,6 +1,16 @@
 package ingest
 
 // What identifies a position besides its offset, and the cluster's record of it.
+//
+// Offset 100 of a partition means other records after the brokers were replaced by another Kafka
+// cluster, after a broker has lost the end of its log, and in a mirror of the topic. A connector that
+// trusted the offset alone would skip records, or store them twice. The position files use these terms:
+//
+//   - The tail of a checkpoint is a fingerprint of the last records below it (offsets.Tail).
+//   - Its mark is that tail, and the newest leader epoch of which a record may be stored (offsets.Mark).
+//   - A log diverges at the first offset at which it differs from the log that was read.
+//   - A copy is a partition with the records of another one, its original, usually at other offsets.
+//   - A run is the time from one seek of a connector to the next (Options.Run).
 
 import (
 	"context"
@@ -14,15 +24,24 @@ type Positions interface {
 	// Kept reports whether the cluster keeps the record. It does not during an upgrade from an older data
 	// format, and the other methods are then not called.
 	Kept() bool
+
+	// Which Kafka cluster the checkpoints belong to (position_kafka.go).
+
 	// Confirm returns nil if the connector may read the Kafka cluster with an id. It calls topics for
 	// the ids of the connector's topics there, if it needs them. Its error has the code
 	// codes.OtherKafka if the checkpoints belong to another cluster.
 	Confirm(ctx context.Context, kafka string, topics func() ([]offsets.TopicID, error)) error
+
+	// Which records they follow (position_tail.go).
+
 	// Mark returns the mark of a checkpoint that has reached next. Its tail is empty if the checkpoint
 	// is higher by now.
 	Mark(ctx context.Context, source offsets.Source, next int64) (offsets.Mark, error)
-	// Raise is Options.RaiseCheckpoints with marks. It returns the epoch that each source then has.
+	// Raise raises checkpoints, and stores their marks. It returns the epoch that each source then has.
 	Raise(ctx context.Context, to []Checkpoint) ([]offsets.Epoch, error)
+
+	// Whether a log has lost records that were stored (position_diverged.go).
+
 	// Stored returns, for each source, the offset from which no tablet has a record of the current run.
 	// It sees everything that was applied before the call.
 	Stored(ctx context.Context) (map[offsets.Source]int64, error)
@@ -30,10 +49,15 @@ type Positions interface {
 	Divergence(source offsets.Source) (at int64, found bool)
 	// NoteDivergence records that a source's log diverges. Divergence then returns it on this node.
 	NoteDivergence(ctx context.Context, d Divergence) error
-	// Lagging reports whether the connector has moved to a source that lacked the last stored records.
-	// until is the offsets.Tail.Until of those. It must be cheap.
+
+	// Whether a partition is a copy (position_copy.go and position_original.go).
+
+	// Lagging reports whether the connector has moved to a copy that lacked the last stored records. The
+	// copy may still receive them, so the table may already have any record whose timestamp is at most
+	// until (offsets.Tail.Until). It must be cheap.
 	Lagging(source offsets.Source) (until int64, lags bool)
-	// Precedes lists the topics whose older records must be read before those of a source. It must be cheap.
+	// Precedes lists the copies whose records from before a failover must be read before those of a
+	// source. It must be cheap.
 	Precedes(source offsets.Source) (topics []string)
 	// Originals lists the partitions that the table has records of, and that a new one may be a copy of.
 	Originals(topic string, source offsets.Source) []Original

@@ -43,28 +43,34 @@ func (l *Logs) Find(ctx context.Context, p Log, tail offsets.Tail) (Match, error
 	return l.reader.find(ctx, p, tail)
 }
 
-func (r *logReader) find(ctx context.Context, p Log, tail offsets.Tail) (Match, error) {
-	match, from := Match{}, p.First
+func (r *logReader) find(ctx context.Context, log Log, tail offsets.Tail) (Match, error) {
+	// The records before the tail's first timestamp cannot match, so the broker's time index skips them.
+	var match Match
+	from := log.First
 	since := tail.From()
 	if tail.Empty() {
 		since = tail.Latest + 1
 	}
 	if since > 0 {
 		var err error
-		if from, err = r.firstSince(ctx, p.Topic, p.Source.Partition, since); err != nil {
+		if from, err = r.firstSince(ctx, log.Topic, log.Source.Partition, since); err != nil {
 			return match, err
 		} else if from < 0 {
-			from = p.Next
+			from = log.Next
 		}
 	}
-	search, newer := offsets.NewSearch(tail, from <= p.First, time.Now().Add(searchSpan).UnixMilli()), 0
-	p.First = max(p.First, from)
-	match.Since = p.First
+	search := offsets.NewSearch(tail, from <= log.First, time.Now().Add(searchSpan).UnixMilli())
+	log.First = max(log.First, from)
+	match.Since = log.First
 	if tail.Empty() {
 		return match, nil
 	}
+
+	// One pass serves both the search and the estimate. The estimate moves past a record only when
+	// the older records have made up for all newer ones before it.
 	surplus := 0 // by how many the newer records outnumber the older ones since match.Since
-	err := r.read(ctx, p, func(records []*kgo.Record) bool {
+	newer := 0   // consecutive records that are searchSpan newer than all stored ones
+	err := r.read(ctx, log, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if record.Attrs.IsControl() {
 				continue

@@ -177,7 +177,7 @@ func (w *worker) diverges(at int64) error {
 		return errOwnerStopped
 	}
 	return w.awaitCluster("record that its log was rewritten", func(ctx context.Context) error {
-		return o.Positions.NoteDivergence(ctx, Divergence{w.source, w.topic, at, true})
+		return o.Positions.NoteDivergence(ctx, Divergence{Source: w.source, Topic: w.topic, At: at, Exact: true})
 	})
 }
 
@@ -203,7 +203,8 @@ type storedOffsets struct {
 
 // storedBelow returns the offset from which no earlier owner has stored a record.
 func (w *worker) storedBelow() (int64, error) {
-	s, cache := w.session, &w.session.stored
+	s := w.session
+	cache := &s.stored
 	if !s.options.keepsPositions() {
 		return 0, nil
 	}
@@ -263,7 +264,7 @@ func (s *session) noteRewritten(o *owner, epoch int32, next int64) {
 		if s.recreated(o) != "" {
 			return errOwnerStopped
 		}
-		if d, err = newLogReader(s.client).locate(s.ctx, o.topic, Checkpoint{o.source, next, mark}, epoch); err != nil {
+		if d, err = newLogReader(s.client).locate(s.ctx, o.topic, Checkpoint{Source: o.source, Next: next, Mark: mark}, epoch); err != nil {
 			return err
 		}
 		return s.options.Positions.NoteDivergence(s.ctx, d)
@@ -337,6 +338,8 @@ const (
 // the log, and reads the tails that are missing. A log that cannot be read now is left to the other
 // checks, so that one slow partition does not hold up the group.
 func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts []int64, ends kadm.ListedOffsets) (err error) {
+	// Every owner needs its mark. Only a log with records below the checkpoint can be compared, and
+	// a known divergence need not be found again.
 	var toRead []int
 	for i := range candidates {
 		c := &candidates[i]
@@ -350,12 +353,16 @@ func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts 
 	if len(toRead) == 0 {
 		return nil
 	}
+
 	// The session's client would queue these fetches after one that waits for new records.
 	client, err := s.options.Kafka.newClient(kgo.WithContext(ctx))
 	if err != nil {
 		return fmt.Errorf("ingest: %w", err)
 	}
 	defer client.Close()
+
+	// Only the comparison has a timeout. A log that is known to differ must not be read, so its
+	// divergence is recorded however long that takes.
 	reading, cancel := context.WithTimeout(ctx, checkLogsTimeout)
 	defer cancel()
 	errs := make([]error, len(candidates))
@@ -402,7 +409,7 @@ func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bo
 
 // noteMisfit records where the log of a candidate diverges, which does not have its tail.
 func (s *session) noteMisfit(ctx context.Context, r *logReader, c *candidate, start int64) error {
-	d, err := r.locate(ctx, c.topic, Checkpoint{c.source, start, c.mark}, c.mark.Before(start))
+	d, err := r.locate(ctx, c.topic, Checkpoint{Source: c.source, Next: start, Mark: c.mark}, c.mark.Before(start))
 	if err != nil {
 		return fmt.Errorf("ingest: the log of %s/%d was rewritten, and cannot be searched: %w", c.topic, c.partition, err)
 	}

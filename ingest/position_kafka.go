@@ -81,16 +81,20 @@ func topicIDsOf(topics kadm.TopicDetails) (ids []offsets.TopicID) {
 // session has already found another cluster.
 func (c *Connector) mayReadKafka() bool {
 	wasOther := c.otherKafka.Load()
-	if !c.options.keepsPositions() || c.watch != nil && !wasOther {
+	if !c.options.keepsPositions() || (c.watch != nil && !wasOther) {
 		return true
 	}
+
+	// If Kafka does not respond, the session may start, because each assignment checks again. Once
+	// another cluster was found, only a confirmation lets it start.
 	err := c.checkKafka()
-	if err == nil || !wasOther && !isOtherKafka(err) {
+	if err == nil || (!wasOther && !isOtherKafka(err)) {
 		if c.otherKafka.Swap(false) {
 			c.exclude("")
 		}
 		return true
 	}
+
 	if isOtherKafka(err) {
 		c.otherKafka.Store(true)
 		c.survey.Store(&Survey{At: time.Now()})

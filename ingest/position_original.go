@@ -25,6 +25,8 @@ func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
 	if !o.keepsPositions() {
 		return nil
 	}
+
+	// After a seek to a copy, the checkpoints of the topic that was left are out of date.
 	stops := map[offsets.TopicID]codes.Reason{}
 	for id, known := range o.knownTopics() {
 		if known.Moved {
@@ -33,6 +35,7 @@ func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
 		}
 	}
 
+	// One partition is proof for its topic, so the others are not searched, and all of them stop.
 	for _, c := range slices.Concat(lists...) {
 		if !c.isNew || stops[c.source.Topic].Text != "" {
 			continue
@@ -44,6 +47,7 @@ func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
 			stops[c.source.Topic] = o.copyOf(c.topic, original)
 		}
 	}
+
 	for _, list := range lists {
 		for i := range list {
 			list[i].stop.Reason = stops[list[i].source.Topic]
@@ -77,17 +81,21 @@ func (o *Options) copyOf(topic string, original Original) codes.Reason {
 func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, found bool, _ error) {
 	reader := newLogReader(s.client)
 	for _, original := range s.options.Positions.Originals(c.topic, c.source) {
+		// Without a sum, a connector may read a copy beside an original that still exists.
 		if !original.Counted && s.options.selects(original.Topic) {
 			if ids, _ := s.topicIDs(ctx, original.Topic); ids[original.Topic] == original.Source.Topic {
 				continue
 			}
 		}
+
 		in, err := reader.bounds(ctx, c.topic, c.partition)
 		if err != nil {
 			return original, false, err
 		}
 		own := Log{c.source, c.topic, in}
 
+		// The original's cluster may be down. That error matters only if the next check finds
+		// nothing.
 		copies, unchecked := reader.copiesOriginal(ctx, own, original)
 		if copies {
 			return original, true, nil
@@ -174,6 +182,8 @@ func (w *worker) stopsAsNewCopy() bool {
 		return false
 	}
 
+	// A record that a sum has counted twice cannot be taken back, so the owner waits until Kafka
+	// responds.
 	reader := newLogReader(w.session.client)
 	for _, original := range o.Positions.Originals(w.topic, w.source) {
 		if original.Kafka == nil {
@@ -193,6 +203,7 @@ func (w *worker) stopsAsNewCopy() bool {
 		if err != nil {
 			return true
 		}
+
 		w.setTransientError("")
 		if found {
 			w.failWith(Failed, failure{Reason: o.copyOf(w.topic, original)})

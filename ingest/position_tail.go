@@ -29,7 +29,10 @@ func fingerprint(r *kgo.Record) offsets.Record {
 // extendTail adds the next records of a log to a tail. It hashes only those that the tail keeps: the
 // records of the last two timestamps, and at least offsets.TailRecent.
 func extendTail(t *offsets.Tail, records []*kgo.Record) {
-	from, kept, timestamps, previous := len(records), 0, 0, int64(0)
+	// Walk back to the first record that the tail keeps.
+	from := len(records)
+	kept, timestamps := 0, 0
+	var previous int64
 	for ; from > 0; from-- {
 		r := records[from-1]
 		if r.Attrs.IsControl() {
@@ -40,10 +43,12 @@ func extendTail(t *offsets.Tail, records []*kgo.Record) {
 				t.Restart()
 				break
 			}
-			timestamps, previous = timestamps+1, at
+			timestamps++
+			previous = at
 		}
 		kept++
 	}
+
 	for i, r := range records {
 		if r.Attrs.IsControl() {
 			continue
@@ -85,7 +90,7 @@ func (o *owner) toPublish() (_ Checkpoint, changed bool) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return low, low.Next > o.mu.checkpoint || low.Mark != o.mu.published && low.Mark != offsets.Mark{}
+	return low, low.Next > o.mu.checkpoint || (low.Mark != o.mu.published && low.Mark != offsets.Mark{})
 }
 
 // learnWindows are the numbers of offsets that learn reads, until it has seen two timestamps. The first
@@ -127,7 +132,7 @@ func emptySince(known offsets.Tail, at time.Time) offsets.Tail {
 // to a mirror without being resumed first. The next survey retries what fails.
 func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
 	o := v.options
-	if !o.keepsPositions() || o.CountsIdle != nil && !o.CountsIdle() {
+	if !o.keepsPositions() || (o.CountsIdle != nil && !o.CountsIdle()) {
 		return
 	}
 	var learned []Checkpoint

@@ -155,64 +155,45 @@ func (c *Connector) Status() ConnectorStatus {
 		Recent: c.counters.recentCounts.snapshot(),
 	}
 	st.Filled, st.Rescued = c.counters.tally.snapshot()
+
 	c.mu.Lock()
 	s := c.mu.session
-	paused, started, closed, failure := c.mu.paused, c.mu.started, c.mu.closed, cmp.Or(c.mu.excluded, c.mu.failure)
-	idle, starting := c.idle.Load(), c.mu.startingSince
+	paused, started, closed := c.mu.paused, c.mu.started, c.mu.closed
+	failure := cmp.Or(c.mu.excluded, c.mu.failure)
+	idle := c.idle.Load()
+	unknownSince := c.mu.startingSince
 	st.Reason = c.reasonLocked()
 	c.mu.Unlock()
+
+	// Whether Kafka responds is settled first, because no lag can be trusted if it does not.
 	now := time.Now()
 	st.Silence = min(now.Sub(st.Survey.At), now.Sub(c.made))
 	st.Unresponsive = failure == "" && c.unresponsive(&st) // a failed connector has no surveys
 	if started {
-		starting = now.Add(-st.Silence)
+		unknownSince = now.Add(-st.Silence)
 	}
+
+	// An old end offset proves nothing. The list is cloned, because all callers share the survey.
 	outdated := st.Unresponsive || now.Sub(st.Survey.unreadAt) > c.options.surveyOverdue()
 	st.Survey.Unread = slices.Clone(st.Survey.Unread)
 	for i := range st.Survey.Unread {
-		p := &st.Survey.Unread[i]
-		if _, denied := st.Survey.Denied[p.Topic]; denied || outdated {
-			p.End = -1
+		unread := &st.Survey.Unread[i]
+		if _, denied := st.Survey.Denied[unread.Topic]; denied || outdated {
+			unread.End = -1
 		}
 	}
+
 	if s != nil {
 		owners := s.sorted()
-		st.Partitions, st.Stalls = s.partitionStatuses(owners, &st, now), s.stalls(owners, now)
+		st.Partitions = s.partitionStatuses(owners, &st, now)
+		st.Stalls = s.stalls(owners, now)
 	}
 	if st.Survey.groupDenied {
 		st.Stalls = append(st.Stalls, groupDeniedStall(st.Group))
 	}
-	var stopped *PartitionStatus // the first one
-	others, throttled, held, diskFull := 0, 0, "", c.options.DiskFull()
-	for i := range st.Partitions {
-		p := &st.Partitions[i]
-		if diskFull != "" && p.State == Running && !p.Held {
-			p.Throttled, p.Code, p.Reason = true, codes.PausedDisk, PausedDisk+": "+diskFull
-		}
-		st.LagRecords += p.LagRecords
-		st.LagSeconds = max(st.LagSeconds, p.LagSeconds)
-		st.LagUnknown = st.LagUnknown || p.LagUnknown
-		if p.Throttled {
-			throttled++
-		}
-		if p.Held {
-			held = cmp.Or(held, fmt.Sprintf("%s/%d %s", p.Topic, p.Partition, p.Reason))
-		}
-		if p.State == Running {
-			continue
-		}
-		others++
-		if stopped == nil {
-			stopped, others = p, 0
-		}
-	}
-	st.Reason = cmp.Or(st.Reason, held)
-	if diskFull != "" && st.Reason == "" {
-		st.Reason = PausedDisk + ": " + diskFull
-	}
-	if throttled > 0 && st.Reason == "" {
-		st.Reason = fmt.Sprintf("%s: %d of %d partitions are waiting for it", PausedMemory, throttled, len(st.Partitions))
-	}
+	stopped, others := st.sumPartitions(c.options.DiskFull())
+
+	// Several states may apply. A failure precedes a pause, which would otherwise hide it.
 	switch {
 	case closed:
 		st.State = Stopped
@@ -230,12 +211,65 @@ func (c *Connector) Status() ConnectorStatus {
 	case !started:
 		st.State = Starting
 	}
-	if !started || st.Unresponsive { // a lag of 0 would claim that no rows are missing, which is unknown
+
+	// A lag of 0 would claim that no rows are missing, which is unknown.
+	if !started || st.Unresponsive {
 		st.LagUnknown = true
-		st.LagRecords, st.LagSeconds = max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(starting).Seconds())
+		st.LagRecords = max(st.LagRecords, 1)
+		st.LagSeconds = max(st.LagSeconds, now.Sub(unknownSince).Seconds())
 	}
 	st.markDenied(now)
 	return st
+}
+
+// sumPartitions adds up the lag of the partitions, and says what they wait for unless the connector has
+// a reason already. It returns the first partition that has stopped, and how many others have.
+func (st *ConnectorStatus) sumPartitions(diskFull string) (stopped *PartitionStatus, others int) {
+	throttled := 0
+	held := "" // the reason of the first partition that waits for an operator
+	for i := range st.Partitions {
+		p := &st.Partitions[i]
+		if diskFull != "" && p.State == Running && !p.Held {
+			p.Throttled = true
+			p.Code, p.Reason = codes.PausedDisk, PausedDisk+": "+diskFull
+		}
+
+		st.LagRecords += p.LagRecords
+		st.LagSeconds = max(st.LagSeconds, p.LagSeconds)
+		st.LagUnknown = st.LagUnknown || p.LagUnknown
+		if p.Throttled {
+			throttled++
+		}
+		if p.Held {
+			held = cmp.Or(held, fmt.Sprintf("%s/%d %s", p.Topic, p.Partition, p.Reason))
+		}
+
+		if p.State == Running {
+			continue
+		}
+		if stopped == nil {
+			stopped = p
+		} else {
+			others++
+		}
+	}
+
+	// A full disk also throttles the partitions, so memory is blamed only if nothing else explains it.
+	st.Reason = cmp.Or(st.Reason, held)
+	if diskFull != "" && st.Reason == "" {
+		st.Reason = PausedDisk + ": " + diskFull
+	}
+	if throttled > 0 && st.Reason == "" {
+		st.Reason = fmt.Sprintf("%s: %d of %d partitions are waiting for it", PausedMemory, throttled, len(st.Partitions))
+	}
+	return stopped, others
+}
+
+// markLagUnknown makes the lag unknown, and at least one record that has waited for some seconds.
+func (p *PartitionStatus) markLagUnknown(seconds float64) {
+	p.LagUnknown = true
+	p.LagRecords = max(p.LagRecords, 1)
+	p.LagSeconds = max(p.LagSeconds, seconds)
 }
 
 // sorted returns the owners by topic and number.
@@ -253,10 +287,10 @@ func (s *session) partitionStatuses(owners []*owner, st *ConnectorStatus, now ti
 			p.Code, p.Reason = why.Code, why.Text
 		}
 		if silence := s.leaderSilence(o, now); silence > 0 && p.LagRecords == 0 {
-			p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, silence.Seconds()
+			p.markLagUnknown(silence.Seconds())
 		}
 		if st.Unresponsive {
-			p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
+			p.markLagUnknown(st.Silence.Seconds())
 		}
 		list = append(list, p)
 	}
@@ -265,7 +299,7 @@ func (s *session) partitionStatuses(owners []*owner, st *ConnectorStatus, now ti
 
 func (c *Connector) unresponsive(st *ConnectorStatus) bool {
 	failed := c.unreachable.Load()
-	return failed != nil && failed.After(st.Survey.At) || st.Silence > c.options.surveyOverdue()
+	return (failed != nil && failed.After(st.Survey.At)) || st.Silence > c.options.surveyOverdue()
 }
 
 func (o *owner) status(now time.Time) PartitionStatus {
@@ -278,7 +312,8 @@ func (o *owner) status(now time.Time) PartitionStatus {
 		HighWatermark: o.mu.high, QueuedBytes: o.mu.queued, Code: o.mu.failure.Code, BadOffset: o.mu.failure.offset,
 	}
 	if why := o.rangeWaitLocked(now); why.Text != "" {
-		p.Held, p.Code, p.Reason = true, why.Code, why.Text
+		p.Held = true
+		p.Code, p.Reason = why.Code, why.Text
 	} else if why := o.throttledLocked(now); why.Text != "" {
 		p.Throttled = true
 		if p.Reason == "" {
@@ -287,7 +322,7 @@ func (o *owner) status(now time.Time) PartitionStatus {
 	}
 	p.LagRecords, p.LagSeconds, p.LagUnknown = o.lagLocked(now)
 	if p.Code == codes.LogDiverged || p.Code == codes.TopicCopied { // its position does not count the records that wait
-		p.LagRecords, p.LagSeconds, p.LagUnknown = max(p.LagRecords, 1), max(p.LagSeconds, 1), true
+		p.markLagUnknown(1)
 	}
 	return p
 }

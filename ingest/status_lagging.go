@@ -64,6 +64,9 @@ func (w *laggingPartitions) explainEmptyFetches(ctx context.Context) {
 	now := time.Now()
 	w.findStarving(ctx, now)
 	transactions := w.findTransactions(ctx, now)
+
+	// Each owner is told what it waits for, if anything, so that an old cause does not stay in its
+	// status.
 	unexplained := false
 	for _, o := range w.all() {
 		at, ok := w.starving[o]
@@ -72,24 +75,31 @@ func (w *laggingPartitions) explainEmptyFetches(ctx context.Context) {
 			continue
 		}
 		var found waiting
-		t := transactions[o]
-		if t != nil && now.Sub(t.since) >= transactionNotedAfter {
-			found.transaction = t
+		transaction := transactions[o]
+		if transaction != nil && now.Sub(transaction.since) >= transactionNotedAfter {
+			found.transaction = transaction
 			if before, _ := o.waiting(); before.transaction == nil {
-				w.connector.logStall(t.stall(now))
+				w.connector.logStall(transaction.stall(now))
 			}
 		}
 		// The client drops aborted records, so an owner may wait for a transaction below its offset.
-		if lasts(at.withheldSince, now) && t == nil {
-			found.withheldSince, unexplained = at.withheldSince, true
+		if lasts(at.withheldSince, now) && transaction == nil {
+			found.withheldSince = at.withheldSince
+			unexplained = true
 		}
 		o.setWaiting(at.next, found)
 	}
+
+	// A quota is judged by what the owners wait for, so it comes after them. It is logged when it
+	// begins, and when it begins to block.
 	quota := w.quotaStall(w.sorted(), now)
-	if quota.Code != "" && (w.quota.Code == "" || quota.Blocks && !w.quota.Blocks) {
+	if quota.Code != "" && (w.quota.Code == "" || (quota.Blocks && !w.quota.Blocks)) {
 		w.connector.logStall(quota)
 	}
 	w.quota = quota
+
+	// Tiered storage is the cause that remains. A client cannot change its fetch wait, so the
+	// session ends, once.
 	if unexplained && quota.Code == "" && w.connector.longFetchWait.CompareAndSwap(false, true) {
 		w.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: "+
 			"raising the fetch wait to %s", remoteWait))
@@ -101,13 +111,18 @@ func lasts(since, now time.Time) bool { return !since.IsZero() && since.Before(n
 
 // findStarving updates w.starving.
 func (w *laggingPartitions) findStarving(ctx context.Context, now time.Time) {
-	before, found, owners := w.starving, map[*owner]starving{}, map[topicPartition]*owner{}
+	before := w.starving
+	found := map[*owner]starving{}
+	owners := map[topicPartition]*owner{}
 	paused := w.connector.isPaused()
 	for _, o := range w.all() {
 		if at, ok := o.starving(); ok && !paused {
-			found[o], owners[topicPartition{o.topic, o.source.Partition}] = at, o
+			found[o] = at
+			owners[topicPartition{o.topic, o.source.Partition}] = o
 		}
 	}
+
+	// A condition keeps its time only while its offset stands still.
 	w.starving = map[*owner]starving{}
 	for o, stable := range w.endOffsets(ctx, owners, readCommitted) {
 		at, last := found[o], before[o]

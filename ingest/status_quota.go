@@ -89,7 +89,7 @@ func (s *session) quotaStall(owners []*owner, now time.Time) Stall {
 	}
 	text := "a quota in Kafka throttles the client id " + s.options.Kafka.ClientID
 	switch {
-	case starved || len(withheld) > 0 && !moving:
+	case starved || (len(withheld) > 0 && !moving):
 		return Stall{Code: codes.Quota, Blocks: true,
 			Text:   fmt.Sprintf("%s, and no records of %s get through", text, abridged(withheld, ", ")),
 			Remedy: quotaRemedy + ", because a broker never sends a batch that exceeds about 10 s of the quota"}

@@ -78,13 +78,15 @@ func (st *ConnectorStatus) markDenied(now time.Time) {
 		if !denied {
 			continue
 		}
-		p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, now.Sub(since).Seconds(), 1)
+		p.markLagUnknown(max(now.Sub(since).Seconds(), 1))
 		if p.State == Running && !p.Held {
 			p.Code, p.Reason = codes.TopicDenied, topicDenied
 		}
 	}
 	for _, since := range st.Survey.Denied {
-		st.LagUnknown, st.LagRecords, st.LagSeconds = true, max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(since).Seconds(), 1)
+		st.LagUnknown = true
+		st.LagRecords = max(st.LagRecords, 1)
+		st.LagSeconds = max(st.LagSeconds, now.Sub(since).Seconds(), 1)
 	}
 }
 

@@ -101,7 +101,7 @@ type unreadHistory struct {
 
 // survey runs surveys until pollCtx is done. close waits for it.
 func (s *session) survey() {
-	v := &surveyor{s, kadm.NewClient(s.client), map[topicPartition]*unreadHistory{}}
+	v := &surveyor{session: s, admin: kadm.NewClient(s.client), unread: map[topicPartition]*unreadHistory{}}
 	s.awaitTopics()
 	for {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
@@ -124,7 +124,8 @@ func (s *session) survey() {
 
 // publish makes a survey the current one, and logs the denials that are new.
 func (c *Connector) publish(found *Survey) {
-	last, denied := c.survey.Load(), maps.Clone(found.Denied) // a failed survey shares the map with the last one
+	last := c.survey.Load()
+	denied := maps.Clone(found.Denied) // a failed survey shares the map with the last one
 	for topic := range denied {
 		if since, known := last.Denied[topic]; known {
 			denied[topic] = since
@@ -152,7 +153,10 @@ func (s *session) awaitTopics() {
 	}
 }
 
+// ask runs one survey.
 func (v *surveyor) ask(ctx context.Context) *Survey {
+	// Without the topics nothing else can be checked, so the previous survey stands, with its old
+	// time.
 	last := v.connector.survey.Load()
 	out := &Survey{At: time.Now(), Unread: last.Unread, unreadAt: last.unreadAt}
 	topics, err := v.confirmedTopics(ctx, out)
@@ -165,10 +169,16 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 		failed.Failed = err.Error()
 		return &failed
 	}
+
+	// Accounting remembers the end offsets that the rest of the survey measures, so it runs last.
 	defer v.account(ctx, out, topics)
-	var owned sync.WaitGroup // concurrently, so that a hung broker does not use up the time of the others
+
+	// The owned partitions are measured concurrently, so that a hung broker does not use up the
+	// time of the other requests.
+	var owned sync.WaitGroup
 	owned.Go(func() { v.measureOwned(ctx, topics) })
 	defer owned.Wait()
+
 	out.Partitions = countPartitions(topics)
 	given, err := v.assignments(ctx)
 	out.groupDenied = errors.Is(err, kerr.GroupAuthorizationFailed)
@@ -194,31 +204,38 @@ func countPartitions(topics kadm.TopicDetails) (n int) {
 // listUnread finds the partitions that no node of this cluster reads.
 func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assignments) {
 	out.Unread, out.unreadAt = nil, out.At
-	still := map[topicPartition]*unreadHistory{}
+
+	// The histories are rebuilt, so that a partition starts a new one if it was read in between.
+	stillUnread := map[topicPartition]*unreadHistory{}
 	topics.EachPartition(func(p kadm.PartitionDetail) {
+		// Another node of this cluster reports its own partitions. One that is assigned to this
+		// node counts as read only once it has an owner.
 		at := topicPartition{p.Topic, p.Partition}
 		reader, taken := given.readers[at]
-		if v.owner(at) != nil || taken && !reader.self && slices.Contains(v.options.members(), reader.client) {
+		if v.owner(at) != nil || (taken && !reader.self && slices.Contains(v.options.members(), reader.client)) {
 			return
 		}
-		u := v.unread[at]
-		if u == nil {
-			u = &unreadHistory{firstSeen: out.At, start: -1, datedOffset: -1}
+
+		history := v.unread[at]
+		if history == nil {
+			history = &unreadHistory{firstSeen: out.At, start: -1, datedOffset: -1}
 		}
-		still[at] = u
+		stillUnread[at] = history
 		if taken {
-			u.unassignedSince = time.Time{}
-		} else if u.unassignedSince.IsZero() {
-			u.unassignedSince = out.At
+			history.unassignedSince = time.Time{}
+		} else if history.unassignedSince.IsZero() {
+			history.unassignedSince = out.At
 		}
+
 		found := UnreadPartition{Topic: p.Topic, TopicID: offsets.TopicID(topics[p.Topic].ID), Partition: p.Partition,
-			Next: -1, End: -1, Oldest: u.firstSeen, Counted: reader.self || given.counts}
+			Next: -1, End: -1, Oldest: history.firstSeen, Counted: reader.self || given.counts}
 		if taken && !reader.self {
 			found.Reader = reader.String()
 		}
 		out.Unread = append(out.Unread, found)
 	})
-	v.unread = still
+	v.unread = stillUnread
+
 	slices.SortFunc(out.Unread, func(a, b UnreadPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
@@ -255,7 +272,7 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	if len(group.Members) > 0 && group.State != "Stable" {
 		return nil, nil
 	}
-	out := &assignments{map[topicPartition]reader{}, true}
+	out := &assignments{readers: map[topicPartition]reader{}, counts: true}
 	self, _ := v.client.GroupMetadata()
 	for _, m := range group.Members {
 		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.members(), m.ClientID) {
@@ -263,7 +280,7 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 		}
 		for topic, partitions := range group.assigned[m.MemberID] {
 			for p := range partitions {
-				out.readers[topicPartition{topic, p}] = reader{m.ClientID, m.ClientHost, m.MemberID == self}
+				out.readers[topicPartition{topic, p}] = reader{client: m.ClientID, host: m.ClientHost, self: m.MemberID == self}
 			}
 		}
 	}
@@ -287,7 +304,8 @@ func (v *surveyor) assignIdle(found *Survey) {
 		}
 		idle = append(idle, at)
 		if found.At.Sub(u.unassignedSince) >= metadataAge && found.At.Sub(u.rebalancedAt) >= metadataAge {
-			lasting, u.rebalancedAt = append(lasting, at), found.At
+			lasting = append(lasting, at)
+			u.rebalancedAt = found.At
 		}
 	}
 	if len(idle) > 0 {

@@ -1,6 +1,9 @@
 package ingest
 
 // The age of records that are not being fetched.
+//
+// The lag in seconds is the age of the oldest waiting record. An owner sees it in its fetches. If
+// nobody fetches a partition, a survey dates it: it fetches the next batch only for its timestamp.
 
 import (
 	"cmp"
@@ -16,22 +19,27 @@ import (
 // datingTime bounds how long one survey dates partitions. Each costs a fetch of a full batch.
 const datingTime = time.Second
 
-// dateUnread determines how long records have waited in unread partitions. Unless the connector is
-// idle, a partition is not dated in the first survey that finds it, because most are being read
-// again by the next one.
+// dateUnread determines how long records have waited in unread partitions. A partition that is not
+// dated in time is left to a later survey.
 func (v *surveyor) dateUnread(ctx context.Context, out *Survey, topics kadm.TopicDetails) {
 	began := time.Now()
 	for i := range out.Unread {
 		p := &out.Unread[i]
-		u := v.unread[topicPartition{p.Topic, p.Partition}]
-		lasting := u.firstSeen != out.At || v.connector.idle.Load()
-		if p.End > p.Next && u.datedOffset != p.Next && lasting && time.Since(began) < datingTime {
+		history := v.unread[topicPartition{p.Topic, p.Partition}]
+
+		// Most partitions are unread only during a rebalance, so one is not dated in the first
+		// survey that finds it, unless the connector is idle. Its date holds until its next offset
+		// moves.
+		staysUnread := history.firstSeen != out.At || v.connector.idle.Load()
+		needsDate := p.End > p.Next && history.datedOffset != p.Next
+		if needsDate && staysUnread && time.Since(began) < datingTime {
 			if at, ok := v.date(ctx, topics, p); ok {
-				u.datedOffset, u.oldestRecord = p.Next, at
+				history.datedOffset, history.oldestRecord = p.Next, at
 			}
 		}
-		if u.datedOffset == p.Next {
-			p.Oldest = u.oldestRecord
+
+		if history.datedOffset == p.Next {
+			p.Oldest = history.oldestRecord
 		} else {
 			p.Undated = p.End > p.Next
 		}
@@ -45,7 +53,9 @@ func (v *surveyor) dateOwned(ctx context.Context, owners map[topicPartition]*own
 		if !o.oldest().IsZero() || began.Before(o.dateAfter) || time.Since(began) >= datingTime {
 			continue
 		}
-		o.dateAfter = began.Add(began.Sub(o.began)) // the pauses double
+
+		// An attempt may keep failing, so the next one waits until the owner is twice as old.
+		o.dateAfter = began.Add(began.Sub(o.began))
 		p := UnreadPartition{Topic: o.topic, TopicID: o.source.Topic, Partition: o.source.Partition, Next: o.nextFromKafka(),
 			Oldest: o.began}
 		if at, ok := v.date(ctx, topics, &p); ok {

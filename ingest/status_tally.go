@@ -84,32 +84,38 @@ func (t *tally) add(s *schema.Schema, version uint32, rows *batch.Batch, decoded
 	defer t.mu.Unlock()
 	t.addRescuedLocked(decoded.rescued)
 
-	u := &t.untaken
-	u.Rescued = sumRescued(u.Rescued, decoded.rescued)
-	if u.Schema == nil || u.SettingsVersion < version || u.Schema.Version < s.Version {
-		rescued := u.Rescued
-		*u = newTally(s, version)
-		u.Rescued = rescued
-		t.rows, t.hasValue = 0, make([]bool, len(s.Columns))
+	// The counts are by column, so they start again with newer settings or a newer schema. A worker
+	// that still has older ones adds only its rescued values, which stay in the table.
+	untaken := &t.untaken
+	untaken.Rescued = sumRescued(untaken.Rescued, decoded.rescued)
+	if untaken.Schema == nil || untaken.SettingsVersion < version || untaken.Schema.Version < s.Version {
+		rescued := untaken.Rescued
+		*untaken = newTally(s, version)
+		untaken.Rescued = rescued
+		t.rows = 0
+		t.hasValue = make([]bool, len(s.Columns))
 	}
-	if version < u.SettingsVersion || s.Version < u.Schema.Version {
+	if version < untaken.SettingsVersion || s.Version < untaken.Schema.Version {
 		return
 	}
 
-	u.Mistyped += decoded.mistyped
+	untaken.Mistyped += decoded.mistyped
 	if rows.Rows == 0 {
 		return
 	}
-	u.Rows += int64(rows.Rows)
+	untaken.Rows += int64(rows.Rows)
 	t.rows += int64(rows.Rows)
+
+	// A default fills a column without a value in the record, so the nulls alone would count too
+	// many.
 	for i := range rows.Columns {
 		values := min(rows.Rows-rows.Columns[i].Nulls, decoded.absences.Present(i))
-		u.Values[i] += int64(values)
+		untaken.Values[i] += int64(values)
 		t.hasValue[i] = t.hasValue[i] || values > 0
 	}
 	for _, r := range decoded.rescued {
 		if i := s.Position(r.Column); i >= 0 && r.Reason != decode.UnknownField {
-			u.Misfits[i] += r.Values
+			untaken.Misfits[i] += r.Values
 		}
 	}
 }

@@ -132,7 +132,8 @@ func (v *surveyor) noteUnreadable(ctx context.Context, out *Survey, t kadm.Topic
 	switch {
 	case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
 		if named {
-			out.Absent, out.Missing = append(out.Absent, AbsentTopic{t.Topic, topicMissing}), append(out.Missing, t.Topic)
+			out.Absent = append(out.Absent, AbsentTopic{t.Topic, topicMissing})
+			out.Missing = append(out.Missing, t.Topic)
 		}
 	case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
 		if deleted := v.idsAreGone(ctx, v.options.idsOf(t.Topic)...); !deleted {
@@ -184,7 +185,8 @@ func (s *Survey) deny(topic string) {
 	if s.Denied == nil {
 		s.Denied = map[string]time.Time{}
 	}
-	s.Absent, s.Denied[topic] = append(s.Absent, AbsentTopic{topic, topicDenied}), s.At
+	s.Absent = append(s.Absent, AbsentTopic{topic, topicDenied})
+	s.Denied[topic] = s.At
 }
 
 // hidden returns an error if a topic is missing from the listed ones because the user may not

@@ -60,7 +60,8 @@ func identifyTransactions(ctx context.Context, admin *kadm.Client, open []*openT
 	for _, t := range open {
 		for _, p := range described[t.topic].Partitions[t.partition].ActiveProducers {
 			if p.CurrentTxnStartOffset == t.offset {
-				t.producer, producers = p.ProducerID, append(producers, p.ProducerID)
+				t.producer = p.ProducerID
+				producers = append(producers, p.ProducerID)
 			}
 		}
 	}

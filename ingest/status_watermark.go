@@ -86,8 +86,9 @@ func (o *Options) surveyOverdue() time.Duration {
 
 // lagLocked returns the lag. An unknown one is never 0, and its seconds grow, so that alerts fire.
 func (o *owner) lagLocked(now time.Time) (records int64, seconds float64, unknown bool) {
-	records, oldest := o.mu.high-o.mu.tracker.Low(), o.mu.ages.oldest()
-	unknown = now.Sub(o.mu.highAt) > o.session.options.surveyOverdue() || records > 0 && oldest.IsZero()
+	records = o.mu.high - o.mu.tracker.Low()
+	oldest := o.mu.ages.oldest()
+	unknown = now.Sub(o.mu.highAt) > o.session.options.surveyOverdue() || (records > 0 && oldest.IsZero())
 	if records <= 0 && !unknown {
 		return 0, 0, false
 	}
@@ -98,7 +99,8 @@ func (o *owner) lagLocked(now time.Time) (records int64, seconds float64, unknow
 func (o *owner) setEnd(high int64, requested time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.mu.high, o.mu.highAt = max(o.mu.high, high), latest(o.mu.highAt, requested)
+	o.mu.high = max(o.mu.high, high)
+	o.mu.highAt = latest(o.mu.highAt, requested)
 	if high <= o.mu.nextFromKafka {
 		o.mu.ages.unfetched = latest(o.mu.ages.unfetched, requested)
 	}
