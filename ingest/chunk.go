@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -100,7 +101,7 @@ func (c *chunk) release(decided bool) {
 		close(c.released)
 	}
 	c.free()
-	recycle(c.held)
+	fetch.Recycle(c.held)
 	c.held = nil
 	if b := c.blocks; b != nil && b.pool != nil {
 		c.blocks = nil

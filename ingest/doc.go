@@ -19,7 +19,7 @@
 //	kafka        logins and lookups of offsets; internal/kafkaclient creates every client
 //	group        the session in the consumer group, and the assignment of partitions
 //	position     the checks that Kafka is still the cluster and the log of the checkpoints
-//	fetch        the size, memory and decompression of fetches, and offsets out of range
+//	fetch        fetches that fail or stay unanswered; internal/fetch bounds their size and memory
 //	owner        one partition's queue and worker, and what they wait for
 //	convert      one record to its rows, with the formats of package decode
 //	chunk        the rows of a run of offsets, until they are applied

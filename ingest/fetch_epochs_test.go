@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/fetch"
 )
 
 // moveLeader moves partition 0 of topic app to the next broker, which increments its leader epoch.
@@ -27,7 +29,7 @@ func TestEpochAfterGap(t *testing.T) {
 		w := largeTopics(t, 1)
 		w.produce("app", 0, 0, 3)
 		w.moveLeader()
-		w.produceLarge(kgo.Lz4Compression(), &kgo.Record{Topic: "app", Value: largeEvent(3, batchBytesMax+(1<<20))})
+		w.produceLarge(kgo.Lz4Compression(), &kgo.Record{Topic: "app", Value: largeEvent(3, fetch.BatchBytesMax+(1<<20))})
 		n := w.connector()
 		w.checkpointed(map[int32]int64{0: 4})
 		n.stop()

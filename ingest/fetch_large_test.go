@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"log/slog"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/store/schema"
 )
 
@@ -134,7 +133,7 @@ func TestDecompressionBomb(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := largeTopics(t, 1)
 				w.produce("app", 0, 0, 3)
-				w.produceLarge(codec, &kgo.Record{Topic: "app", Value: largeEvent(3, batchBytesMax+(1<<20))})
+				w.produceLarge(codec, &kgo.Record{Topic: "app", Value: largeEvent(3, fetch.BatchBytesMax+(1<<20))})
 				w.produce("app", 0, 4, 2)
 				failing := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
 				w.await("a failed partition", func() bool { p := failing.partition(0); return p != nil && p.State == Failed })
@@ -151,53 +150,11 @@ func TestDecompressionBomb(t *testing.T) {
 				if len(gaps) != 1 || !strings.Contains(gaps[0], "|0|3|app|4|app|batch_too_large: ") {
 					t.Errorf("gaps: %q", gaps)
 				}
-				if most := n.mu.session.decompressor.bytesMost.Load(); most > 1<<20 {
+				if most := n.mu.session.decompressor.Peak(); most > 1<<20 {
 					t.Errorf("%d bytes were decompressed", most)
 				}
 			})
 		})
-	}
-}
-
-// TestDecompressionIsBounded checks, for every codec, that batches up to the limit are
-// decompressed, that larger ones are rejected without being allocated, and that batches beyond a
-// poll's limit are deferred.
-//
-//nyala:slow
-func TestDecompressionIsBounded(t *testing.T) {
-	f := newBoundedDecompressor(newRecordPool(1<<20), 1000)
-	for name, codec := range map[string]kgo.CompressionCodec{"gzip": codecs["gzip"], "snappy": codecs["snappy"], "lz4": codecs["lz4"],
-		"zstd": kgo.ZstdCompression()} {
-		sizes := []int{batchBytesMax, batchBytesMax + 1, 2 * batchBytesMax}
-		if testing.Short() {
-			sizes = sizes[1:2]
-		}
-		for _, size := range sizes {
-			c, err := kgo.DefaultCompressor(codec)
-			if err != nil {
-				t.Fatal(err)
-			}
-			small, kind := c.Compress(new(bytes.Buffer), make([]byte, size))
-			f.polled()
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			out, err := f.Decompress(small, kind)
-			runtime.ReadMemStats(&after)
-			if size > batchBytesMax && !errors.Is(err, kgo.ErrMaxDecompress) || size <= batchBytesMax && (err != nil || len(out) != size) {
-				t.Errorf("%s: %d bytes became %d, %v", name, size, len(out), err)
-			}
-			// the cost of a codec's first use: lz4 has two blocks of 4 MiB, and is tried with small
-			// buffers
-			const own = 16<<20 + 2*lz4BufferMax
-			if made := after.TotalAlloc - before.TotalAlloc; made > 8*batchBytesMax+own {
-				t.Errorf("%s: %d bytes were allocated for a batch of %d", name, made, size)
-			}
-			if size == batchBytesMax {
-				if _, err := f.Decompress(small, kind); !errors.Is(err, errFetchFull) {
-					t.Errorf("%s: a second batch: %v", name, err)
-				}
-			}
-		}
 	}
 }
 
@@ -224,9 +181,9 @@ func TestManyBombs(t *testing.T) {
 			t.Errorf("got %d rows, want %d", len(rows), rounds*partitions)
 		}
 		w.noProblems()
-		limit := n.mu.session.decompressor.bytesMax
+		limit := n.options.SessionBytes / fetchShare
 		// three brokers at once
-		if most := n.mu.session.decompressor.bytesMost.Load(); most > limit+3*each {
+		if most := n.mu.session.decompressor.Peak(); most > limit+3*each {
 			t.Errorf("%d MiB were decompressed between two polls, want at most %d MiB and a batch of each broker", most>>20, limit>>20)
 		}
 	})

@@ -1,6 +1,7 @@
 package ingest
 
-// Partitions that cannot continue: the offset is out of range, or the topic was recreated.
+// Partitions that cannot continue: the offset is out of range, the topic was recreated, or a batch is
+// too large.
 
 import (
 	"errors"
@@ -9,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -129,4 +132,18 @@ func (s *session) outOfRange(o *owner) {
 			fmt.Sprintf("%s; to continue at %d and record the gap in nyala.gaps, set on_offset_out_of_range: skip and run nyala apply",
 				why, first))
 	}
+}
+
+// tooLarge handles an unreadable batch according to the bad record policy: it skips the batch or
+// fails the partition. The records are unknown, so skipped offsets become a gap.
+func (s *session) tooLarge(o *owner, err *kgo.ErrDecompressTooLarge) {
+	why := fmt.Sprintf("batch_too_large: the batch of offsets %d to %d decompresses to more than %d MiB",
+		err.Offset, err.NextOffset-1, fetch.BatchBytesMax>>20)
+	if s.options.BadRecords == BadRecordFail {
+		o.fail(Failed, why+"; to skip it and record it in nyala.gaps, set on_bad_record: dead_letter")
+		return
+	}
+	s.options.Logger.Warn("offsets lost", "topic", o.topic, "partition", o.source.Partition, "first", err.Offset, "next", err.NextOffset,
+		"reason", "batch_too_large")
+	s.command(command{kind: skipGap, owner: o, start: err.NextOffset, why: why})
 }

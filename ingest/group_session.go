@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -37,10 +38,10 @@ type session struct {
 	lingering atomic.Int64 // bytes of the chunks that were allowed to linger since the last hurry
 	// when polling blocked on heldBytes, in microseconds since 1970; 0 if it is not blocked
 	fullSince    atomic.Int64
-	fetch        *fetchSize
+	fetchSize    *fetch.Size
 	pending      pendingFetches
 	throttles    throttles
-	decompressor *boundedDecompressor
+	decompressor *fetch.Decompressor
 	letters      deadLetterProducer
 	stored       storedOffsets
 
@@ -84,7 +85,7 @@ func newSession(c *Connector) (*session, error) {
 		gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	s.letters.session = s
 	s.stored.turn = make(chan struct{}, 1)
-	s.fetch = newFetchSize(c.options.SessionBytes / fetchShare)
+	s.fetchSize = fetch.NewSize(c.options.SessionBytes / fetchShare)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.pollCtx, s.pollStop = context.WithCancel(s.ctx)
 	s.mu.owners = map[topicPartition]*owner{}
@@ -160,16 +161,16 @@ func (s *session) poll() {
 		s.awaitMemory(ctx)
 		fetches := s.client.PollFetches(ctx)
 		cancel()
-		s.decompressor.polled()
+		s.decompressor.Polled()
 		if s.pollCtx.Err() != nil {
-			fetches.EachPartition(func(p kgo.FetchTopicPartition) { recycle(p.Records) })
+			fetches.EachPartition(func(p kgo.FetchTopicPartition) { fetch.Recycle(p.Records) })
 			return
 		}
 
 		for i := range fetches {
 			s.fetched(&fetches[i])
 		}
-		if bytes, partition, changed := s.fetch.adjust(s.assigned()); changed {
+		if bytes, partition, changed := s.fetchSize.Adjust(s.assigned()); changed {
 			s.client.UpdateFetchMaxBytes(bytes, partition)
 		}
 
@@ -248,7 +249,7 @@ func (s *session) fetched(f *kgo.Fetch) {
 				o.fail(TopicRecreated, o.topicRecreated(t.TopicID))
 			}
 			if o == nil || o.dead.Load() {
-				recycle(p.Records)
+				fetch.Recycle(p.Records)
 			} else {
 				s.queue(o, p)
 			}
@@ -297,7 +298,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	var loss *kgo.ErrDataLoss
 	var tooLarge *kgo.ErrDecompressTooLarge
 	switch err := p.Err; {
-	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed), o == nil && errors.Is(err, errFetchFull):
+	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed), o == nil && errors.Is(err, fetch.ErrPollFull):
 		return
 	case errors.Is(err, kerr.InvalidSessionTimeout) && int(s.connector.longerSessions.Load()) < len(sessionTimeouts):
 		if s.pollCtx.Err() == nil { // once per session
@@ -319,7 +320,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 		o.fail(TopicRecreated, o.topicGone())
 	case errors.As(err, &tooLarge):
 		s.tooLarge(o, tooLarge)
-	case errors.Is(err, errFetchFull): // the batch is fetched again
+	case errors.Is(err, fetch.ErrPollFull): // the batch is fetched again
 	default:
 		// Any other error may pass, so the owner keeps its place and tries again after a delay.
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/ingest/internal/kafkaclient"
 )
 
@@ -43,8 +44,8 @@ func (k Kafka) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
 // newClient creates the session's group member.
 func (s *session) newClient() (*kgo.Client, error) {
 	o := s.options
-	pool := newRecordPool(o.SessionBytes / recordPoolShare)
-	s.decompressor = newBoundedDecompressor(pool, o.SessionBytes/fetchShare)
+	s.decompressor = fetch.NewDecompressor(o.SessionBytes/recordPoolShare, o.SessionBytes/fetchShare)
+	fetchBytes, partitionBytes := s.fetchSize.First()
 
 	opts := []kgo.Opt{
 		kgo.WithContext(s.ctx),
@@ -68,13 +69,13 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(),
 
-		kgo.FetchMaxBytes(s.fetch.mu.bytes),
+		kgo.FetchMaxBytes(fetchBytes),
 		kgo.FetchMaxWait(s.connector.fetchWait()),
-		kgo.FetchMaxPartitionBytes(partitionOf(s.fetch.mu.bytes, 0)),
+		kgo.FetchMaxPartitionBytes(partitionBytes),
 		kgo.WithDecompressor(s.decompressor),
 		kgo.MetadataMaxAge(metadataAge),
-		kgo.WithPools(pool),
-		kgo.WithHooks(brokerHook{s.connector}, s.fetch, &s.pending, &s.throttles, throttleWait{s.ctx}),
+		kgo.WithPools(s.decompressor.Pool()),
+		kgo.WithHooks(brokerHook{s.connector}, s.fetchSize, &s.pending, &s.throttles, throttleWait{s.ctx}),
 		kafkaclient.LogTo(o.Logger),
 
 		kgo.OnOffsetsFetched(s.offsetsFetched),

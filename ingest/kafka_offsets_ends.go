@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/offsets"
 )
 
@@ -220,7 +221,7 @@ type Obstacle struct {
 
 // Inspect finds out why a consumer does not advance from the start of a log's range to its end.
 func (l *Lister) Inspect(ctx context.Context, log Log) (Obstacle, error) {
-	reader, decompressor := newLogReader(l.client), newBoundedDecompressor(newRecordPool(0), readDecompressedBytes)
+	reader, decompressor := newLogReader(l.client), fetch.NewDecompressor(0, readDecompressedBytes)
 	at := log.First
 	for at < log.Next {
 		got, next, err := reader.fetch(ctx, log, at, decompressor, false)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -33,7 +34,7 @@ func newLogReader(client *kgo.Client) *logReader { return &logReader{client} }
 // read calls visit with the records in the log's range, a few at a time, until it returns false. They
 // include control records, and are never empty. The range ends early at an open transaction.
 func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
-	decompressor := newBoundedDecompressor(newRecordPool(0), readDecompressedBytes)
+	decompressor := fetch.NewDecompressor(0, readDecompressedBytes)
 	for at, failures := log.First, 0; at < log.Next; {
 		got, next, err := r.fetch(ctx, log, at, decompressor, failures > 0)
 		switch {
@@ -61,7 +62,7 @@ func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record)
 }
 
 // fetch requests records from the partition's leader, and returns the offset to request next.
-func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *boundedDecompressor, again bool) (kgo.FetchPartition, int64, error) {
+func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decompressor, again bool) (kgo.FetchPartition, int64, error) {
 	leader, err := r.leader(ctx, log, again)
 	if err != nil {
 		return kgo.FetchPartition{}, at, err
@@ -82,7 +83,7 @@ func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *boundedDeco
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return kgo.FetchPartition{LastStableOffset: log.Next}, at, kerr.ErrorForCode(resp.ErrorCode)
 	}
-	d.polled()
+	d.Polled()
 	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		KeepControlRecords: true, Offset: at, IsolationLevel: kgo.ReadCommitted(), Topic: log.Topic, Partition: log.Source.Partition,
 	}, &resp.Topics[0].Partitions[0], d, nil)

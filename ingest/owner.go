@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -140,7 +141,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 		o.mu.high, o.mu.highAt = high, now
 	}
 	if o.mu.draining {
-		recycle(it.records)
+		fetch.Recycle(it.records)
 		return false
 	}
 	if len(it.records) == 0 && it.gap.Empty() {
@@ -291,7 +292,7 @@ func (o *owner) stop() {
 	}
 	o.mu.draining = true
 	for _, it := range o.mu.queue {
-		recycle(it.records)
+		fetch.Recycle(it.records)
 	}
 	o.mu.queue = nil
 	o.closeIdleLocked()

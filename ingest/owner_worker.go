@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -55,7 +56,7 @@ func (o *owner) run() {
 			return
 		}
 		if !w.follows(it.from, w.position) {
-			recycle(it.records)
+			fetch.Recycle(it.records)
 			continue
 		}
 		if !it.gap.Empty() {
@@ -96,7 +97,7 @@ func (w *worker) process(records []*kgo.Record) {
 
 		consumed, waits := w.processChunk(records[:count], bytes)
 		if !w.mayOverflow() { // otherwise the chunk holds them
-			recycle(records[:consumed])
+			fetch.Recycle(records[:consumed])
 		}
 		records = records[consumed:]
 
@@ -119,7 +120,7 @@ func (w *worker) process(records []*kgo.Record) {
 	if w.converter != nil {
 		w.converter.schemas.forget()
 	}
-	recycle(records)
+	fetch.Recycle(records)
 }
 
 // mayStartChunk prepares the worker for a chunk that starts with a record. It reports false if the
@@ -199,14 +200,11 @@ func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	return n, bytes
 }
 
-// recordStructBytes is the overhead of the client's record, including the pool's rounding.
-const recordStructBytes = 256
-
 // recordBytes returns the memory charged for a record until it is decided: first its bytes and the
 // client's record, later its values in a chunk and in an entry.
 func recordBytes(r *kgo.Record) int64 {
 	n := int64(kafkaBytes(r) + len(r.Headers)*headerBytes)
-	return n + max(n+rowBytes, recordStructBytes)
+	return n + max(n+rowBytes, fetch.RecordStructBytes)
 }
 
 // headerBytes is the overhead of a header.

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/ingest/internal/kafkaclient"
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -61,7 +62,7 @@ type Rereader struct {
 	options      RereadOptions
 	sources      []RereadSource
 	client       *kgo.Client
-	decompressor *boundedDecompressor
+	decompressor *fetch.Decompressor
 	lastError    connectError
 	throttles    throttles
 	converter    rereadConverter
@@ -81,14 +82,14 @@ const pollPause = 50 * time.Millisecond
 // the error names them. The caller must call Close.
 func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 	o.Connector = o.Connector.withDefaults()
-	setDefault(&o.FetchBytes, fetchBytesMax)
+	setDefault(&o.FetchBytes, fetch.BytesMax)
 	setDefault(&o.Patience, 30*time.Second)
 	r := &Rereader{options: o, sources: slices.Clone(o.Sources), positions: map[topicPartition]int{}}
 	var err error
 	if err = r.converter.init(&r.options); err != nil {
 		return nil, err
 	}
-	r.decompressor = newBoundedDecompressor(newRecordPool(2*int64(o.FetchBytes)), math.MaxInt64)
+	r.decompressor = fetch.NewDecompressor(2*int64(o.FetchBytes), math.MaxInt64)
 	if r.client, err = r.newClient(fetchWait); err != nil {
 		return nil, fmt.Errorf("ingest: connector %s: %w", o.Connector.Name, err)
 	}
@@ -108,11 +109,11 @@ func (r *Rereader) newClient(maxWait time.Duration) (*kgo.Client, error) {
 		// so that a partition whose last record was aborted comes to its end
 		kgo.KeepControlRecords(),
 		kgo.FetchMaxBytes(int32(r.options.FetchBytes)),
-		kgo.FetchMaxPartitionBytes(fetchPartitionBytes),
+		kgo.FetchMaxPartitionBytes(fetch.PartitionBytesMax),
 		kgo.FetchMaxWait(maxWait),
 		kgo.MaxConcurrentFetches(2),
 		kgo.WithDecompressor(r.decompressor),
-		kgo.WithPools(r.decompressor.pool),
+		kgo.WithPools(r.decompressor.Pool()),
 		kgo.WithHooks(&r.lastError, &r.throttles),
 		kafkaclient.LogTo(r.options.Connector.Logger),
 	)
@@ -422,7 +423,7 @@ func (r *Rereader) fetched(ctx context.Context, topic *kgo.FetchTopic, partition
 	visit func(*Reread) error) (int, error) {
 	i, ours := r.positions[topicPartition{topic.Topic, partition.Partition}]
 	if !ours || r.next[i] >= r.sources[i].Wanted.Next {
-		recycle(partition.Records)
+		fetch.Recycle(partition.Records)
 		return 0, nil
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/fetch"
 	"nyala/internal/mirror"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -106,7 +107,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 // is the first missing offset.
 func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, next int64, records []*kgo.Record,
 	visit func(*Reread) error) error {
-	defer recycle(records)
+	defer fetch.Recycle(records)
 	if i, known := c.versions.at(s.Source, next); i < 0 {
 		return fmt.Errorf("ingest: %s/%d: the settings for records below offset %d are no longer kept, so their expected rows are unknown",
 			s.Topic, s.Source.Partition, known)

@@ -13,6 +13,9 @@ import (
 // kafkaClientPackage is the only package of the product that creates Kafka clients.
 const kafkaClientPackage = "ingest/internal/kafkaclient"
 
+// offlineKafkaClient is the file that creates a client only to take its decompressor. It cannot connect.
+const offlineKafkaClient = "ingest/internal/fetch/library.go"
+
 // kafkaConstructors maps each package of the Kafka library to its function that creates a client.
 var kafkaConstructors = map[string]string{
 	"github.com/twmb/franz-go/pkg/kgo":  "NewClient",
@@ -24,6 +27,9 @@ var kafkaConstructors = map[string]string{
 func strayKafkaClients(f sourceFile) (found []token.Pos) {
 	top := topFolder(f.dir())
 	if f.test || top == "test" || top == "tools" || slices.Contains(harnesses, f.dir()) || f.dir() == kafkaClientPackage {
+		return nil
+	}
+	if f.name == offlineKafkaClient {
 		return nil
 	}
 	constructors := map[string]string{} // by the name that this file calls the package

@@ -11,8 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
-
-	"nyala/offsets/assert"
 )
 
 // FollowerAge is how long a follower is read before the leader chooses again. A follower that is out
@@ -47,21 +45,6 @@ func (c Connection) New(extra ...kgo.Opt) (*kgo.Client, error) {
 		opts = append(opts, kgo.Rack(c.Rack), kgo.RecheckPreferredReplicaInterval(FollowerAge))
 	}
 	return kgo.NewClient(append(opts, extra...)...)
-}
-
-// NewDecompressor returns a decompressor that allocates from pool, and rejects a batch of more than
-// batchBytesMax. The library bounds only the decompressors of its own clients, so this creates a
-// client that never connects and takes its decompressor.
-func NewDecompressor(pool kgo.Pool, batchBytesMax int) (kgo.Decompressor, error) {
-	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(batchBytesMax), kgo.WithPools(pool), kgo.DisableClientMetrics(),
-		kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	d, ok := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-	assert.That(ok, "kafkaclient: the client has no decompressor")
-	return d, nil
 }
 
 // LogTo returns the option that logs a client's errors and warnings.

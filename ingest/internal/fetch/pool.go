@@ -1,4 +1,4 @@
-package ingest
+package fetch
 
 // The memory pool for fetched batches and their records.
 
@@ -13,8 +13,8 @@ import (
 	"nyala/offsets/assert"
 )
 
-// recycle returns the memory of records to their pool. They must not be used afterwards.
-func recycle(records []*kgo.Record) {
+// Recycle returns the memory of records to their pool. They must not be used afterwards.
+func Recycle(records []*kgo.Record) {
 	for _, r := range records {
 		r.Recycle()
 	}

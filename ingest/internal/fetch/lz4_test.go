@@ -1,4 +1,4 @@
-package ingest
+package fetch
 
 import (
 	"bytes"
@@ -173,7 +173,7 @@ func BenchmarkInflate(b *testing.B) {
 		b.Fatal(err)
 	}
 	frame, _ := c.Compress(new(bytes.Buffer), content)
-	inflate := newBoundedDecompressor(newRecordPool(1<<26), 1<<62)
+	inflate := NewDecompressor(1<<26, 1<<62)
 	library, _ := inflate.library()
 	for name, read := range map[string]func() ([]byte, error){
 		"path=fast":    func() ([]byte, error) { return inflate.Decompress(frame, kgo.CodecLz4) },

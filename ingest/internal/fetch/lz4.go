@@ -1,4 +1,4 @@
-package ingest
+package fetch
 
 // Decompression of LZ4 frames directly into pooled memory.
 
