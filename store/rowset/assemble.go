@@ -28,7 +28,8 @@ func newAssembler(n *node, wants func(schema.ColumnID) bool, open func(leaf int)
 	for i := range n.children {
 		if wants(n.children[i].ID) {
 			child := newAssembler(&n.children[i], wants, open)
-			a.wanted, a.leaves = append(a.wanted, *child), append(a.leaves, child.leaves...)
+			a.wanted = append(a.wanted, *child)
+			a.leaves = append(a.leaves, child.leaves...)
 		}
 	}
 	if a.leaves == nil {
@@ -77,8 +78,9 @@ func (a *assembler) appendCell(dst []byte, row, until int) (_ []byte, null bool,
 		dst = a.appendValue(dst)
 	}
 	for _, l := range a.leaves {
-		atNextRow, exhausted := l.row == row+1 && l.rep == 0, l.left < 0
-		if !atNextRow || l.value > l.values || (l.row == l.end) != exhausted || exhausted && l.value != l.values {
+		atNextRow := l.row == row+1 && l.rep == 0
+		exhausted := l.left < 0
+		if !atNextRow || l.value > l.values || (l.row == l.end) != exhausted || (exhausted && l.value != l.values) {
 			return dst, false, corrupt("%s: row %d: got levels that do not match the page or the other leaves", l.cursor.chunkName(), row)
 		}
 	}
@@ -120,21 +122,27 @@ func (a *assembler) appendValue(dst []byte) []byte {
 	first := a.leaves[0]
 	switch kind := a.Type.Kind; {
 	case a.children == nil:
+		// Damaged levels may claim more values than the page has. appendCell reports that.
 		if first.value < first.values {
 			dst = schema.AppendLeaf(dst, a.Type, first.page.value(first.cursor.dict, first.value))
 		}
 		first.advance()
 	case a.wanted == nil, kind != schema.Struct && first.def == a.def:
+		// Nothing inside the value is wanted, or it is an empty list or map.
 		a.skip()
 	case kind == schema.Struct:
+		// The cell of a struct omits its null fields.
 		for i := range a.wanted {
-			if f := &a.wanted[i]; f.isNull() {
-				f.skip()
+			if field := &a.wanted[i]; field.isNull() {
+				field.skip()
 			} else {
-				dst = f.appendItem(schema.AppendFieldID(dst, f.ID))
+				dst = field.appendItem(schema.AppendFieldID(dst, field.ID))
 			}
 		}
 	default:
+		// A list or a map continues until a repetition level starts a new value of this node or of
+		// one above it. An entry of a map always has two items, so an unwanted key is empty, and an
+		// unwanted value is null. Only keys are not nullable.
 		for more := true; more; more = first.rep > a.rep {
 			if kind == schema.Map && a.wanted[0].Nullable {
 				dst = schema.AppendItem(dst, nil)
@@ -180,9 +188,12 @@ func (l *leafReader) seek(row, until int) (err error) {
 			return err
 		}
 		p := l.page
-		l.reps, l.defs = levelReader{data: p.rep, width: levelWidth(c.leaf().rep)}, levelReader{data: p.def, width: levelWidth(l.defMax)}
-		l.def, l.left, l.value, l.values = 0, p.levels, 0, p.col.Rows
-		l.row, l.end = first+p.first-1, first+p.first+p.rows
+		l.reps = levelReader{data: p.rep, width: levelWidth(c.leaf().rep)}
+		l.defs = levelReader{data: p.def, width: levelWidth(l.defMax)}
+		l.def, l.left = 0, p.levels
+		l.value, l.values = 0, p.col.Rows
+		l.row = first + p.first - 1
+		l.end = first + p.first + p.rows
 		l.advance()
 	}
 	for l.row < row {
@@ -225,7 +236,8 @@ func (r *levelReader) next() uint8 {
 		r.fill()
 	}
 	level := r.bits & (1<<r.width - 1)
-	r.bits, r.left = r.bits>>r.shift, r.left-1
+	r.bits = r.bits >> r.shift
+	r.left--
 	return uint8(level)
 }
 
@@ -237,12 +249,15 @@ func (r *levelReader) fill() {
 			r.bits, r.left = 0, math.MaxUint64
 			return
 		case header&1 == 0:
-			r.bits, r.left, r.shift, r.data = uint64(r.data[n]), header>>1, 0, r.data[n+1:]
+			r.bits, r.left, r.shift = uint64(r.data[n]), header>>1, 0
+			r.data = r.data[n+1:]
 			return
 		}
-		r.groups, r.data = header>>1, r.data[n:]
+		r.groups = header >> 1
+		r.data = r.data[n:]
 	}
 	var group [8]byte
 	r.data = r.data[copy(group[:r.width], r.data):]
-	r.bits, r.left, r.shift, r.groups = binary.LittleEndian.Uint64(group[:]), 8, r.width, r.groups-1
+	r.bits, r.left, r.shift = binary.LittleEndian.Uint64(group[:]), 8, r.width
+	r.groups--
 }

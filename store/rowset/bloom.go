@@ -40,12 +40,14 @@ func bloomBlocks(values int) int {
 
 // begin starts the filter of a chunk, if its column has one.
 func (b *bloomWriter) begin(c *schema.Column, rows int) {
-	b.filter, b.distinct = b.filter[:0], 0
+	b.filter = b.filter[:0]
+	b.distinct = 0
 	if !c.Bloom {
 		return
 	}
 	kind, wide := physicalOf(c.Type), physicalOf(c.Type.Widest())
-	b.short, b.widens = 0, kind.width() == 4 && wide != kind
+	b.short = 0
+	b.widens = kind.width() == 4 && wide != kind
 	if c.Type.IsDecimal128() {
 		b.short = int(decimalBytes(c.Type.Precision))
 	}
@@ -187,7 +189,8 @@ func (p *parquetFile) bloomExcludes(c *columnChunk, kind physical, values []sche
 		hashes[i] = bloomHash(kind, v)
 	}
 	slices.Sort(hashes) // by block, so that each piece is read once
-	blocks, read := make(bloom.SplitBlockFilter, min(c.bloomBytes(), bloomPiece)/bloom.BlockSize), 0
+	blocks := make(bloom.SplitBlockFilter, min(c.bloomBytes(), bloomPiece)/bloom.BlockSize)
+	read := 0
 	for _, hash := range hashes {
 		block := int(hash >> 32 * uint64(c.bloomBytes()/bloom.BlockSize) >> 32)
 		if i := 1 + block/len(blocks); i != read {
@@ -210,7 +213,8 @@ func (p *parquetFile) readBloom(c *columnChunk) (bloom.SplitBlockFilter, error) 
 	if size == 0 {
 		return nil, nil
 	}
-	b, err := make([]byte, size), error(nil)
+	b := make([]byte, size)
+	var err error
 	if p.sums == nil {
 		err = p.read(b, c.meta.BloomFilterOffset)
 	} else {

@@ -125,31 +125,39 @@ func fixed16Bounds(data []byte, sign uint64) (lo, hi []byte) {
 // 8 bytes decide. A value without that prefix is a new bound, and shortens it. Equal words fall
 // back to a full comparison.
 func bytesBounds(s *span) (lo, hi []byte) {
-	p, off := unsafe.Pointer(unsafe.SliceData(s.data)), s.off
-	at := func(i int) []byte { return unsafe.Slice((*byte)(unsafe.Add(p, off[i])), off[i+1]-off[i]) }
+	data := unsafe.Pointer(unsafe.SliceData(s.data))
+	off := s.off
+	at := func(i int) []byte { return unsafe.Slice((*byte)(unsafe.Add(data, off[i])), off[i+1]-off[i]) }
+
+	// prefix is the length of what lo and hi have in common. Every value between them shares it.
 	lo = at(0)
 	hi = lo
 	prefix := len(lo)
 	var loWord, hiWord uint64
+
 	for i := 1; i < len(off)-1; i++ {
-		v := at(i)
-		if len(v) >= prefix && string(v[:prefix]) == string(lo[:prefix]) {
-			k := load8(unsafe.Add(p, int(off[i])+prefix), min(len(v)-prefix, 8))
-			if k > loWord && k < hiWord {
+		value := at(i)
+
+		// Most values lie between the bounds, and their word alone shows that.
+		if len(value) >= prefix && string(value[:prefix]) == string(lo[:prefix]) {
+			word := load8(unsafe.Add(data, int(off[i])+prefix), min(len(value)-prefix, 8))
+			if word > loWord && word < hiWord {
 				continue
 			}
-			if k < loWord || k == loWord && bytes.Compare(v, lo) < 0 {
-				lo, loWord = v, k
+			if word < loWord || (word == loWord && bytes.Compare(value, lo) < 0) {
+				lo, loWord = value, word
 			}
-			if k > hiWord || k == hiWord && bytes.Compare(v, hi) > 0 {
-				hi, hiWord = v, k
+			if word > hiWord || (word == hiWord && bytes.Compare(value, hi) > 0) {
+				hi, hiWord = value, word
 			}
 			continue
 		}
-		if bytes.Compare(v, lo) < 0 {
-			lo = v
-		} else if bytes.Compare(v, hi) > 0 {
-			hi = v
+
+		// The prefix becomes shorter, so the words of both bounds must be loaded again.
+		if bytes.Compare(value, lo) < 0 {
+			lo = value
+		} else if bytes.Compare(value, hi) > 0 {
+			hi = value
 		}
 		for prefix = 0; prefix < min(len(lo), len(hi)) && lo[prefix] == hi[prefix]; prefix++ {
 		}

@@ -131,7 +131,8 @@ func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 		return
 	}
 	f.misses.Add(1)
-	c, size := &p.col, int64(unsafe.Sizeof(*p))
+	c := &p.col
+	size := int64(unsafe.Sizeof(*p))
 	values := len(c.Values) + len(c.Valid) + 4*len(c.Offsets) + 4*len(p.ids) + len(p.rep) + len(p.def) + len(p.present)
 	if isDictionary := p.rows == 0; !isDictionary && !f.shared.Admits(size+int64(values), cache.Page) {
 		return
@@ -143,8 +144,13 @@ func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 	}
 	p = new(*p)
 	c = &p.col
-	c.Values, c.Valid, c.Offsets = own(&size, c.Values), own(&size, c.Valid), own(&size, c.Offsets)
-	p.ids, p.rep, p.def, p.present = own(&size, p.ids), own(&size, p.rep), own(&size, p.def), own(&size, p.present)
+	c.Values = own(&size, c.Values)
+	c.Valid = own(&size, c.Valid)
+	c.Offsets = own(&size, c.Offsets)
+	p.ids = own(&size, p.ids)
+	p.rep = own(&size, p.rep)
+	p.def = own(&size, p.def)
+	p.present = own(&size, p.present)
 	(*slots)[i].PutUnder(f.slots.Parent(slots), p, size, cache.Page)
 }
 

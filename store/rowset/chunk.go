@@ -65,9 +65,11 @@ func planColumns(l *layout, s *schema.Schema) []columnPlan {
 	part := 0
 	for _, k := range s.Key {
 		k = l.columns[k].first
-		plans[k].shared, plans[k].keyPart = plans[k].kind == physFixed16 && s.KeyWidth() > 0, part
+		plans[k].shared = plans[k].kind == physFixed16 && s.KeyWidth() > 0
+		plans[k].keyPart = part
 		part += (plans[k].kind.width() + 7) / 8
-		plans[k].inKey, plans[k].pageBytes = true, keyPageBytes
+		plans[k].inKey = true
+		plans[k].pageBytes = keyPageBytes
 		if plans[k].encoding == format.DeltaBinaryPacked {
 			plans[k].dict = false
 		}
@@ -121,7 +123,8 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 			w.bloom.add(p.kind, &span{rows: w.dict.n, data: w.dict.data, off: w.dict.off})
 		}
 	}
-	c.hold, c.untried = false, 0
+	c.hold = false
+	c.untried = 0
 	if at == 0 {
 		c.meta.DataPageOffset = w.out.size()
 	}
@@ -153,8 +156,10 @@ func (w *parquetWriter) plainPages(c *writtenChunk, at, n int) {
 // plainPage encodes a span without a dictionary. parquet-go's Encode functions overwrite their
 // destination. For text, only the lengths are encoded, and the bytes are appended unchanged.
 func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
-	n := s.values()
-	body, text := s.data, []byte(nil)
+	values := s.values()
+	body := s.data
+	text := []byte(nil)
+
 	switch e := c.plan.encoding; {
 	case e == format.DeltaBinaryPacked && c.plan.kind == physInt64:
 		w.body, _ = w.deltaInts.EncodeInt64(w.body, view[int64](s.data))
@@ -163,7 +168,7 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 		w.body, _ = w.deltaInts.EncodeInt32(w.body, view[int32](s.data))
 		body = w.body
 	case e == format.DeltaLengthByteArray:
-		if n == 0 {
+		if values == 0 {
 			s.off = []uint32{0}
 		}
 		w.body, _ = w.deltaBytes.EncodeByteArray(w.body, nil, s.off)
@@ -173,16 +178,22 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 			c.literal, c.probed = hexText(s.data), true
 		}
 	}
+
 	lo, hi, ok := bounds(c.plan.kind, s)
 	if len(text) > 0 {
 		w.body = append(body, text...)
 		body = w.body
 	}
+
+	// The ratio of this page determines how many values the next small page gets.
 	size, compressed := w.putPage(c, c.plan.encoding, s, body)
 	c.ratio = max(len(s.data), s.rows*c.plan.kind.width()) / size
+
+	// A key block can refer only to uuids that are in the file as they are.
 	if !compressed && w.sharesKeys(c) {
 		w.noteShared(c, body)
 	}
+
 	c.index(s.levels(), s.nulls, lo, hi, ok)
 }
 
@@ -202,39 +213,49 @@ func hexText(data []byte) bool {
 // row, or 0 if the chunk should have no dictionary.
 func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	w.dict.reset()
-	w.held, c.hold = w.held[:0], true
+	w.held = w.held[:0]
+	c.hold = true
 	return w.continueDictPages(c, &dictTally{}, n)
 }
 
 // continueDictPages is dictPages for a dictionary that may have values already.
-func (w *parquetWriter) continueDictPages(c *writtenChunk, t *dictTally, n int) int {
+func (w *parquetWriter) continueDictPages(c *writtenChunk, tally *dictTally, n int) int {
+	// The pages are only held so far, so restoring the chunk is enough to abandon them.
 	empty := *c
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
-		s := w.takeIDs(c, t, at, n, page)
-		// Small pages are judged by as many rows as the first large one.
-		if end := at + s.rows; !t.judged && (w.format != SmallPages || end >= min(dictRows, n) || t.full) {
-			if end == 0 || !c.plan.dictAlways && !t.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n) {
+		rows := w.takeIDs(c, tally, at, n, page)
+
+		// The dictionary is judged once, by its first page. Small pages are judged by as many rows
+		// as the first large one.
+		if end := at + rows.rows; !tally.judged && (w.format != SmallPages || end >= min(dictRows, n) || tally.full) {
+			if end == 0 || (!c.plan.dictAlways && !tally.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n)) {
 				*c = empty
 				return 0
 			}
-			t.judged = true
+			tally.judged = true
 		}
-		if s.rows > 0 {
+
+		// A page is empty if its first rows did not fit into the dictionary.
+		if rows.rows > 0 {
 			w.body = appendIDRuns(w.body[:0], w.ids)
 			if w.portable {
-				w.putPortablePage(c, plainDictionary, s, w.body)
+				w.putPortablePage(c, plainDictionary, rows, w.body)
 			} else {
-				w.putPage(c, format.RLEDictionary, s, w.body)
+				w.putPage(c, format.RLEDictionary, rows, w.body)
 			}
+
+			// The page's distinct values have the same bounds as its rows, and are fewer.
 			seen := w.dict.pageSpan(page)
 			lo, hi, ok := bounds(c.plan.kind, &seen)
-			c.index(s.levels(), s.nulls, lo, hi, ok)
+			c.index(rows.levels(), rows.nulls, lo, hi, ok)
 		}
-		at += s.rows
-		if at == n || t.full {
+
+		at += rows.rows
+		if at == n || tally.full {
 			if c.plan.kind == physBytes {
-				c.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(t.plain - 4*t.values)
+				// The statistic excludes the four bytes of each length, which the tally includes.
+				c.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(tally.plain - 4*tally.values)
 			}
 			return at
 		}
@@ -259,40 +280,56 @@ func (t *dictTally) isWorthwhile(size, n int) bool {
 
 // takeIDs fills w.ids with one page of rows, starting at row at, and returns their span without the
 // values.
-func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page uint32) *span {
-	p, nested, plainBefore := &w.idSpan, c.plan.leaf.parent != nil, t.plain
-	w.ids, *p = w.ids[:0], span{valid: p.valid[:0], rep: p.rep[:0], def: p.def[:0]}
-	rows, levels := dictRows, pageLevels
+func (w *parquetWriter) takeIDs(c *writtenChunk, tally *dictTally, at, n int, page uint32) *span {
+	taken := &w.idSpan
+	nested := c.plan.leaf.parent != nil
+	plainBefore := tally.plain
+	w.ids = w.ids[:0]
+	*taken = span{valid: taken.valid[:0], rep: taken.rep[:0], def: taken.def[:0]}
+
+	rowsMax, levelsMax := dictRows, pageLevels
 	if w.format == SmallPages {
-		rows, levels = smallDictRows, smallDictRows
+		rowsMax, levelsMax = smallDictRows, smallDictRows
 	}
-	for p.rows < rows && at+p.rows < n && !t.full {
-		if nested && (p.levels() >= levels || t.plain-plainBefore >= dictStepMax) { // only pages bound a batch of lists
+
+	// Rows are added in steps, so that the dictionary stops growing soon after it is full.
+	for taken.rows < rowsMax && at+taken.rows < n && !tally.full {
+		if nested && (taken.levels() >= levelsMax || tally.plain-plainBefore >= dictStepMax) { // only pages bound a batch of lists
 			break
 		}
-		s := w.take(at+p.rows, min(dictStep, rows-p.rows, n-at-p.rows), dictStepMax)
-		t.full = s.values() > dictRows || c.plan.kind == physBytes && s.longest() > dictValueMax
-		if t.full {
+
+		// A step that is too large is rejected before it changes the dictionary. Its rows are then
+		// written without one.
+		step := w.take(at+taken.rows, min(dictStep, rowsMax-taken.rows, n-at-taken.rows), dictStepMax)
+		tally.full = step.values() > dictRows || (c.plan.kind == physBytes && step.longest() > dictValueMax)
+		if tally.full {
 			break
 		}
+
 		if c.plan.kind == physBytes {
-			t.plain += 4 * s.values()
+			tally.plain += 4 * step.values()
 		}
-		w.ids = w.dict.appendIDs(w.ids, c.plan.kind, &s, page)
+		w.ids = w.dict.appendIDs(w.ids, c.plan.kind, &step, page)
 		if nested {
-			p.rep, p.def, p.repeats = append(p.rep, s.rep...), append(p.def, s.def...), p.repeats+s.repeats
+			taken.rep, taken.def = append(taken.rep, step.rep...), append(taken.def, step.def...)
+			taken.repeats += step.repeats
 		} else {
-			p.valid = appendBits(p.valid, p.rows, &s)
+			taken.valid = appendBits(taken.valid, taken.rows, &step)
 		}
-		early := t.values < dictSample
-		t.plain += len(s.data)
-		p.rows, p.nulls, t.values = p.rows+s.rows, p.nulls+s.nulls, t.values+s.values()
-		t.full = w.dict.size(c.plan.kind) > w.dictLimit(c.plan)
-		if early && !t.judged && t.values >= dictSample && w.dict.n > t.values*15/16 {
-			t.futile, t.full = true, true
+
+		early := tally.values < dictSample
+		tally.plain += len(step.data)
+		taken.rows += step.rows
+		taken.nulls += step.nulls
+		tally.values += step.values()
+
+		// If nearly all values of the sample are distinct, hashing the rest of the page is wasted.
+		tally.full = w.dict.size(c.plan.kind) > w.dictLimit(c.plan)
+		if early && !tally.judged && tally.values >= dictSample && w.dict.n > tally.values*15/16 {
+			tally.futile, tally.full = true, true
 		}
 	}
-	return p
+	return taken
 }
 
 // putDictionaryPage writes w.dict. Such a page is always compressed, because it has no flag to say
@@ -382,9 +419,11 @@ func (w *parquetWriter) storePage(c *writtenChunk, enc format.Encoding, s *span,
 // an empty slice, because nil is omitted.
 func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 	x := &c.cix
-	x.NullPages, x.NullCounts = append(x.NullPages, levels == nulls), append(x.NullCounts, int64(nulls))
+	x.NullPages = append(x.NullPages, levels == nulls)
+	x.NullCounts = append(x.NullCounts, int64(nulls))
 	if !ok {
-		x.MinValues, x.MaxValues = append(x.MinValues, []byte{}), append(x.MaxValues, []byte{})
+		x.MinValues = append(x.MinValues, []byte{})
+		x.MaxValues = append(x.MaxValues, []byte{})
 		c.noIndex = c.noIndex || levels != nulls
 		return
 	}
@@ -403,8 +442,10 @@ func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 		c.ascending = c.ascending && !plainLess(k, lo, c.last[0]) && !plainLess(k, hi, c.last[1])
 		c.descending = c.descending && !plainLess(k, c.last[0], lo) && !plainLess(k, c.last[1], hi)
 	}
-	c.hasLast, c.last = true, [2][]byte{lo, hi}
-	x.MinValues, x.MaxValues = append(x.MinValues, lo), append(x.MaxValues, hi)
+	c.hasLast = true
+	c.last = [2][]byte{lo, hi}
+	x.MinValues = append(x.MinValues, lo)
+	x.MaxValues = append(x.MaxValues, hi)
 }
 
 // finishBounds completes the column index and the statistics.
@@ -465,7 +506,8 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 	if nulls == 0 || nulls == rows {
 		return append(binary.AppendUvarint(dst, uint64(rows)<<1), oneIf(nulls == 0))
 	}
-	v, packed := valid[:(rows+7)/8], 0
+	v := valid[:(rows+7)/8]
+	packed := 0
 	pack := func(to int) {
 		if to > packed {
 			dst = append(binary.AppendUvarint(dst, uint64(to-packed)<<1|1), v[packed:to]...)
@@ -485,7 +527,8 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 		}
 		pack(i)
 		dst = append(binary.AppendUvarint(dst, uint64(end-i)*8<<1), full[i]&1)
-		packed, i = end, end
+		packed = end
+		i = end
 	}
 	pack(len(v)) // a source's bitmaps are zero after the last row
 	return dst

@@ -31,8 +31,8 @@ func (p *parquetFile) bindIndex(c *columnChunk, m *format.ColumnChunk, column *n
 	if err != nil {
 		return err
 	}
-	if p.wide || p.format == SmallPages && len(c.pages) >= deferFromPages {
-		c.deferred = &deferredIndex{section: section{m.ColumnIndexOffset, int64(len(b)), crc32.Checksum(b, castagnoli)}}
+	if p.wide || (p.format == SmallPages && len(c.pages) >= deferFromPages) {
+		c.deferred = &deferredIndex{section: section{off: m.ColumnIndexOffset, size: int64(len(b)), crc: crc32.Checksum(b, castagnoli)}}
 		return nil
 	}
 	c.index, err = c.parseIndex(b, column)
@@ -74,7 +74,8 @@ func (c *columnChunk) parseIndex(b []byte, column *node) (*format.ColumnIndex, e
 	if err := unmarshal(b, x); err != nil {
 		return nil, err
 	}
-	n, width := len(c.pages), max(physicalOf(column.Type).width(), 1)
+	n := len(c.pages)
+	width := max(physicalOf(column.Type).width(), 1)
 	if len(x.MinValues) != n || len(x.MaxValues) != n || len(x.NullPages) != n || len(x.NullCounts) != n {
 		return nil, corrupt("got %d, %d, %d and %d entries, want %d of each kind",
 			len(x.MinValues), len(x.MaxValues), len(x.NullPages), len(x.NullCounts), n)

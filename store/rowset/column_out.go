@@ -46,37 +46,44 @@ func (o *columnOut) view() batch.Column {
 // take appends the given rows of a page, which are ascending and relative to the page. total is the
 // most rows that the column will have.
 func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) {
+	// The result has a bitmap from the first page with nulls on.
 	if p.col.Nulls > 0 || o.valid != nil {
 		o.takeValid(p, rows, total)
 	}
-	from, ids := &p.col, []int32(nil)
+
+	// The values of a page of ids are in the dictionary.
+	source := &p.col
+	ids := []int32(nil)
 	if p.ids != nil {
-		from, ids = dict, p.ids
+		source, ids = dict, p.ids
 	}
-	run := ids == nil && int(rows[len(rows)-1]-rows[0]) == len(rows)-1
-	w := o.column.Type.Width()
+
+	// Rows without gaps can be copied at once.
+	consecutive := ids == nil && int(rows[len(rows)-1]-rows[0]) == len(rows)-1
+	width := o.column.Type.Width()
+
 	switch o.column.Type.Layout() {
 	case schema.Bits:
-		for i, r := range rows {
-			o.values[(o.rows+i)>>3] |= bit(from.Values, int(r)) << ((o.rows + i) & 7)
+		for i, row := range rows {
+			o.values[(o.rows+i)>>3] |= bit(source.Values, int(row)) << ((o.rows + i) & 7)
 		}
 	case schema.Bytes:
-		if o.rows == 0 && from.Rows > 0 { // reserve the first page's mean size plus a quarter, so values rarely move
-			o.values = make([]byte, 0, min(total*(len(from.Values)/from.Rows+1), 2*batchColumnBytes)*5/4+slack)
+		if o.rows == 0 && source.Rows > 0 { // reserve the first page's mean size plus a quarter, so values rarely move
+			o.values = make([]byte, 0, min(total*(len(source.Values)/source.Rows+1), 2*batchColumnBytes)*5/4+slack)
 		}
-		o.takeBytes(from, p, ids, rows)
+		o.takeBytes(source, p, ids, rows)
 	case schema.Fixed8:
-		o.values = takeFixed[uint64](o.values, from.Values, ids, rows, run, w)
+		o.values = takeFixed[uint64](o.values, source.Values, ids, rows, consecutive, width)
 	case schema.Fixed4:
-		o.values = takeFixed[uint32](o.values, from.Values, ids, rows, run, w)
+		o.values = takeFixed[uint32](o.values, source.Values, ids, rows, consecutive, width)
 	case schema.Fixed16:
-		o.values = takeFixed[[2]uint64](o.values, from.Values, ids, rows, run, w)
+		o.values = takeFixed[[2]uint64](o.values, source.Values, ids, rows, consecutive, width)
 	default: // 1 or 2 bytes
-		for _, r := range rows {
+		for _, row := range rows {
 			if ids != nil {
-				r = uint32(ids[r])
+				row = uint32(ids[row])
 			}
-			o.values = append(o.values, from.Values[int(r)*w:int(r)*w+w]...)
+			o.values = append(o.values, source.Values[int(row)*width:int(row)*width+width]...)
 		}
 	}
 	o.rows += len(rows)
@@ -101,7 +108,8 @@ func (o *columnOut) appendNull(total int) {
 	} else if o.column.Type.Layout() != schema.Bits {
 		o.values = append(o.values, make([]byte, o.column.Type.Width())...)
 	}
-	o.rows, o.nulls = o.rows+1, o.nulls+1
+	o.rows++
+	o.nulls++
 }
 
 // allowNulls creates the validity bitmap, unless it exists.

@@ -61,7 +61,8 @@ func (c *cursor) keep(pages int) {
 			s.decoder = &pageDecoder{pageTools: c.tools}
 		}
 		s.decoder.retarget(c.leaf())
-		s.index, s.decoder.borrows = -1, pages == 1 // the read of another page then ends this one
+		s.index = -1
+		s.decoder.borrows = pages == 1 // the read of another page then ends this one
 	}
 }
 
@@ -76,7 +77,8 @@ func (c *cursor) batchPages() int {
 
 // retarget switches the cursor to another column, reusing its buffers.
 func (c *cursor) retarget(position int) {
-	c.position, c.group = position, -1
+	c.position = position
+	c.group = -1
 	for i := range c.slots {
 		c.slots[i].decoder.retarget(c.leaf())
 	}
@@ -97,7 +99,9 @@ func (c *cursor) enter(g int) {
 	if c.group == g {
 		return
 	}
-	c.group, c.dict, c.buf = g, nil, c.buf[:0]
+	c.group = g
+	c.dict = nil
+	c.buf = c.buf[:0]
 	c.chunk = c.file.groups[g].pagesOf(c.position, &c.located)
 	for i := range c.slots {
 		c.slots[i].index = -1
@@ -172,27 +176,34 @@ func (c *cursor) sparsePage(i, until int) (*page, error) {
 	return &s.page, nil
 }
 
-func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
+// decode reads page i, and decodes it into p. It also loads the dictionary that the page needs.
+func (c *cursor) decode(i, until int, decoder *pageDecoder, p *page) error {
+	// Bytes that cannot be read or decoded are taken from another copy of the file, unless the
+	// caller must not wait.
 	use := func(b []byte) error {
-		return d.data(b, c.file.pageSum(c.chunk, i+c.chunk.dictionaryPages()), c.chunk.codec, p)
+		return decoder.data(b, c.file.pageSum(c.chunk, i+c.chunk.dictionaryPages()), c.chunk.codec, p)
 	}
 	b, err := c.bytes(i, until)
 	if err == nil {
 		err = use(b)
 	}
-	l := &c.chunk.pages[i]
+	location := &c.chunk.pages[i]
 	if err != nil && c.tools.onlyCached {
 		return err
 	} else if err != nil {
-		if err = c.file.readOtherCopy(l.Offset, int(l.CompressedPageSize), err, use); err != nil {
+		if err = c.file.readOtherCopy(location.Offset, int(location.CompressedPageSize), err, use); err != nil {
 			return err
 		}
 	}
+
+	// Readers find a row's page by the offset index, so the page must have exactly those rows.
 	first, next := c.chunk.rowsOf(i, c.file.groups[c.group].rows)
 	p.first = first
 	if p.rows != next-first {
 		return corrupt("got %d rows, want %d", p.rows, next-first)
 	}
+
+	// Readers use the ids without a check, so all are checked here, once.
 	if p.ids == nil {
 		return nil
 	}
@@ -214,7 +225,9 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 // addition sets the top bit of an id that reaches the limit, and a negative one has it already.
 func allBelow(ids []int32, limit uint32) bool {
 	const both, top = 1<<32 | 1, 1 << 31
-	b, bias, sums := batch.BytesOf(ids), uint64(top-limit)*both, uint64(0)
+	b := batch.BytesOf(ids)
+	bias := uint64(top-limit) * both
+	sums := uint64(0)
 	for ; len(b) >= 16; b = b[16:] {
 		first, second := binary.NativeEndian.Uint64(b), binary.NativeEndian.Uint64(b[8:])
 		sums |= first | (first + bias) | second | (second + bias)
@@ -229,7 +242,8 @@ func (c *cursor) bytes(i, until int) ([]byte, error) {
 	if c.hasBytesOf(i) {
 		return c.buf[from-c.bufOff : to-c.bufOff : to-c.bufOff], nil
 	}
-	c.buf, c.bufOff = grow(c.buf, int(c.readEnd(i, until)-from)), from
+	c.buf = grow(c.buf, int(c.readEnd(i, until)-from))
+	c.bufOff = from
 	if err := c.read(c.buf, from); err != nil {
 		c.buf = c.buf[:0]
 		return nil, err
@@ -269,17 +283,23 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 	if c.dict != nil {
 		return c.dict, nil
 	}
+
 	off, size := c.chunk.dictionaryAt()
 	if c.chunk.dictionaryPages() == 0 {
 		return nil, corrupt("got none, want one for the ids in the page")
 	}
+
 	if p := c.tools.dictionaries.get(c.chunk.sum); p != nil {
 		c.dict = &p.col
 		return c.dict, nil
 	}
+
+	// The size comes from the footer, so it is checked before that much is allocated.
 	if size < 1 || size > pageSizeMax || off < int64(len(parquetMagic)) {
 		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
+
+	// As for a data page, another copy of the file replaces bytes that are damaged.
 	use := func(b []byte) (err error) {
 		c.dict, err = c.slots[0].decoder.dictionary(b, c.file.pageSum(c.chunk, 0), c.chunk.codec)
 		return err
@@ -297,6 +317,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 			return nil, fmt.Errorf("at %d: %w", off, err)
 		}
 	}
+
 	c.tools.dictionaries.offer(c.file, c.chunk.sum, &page{col: *c.dict})
 	return c.dict, nil
 }

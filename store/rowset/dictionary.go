@@ -41,7 +41,11 @@ func (d *dictionary) reset() {
 		d.slots = make([]dictSlot, dictSlotsMin)
 	}
 	clear(d.slots)
-	d.mask, d.n, d.data, d.off, d.seen = uint64(len(d.slots)-1), 0, d.data[:0], append(d.off[:0], 0), d.seen[:0]
+	d.mask = uint64(len(d.slots) - 1)
+	d.n = 0
+	d.data = d.data[:0]
+	d.off = append(d.off[:0], 0)
+	d.seen = d.seen[:0]
 }
 
 func dictHash(head, tail uint64, length int) uint64 {
@@ -70,9 +74,10 @@ func (d *dictionary) id(head, tail uint64, v []byte, page uint32) int32 {
 		}
 		if s.id == 0 {
 			d.n++
-			*s = dictSlot{head, tail, uint32(d.n), uint32(len(v))}
+			*s = dictSlot{head: head, tail: tail, id: uint32(d.n), length: uint32(len(v))}
 			d.data = append(d.data, v...)
-			d.off, d.seen = append(d.off, uint32(len(d.data))), append(d.seen, page)
+			d.off = append(d.off, uint32(len(d.data)))
+			d.seen = append(d.seen, page)
 			if d.n*2 > len(d.slots) {
 				d.double()
 			}
@@ -101,36 +106,42 @@ func (d *dictionary) double() {
 func (d *dictionary) appendIDs(dst []int32, kind physical, s *span, page uint32) []int32 {
 	switch kind {
 	case physInt32, physFloat:
-		id, last := int32(-1), uint32(0)
-		v := view[uint32](s.data)
-		for i, x := range v {
-			if x != last || id < 0 {
-				id, last = d.id(uint64(x), 0, batch.BytesOf(v[i:i+1]), page), x
+		// A value that repeats the previous one needs no lookup.
+		id := int32(-1)
+		last := uint32(0)
+		values := view[uint32](s.data)
+		for i, value := range values {
+			if value != last || id < 0 {
+				id = d.id(uint64(value), 0, batch.BytesOf(values[i:i+1]), page)
+				last = value
 			}
 			dst = append(dst, id)
 		}
 	case physInt64, physDouble:
-		v := view[uint64](s.data)
-		for i, x := range v {
-			dst = append(dst, d.id(x, 0, batch.BytesOf(v[i:i+1]), page))
+		values := view[uint64](s.data)
+		for i, value := range values {
+			dst = append(dst, d.id(value, 0, batch.BytesOf(values[i:i+1]), page))
 		}
 	case physFixed16, physDecimal128:
-		v := view[[2]uint64](s.data)
-		for i, x := range v {
-			dst = append(dst, d.id(x[0], x[1], batch.BytesOf(v[i:i+1]), page))
+		values := view[[2]uint64](s.data)
+		for i, value := range values {
+			dst = append(dst, d.id(value[0], value[1], batch.BytesOf(values[i:i+1]), page))
 		}
 	case physBytes:
-		p := unsafe.Pointer(unsafe.SliceData(s.data))
-		for i, o := range s.off[:len(s.off)-1] {
-			l := int(s.off[i+1] - o)
-			q := unsafe.Add(p, o)
-			value, tail := unsafe.Slice((*byte)(q), l), uint64(0)
-			if l > 16 {
+		data := unsafe.Pointer(unsafe.SliceData(s.data))
+		for i, offset := range s.off[:len(s.off)-1] {
+			length := int(s.off[i+1] - offset)
+			start := unsafe.Add(data, offset)
+
+			// A head and a tail identify a value of up to 16 bytes, and may overlap. See dictSlot.
+			value := unsafe.Slice((*byte)(start), length)
+			tail := uint64(0)
+			if length > 16 {
 				tail = xxhash.Sum64(value)
-			} else if l > 8 {
-				tail = *(*uint64)(unsafe.Add(q, l-8))
+			} else if length > 8 {
+				tail = *(*uint64)(unsafe.Add(start, length-8))
 			}
-			dst = append(dst, d.id(load8(q, l), tail, value, page))
+			dst = append(dst, d.id(load8(start, length), tail, value, page))
 		}
 	}
 	return dst
@@ -138,7 +149,8 @@ func (d *dictionary) appendIDs(dst []int32, kind physical, s *span, page uint32)
 
 // pageSpan returns a span of the distinct values in a page.
 func (d *dictionary) pageSpan(page uint32) span {
-	d.pageData, d.pageOff = d.pageData[:0], append(d.pageOff[:0], 0)
+	d.pageData = d.pageData[:0]
+	d.pageOff = append(d.pageOff[:0], 0)
 	for id, p := range d.seen {
 		if p == page {
 			d.pageData = append(d.pageData, d.at(id)...)

@@ -17,33 +17,42 @@ type Floor struct {
 
 // Floors returns a Floor for each block of rows, from the bounds of the pages. They include dead rows.
 func (r *RowSet) Floors(column *schema.Column, blockRows int) ([]Floor, error) {
-	p, unknown := r.parquet, Floor{math.MinInt64, true}
-	blocks, own := (p.rows+blockRows-1)/blockRows, p.column(column.ID)
+	file := r.parquet
+	blocks := (file.rows + blockRows - 1) / blockRows
+	unknown := Floor{Least: math.MinInt64, Nulls: true}
+
+	// The bounds are of use only if the file has the column as integers of the same type.
+	own := file.column(column.ID)
 	if own == nil || own.Type != column.Type || !own.Type.Integral() {
 		return slices.Repeat([]Floor{unknown}, blocks), nil
 	}
+
 	floors := slices.Repeat([]Floor{{Least: math.MaxInt64}}, blocks)
-	for i := range p.groups {
-		g := &p.groups[i]
-		c, err := p.chunk(g, own.first, streaming)
+	for i := range file.groups {
+		group := &file.groups[i]
+		chunk, err := file.chunk(group, own.first, streaming)
 		if err != nil {
 			return nil, err
 		}
-		index, err := p.columnIndex(c, own)
+		index, err := file.columnIndex(chunk, own)
 		if err != nil {
 			return nil, err
 		}
-		for page := range c.pages {
-			of := unknown
+
+		// Pages and blocks have different boundaries, so a page lowers the floor of each block that
+		// it overlaps.
+		for page := range chunk.pages {
+			ofPage := unknown
 			if index != nil {
-				of = Floor{math.MaxInt64, index.NullCounts[page] > 0}
+				ofPage = Floor{Least: math.MaxInt64, Nulls: index.NullCounts[page] > 0}
 				if !index.NullPages[page] {
-					of.Least = plainOrdinal(own.Type, index.MinValues[page])
+					ofPage.Least = plainOrdinal(own.Type, index.MinValues[page])
 				}
 			}
-			first, next := c.rowsOf(page, g.rows)
-			for b := (g.first + first) / blockRows; b*blockRows < g.first+next; b++ {
-				floors[b] = Floor{min(floors[b].Least, of.Least), floors[b].Nulls || of.Nulls}
+
+			first, next := chunk.rowsOf(page, group.rows)
+			for block := (group.first + first) / blockRows; block*blockRows < group.first+next; block++ {
+				floors[block] = Floor{Least: min(floors[block].Least, ofPage.Least), Nulls: floors[block].Nulls || ofPage.Nulls}
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func (w *parquetWriter) compressPage(c *writtenChunk, body []byte) (_ []byte, co
 // dictLimit returns the size at which a dictionary is full. Keys are sorted, so their first rows say
 // little about the rest: they may be the versions of one hot key.
 func (w *parquetWriter) dictLimit(p *columnPlan) int {
-	if p.inKey && (w.format == SmallPages || w.format == LargePages && len(w.schema.Key) == 1) {
+	if p.inKey && (w.format == SmallPages || (w.format == LargePages && len(w.schema.Key) == 1)) {
 		return 2 * smallPageBytes
 	}
 	return dictMax

@@ -154,7 +154,8 @@ func Summarize(fsys vfs.FS, base string) (s Summary, rows int, err error) {
 	if err != nil {
 		return Summary{}, 0, err
 	}
-	f, own := r.footer, r.Schema()
+	f := r.footer
+	own := r.Schema()
 	s = Summary{Least: f.lo, Greatest: f.hi, FirstInsert: f.firstInsert, LastInsert: f.lastInsert, SchemaVersion: own.Version,
 		RowBytes: r.RowBytes(own.Columns), Checksum: f.checksum}
 	addRange := func(column int) {

@@ -86,7 +86,10 @@ func (k *keysFile) readTimes(a access) (*timeReader, error) {
 		t = keep(k.cache, k.sharedFile, &k.times, t, int64(unsafe.Sizeof(*t))+int64((4+slotBytes)*len(t.sums)+16*cap(t.marks)))
 	}
 	r := timeReaders.Get().(*timeReader)
-	r.insertTimes, r.keys, r.access, r.mark = t, k, a, t.marks[0]
+	r.insertTimes = t
+	r.keys = k
+	r.access = a
+	r.mark = t.marks[0]
 	return r, nil
 }
 
@@ -96,38 +99,50 @@ func (r *timeReader) free() {
 }
 
 // parse checks the header and the table, and sets the marks.
-func (t *insertTimes) parse(f *keyFooter) error {
-	size := int(f.sections[sectionInsertTimes].size)
+func (t *insertTimes) parse(footer *keyFooter) error {
+	size := int(footer.sections[sectionInsertTimes].size)
 	if size < insertTimesHeader {
 		return corrupt("got %d bytes, want at least %d", size, insertTimesHeader)
 	}
-	r := timeReaders.Get().(*timeReader)
-	defer r.free()
-	r.insertTimes, r.access = t, streaming
-	b, err := r.bytes(&r.table, 0, insertTimesHeader)
+
+	// The reader streams, because t is not in the cache yet, and so cannot have pieces below it.
+	reader := timeReaders.Get().(*timeReader)
+	defer reader.free()
+	reader.insertTimes = t
+	reader.access = streaming
+	header, err := reader.bytes(&reader.table, 0, insertTimesHeader)
 	if err != nil {
 		return err
 	}
-	t.distinct, t.width = int(binary.LittleEndian.Uint32(b)), uint(b[4])
+
+	t.distinct = int(binary.LittleEndian.Uint32(header))
+	t.width = uint(header[4])
 	if n := t.distinct; n < 1 || n > min(t.rows, size) || t.width != widthOf(uint64(n-1)) {
 		return corrupt("got %d distinct times with ids of %d bits, want 1 to %d with ids of %d bits",
 			n, t.width, min(t.rows, size), widthOf(uint64(n-1)))
 	}
-	t.idsAt, t.stride = size-packedBytes(t.rows, t.width), min(1+t.distinct/timeMarksMax, timeStrideMax)
-	r.mark = timeMark{int64(binary.LittleEndian.Uint64(b[8:])), insertTimesHeader}
+
+	// The ids end the section, so their offset follows from their number and width.
+	t.idsAt = size - packedBytes(t.rows, t.width)
+	t.stride = min(1+t.distinct/timeMarksMax, timeStrideMax)
+
+	// One pass over the table collects the marks, and checks that the times ascend.
+	reader.mark = timeMark{time: int64(binary.LittleEndian.Uint64(header[8:])), next: insertTimesHeader}
 	t.marks = make([]timeMark, 0, (t.distinct+t.stride-1)/t.stride)
 	for id := 0; id < t.distinct; id += t.stride {
-		t.marks = append(t.marks, r.mark)
-		if err := r.advance(min(id+t.stride, t.distinct-1)); err != nil {
+		t.marks = append(t.marks, reader.mark)
+		if err := reader.advance(min(id+t.stride, t.distinct-1)); err != nil {
 			return err
 		}
 	}
-	if r.mark.next != t.idsAt {
-		return corrupt("got %d bytes of ids, want %d", size-r.mark.next, size-t.idsAt)
+
+	// The pass must have ended where the ids begin, and at the last time that the footer has.
+	if reader.mark.next != t.idsAt {
+		return corrupt("got %d bytes of ids, want %d", size-reader.mark.next, size-t.idsAt)
 	}
-	if t.marks[0].time != f.firstInsert || r.mark.time != f.lastInsert {
+	if t.marks[0].time != footer.firstInsert || reader.mark.time != footer.lastInsert {
 		return corrupt("got times from %d to %d, want %d to %d according to the footer",
-			t.marks[0].time, r.mark.time, f.firstInsert, f.lastInsert)
+			t.marks[0].time, reader.mark.time, footer.firstInsert, footer.lastInsert)
 	}
 	return nil
 }
@@ -145,13 +160,21 @@ func (r *timeReader) bytes(w *timeWindow, from, to int) ([]byte, error) {
 
 // fill moves w to the pieces [first, next).
 func (r *timeReader) fill(w *timeWindow, first, next int) error {
+	// A streaming reader caches nothing, so it reads ahead to need fewer calls.
 	if r.access == streaming {
 		next = min(max(next, first+streamBytes/timesPiece/2), len(r.sums))
 	}
-	w.at, w.data = first*timesPiece, nil
-	size, i := min(next*timesPiece, r.size)-w.at, first
+
+	// The window stays empty if a read fails.
+	w.at = first * timesPiece
+	w.data = nil
+	size := min(next*timesPiece, r.size) - w.at
+	i := first
 	w.buf = grow(w.buf, size+packedSlack)
 	rest := w.buf[:size]
+
+	// Cached pieces are copied up to the first that is missing. A piece that is the complete window
+	// needs no copy.
 	for ; i < next; i++ {
 		piece := r.slots[i].get()
 		if piece == nil {
@@ -163,6 +186,8 @@ func (r *timeReader) fill(w *timeWindow, first, next int) error {
 		}
 		rest = rest[copy(rest, piece):]
 	}
+
+	// One read is cheaper than several, so it includes any later pieces that are cached.
 	if i < next {
 		if r.access == cachedOnly {
 			return ErrNotCached
@@ -171,11 +196,13 @@ func (r *timeReader) fill(w *timeWindow, first, next int) error {
 			return fmt.Errorf("section %d: %w", sectionInsertTimes, err)
 		}
 	}
+
 	for ; i < next && r.access != streaming; i++ {
 		n := min(timesPiece, len(rest))
 		r.slots[i].offer(r.keys.times.Parent(r.insertTimes), rest[:n], r.access.class())
 		rest = rest[n:]
 	}
+
 	w.data = w.buf[:size]
 	return nil
 }
@@ -191,7 +218,8 @@ func (r *timeReader) advance(id int) error {
 		if n <= 0 || r.mark.time+int64(delta) <= r.mark.time {
 			return corrupt("got a table of %d, want %d", r.id+1, r.distinct)
 		}
-		r.mark, d = timeMark{r.mark.time + int64(delta), r.mark.next + n}, d[n:]
+		r.mark = timeMark{time: r.mark.time + int64(delta), next: r.mark.next + n}
+		d = d[n:]
 	}
 	return err
 }
@@ -220,7 +248,8 @@ func (r *timeReader) countUntil(t int64) (int, error) {
 // change the result, which is valid until the next call.
 func (r *timeReader) idsOf(first, next int) ([]uint64, error) {
 	r.order = grow(r.order, next-first)
-	ids, skip := r.order, first&7
+	ids := r.order
+	skip := first & 7
 	if r.width == 0 {
 		clear(ids)
 		return ids, nil
@@ -229,7 +258,8 @@ func (r *timeReader) idsOf(first, next int) ([]uint64, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, most := packed{b[:len(b)+packedSlack], r.width}, uint64(0)
+	p := packed{b[:len(b)+packedSlack], r.width}
+	most := uint64(0)
 	for i := range ids {
 		ids[i] = p.at(skip + i)
 		most = max(most, ids[i])
@@ -302,7 +332,8 @@ func (f *timeFilter) idsOf(first, next int, a access) ([]uint64, error) {
 			r.free()
 			return nil, err
 		}
-		f.reader, f.low, f.count = r, uint64(low), uint64(max(0, high-low))
+		f.reader = r
+		f.low, f.count = uint64(low), uint64(max(0, high-low))
 	}
 	f.reader.access = a
 	return f.reader.idsOf(first, next)

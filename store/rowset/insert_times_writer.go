@@ -86,25 +86,34 @@ func (s *insertTimeSet) renumber(numbers []uint64) {
 
 // putInsertTimes writes the section that insertTimes describes, and returns the minimum and maximum.
 func (w *keysWriter) putInsertTimes(times timeNumbering) (least, greatest int64, err error) {
-	distinct, first := times.seal(), true
+	distinct := times.seal()
+	first := true
 	width := widthOf(uint64(distinct - 1))
-	d := append(binary.LittleEndian.AppendUint32(w.scratch[:0], uint32(distinct)), byte(width), 0, 0, 0)
+
+	buf := append(binary.LittleEndian.AppendUint32(w.scratch[:0], uint32(distinct)), byte(width), 0, 0, 0)
+
+	// The table is written in pieces, because it may have a time for every row.
 	err = times.each(func(t int64) {
 		if first {
-			d, least, first = binary.LittleEndian.AppendUint64(d, uint64(t)), t, false
+			buf = binary.LittleEndian.AppendUint64(buf, uint64(t))
+			least = t
+			first = false
 		} else {
-			d = binary.AppendUvarint(d, uint64(t-greatest))
+			buf = binary.AppendUvarint(buf, uint64(t-greatest))
 		}
 		greatest = t
-		if len(d) >= timesPiece {
-			w.put(d)
-			d = d[:0]
+		if len(buf) >= timesPiece {
+			w.put(buf)
+			buf = buf[:0]
 		}
 	})
 	if err != nil {
 		return 0, 0, err
 	}
-	w.put(d)
+	w.put(buf)
+
+	// The rows were added before all times were known, so only now can their numbers become
+	// positions in the table.
 	err = w.numbers.each(func(b []byte) {
 		for block := range slices.Chunk(b, 4*keyBlockRows) { // the ids of a block end on a byte boundary
 			w.words = grow(w.words, len(block)/4)
@@ -112,10 +121,10 @@ func (w *keysWriter) putInsertTimes(times timeNumbering) (least, greatest int64,
 				w.words[i] = uint64(binary.LittleEndian.Uint32(block[4*i:]))
 			}
 			times.renumber(w.words)
-			d = appendPacked(d[:0], w.words, width)
-			w.put(d)
+			buf = appendPacked(buf[:0], w.words, width)
+			w.put(buf)
 		}
 	})
-	w.scratch = d
+	w.scratch = buf
 	return least, greatest, err
 }

@@ -84,7 +84,8 @@ func keyPart(b []byte, w int) uint64 {
 func appendKeyParts(dst, keys []byte, widths []int) []byte {
 	var values [keyBlockRows]uint64
 	stride := keyWidthOf(widths)
-	n, off := len(keys)/stride, 0
+	n := len(keys) / stride
+	off := 0
 	for _, w := range widths {
 		for i := range n {
 			values[i] = keyPart(keys[i*stride+off:], w)
@@ -98,7 +99,8 @@ func appendKeyParts(dst, keys []byte, widths []int) []byte {
 // appendPart encodes v relative to the line through its first and last values, or to a constant,
 // whichever needs fewer bits. The arithmetic wraps around, and wraps back when decoded.
 func appendPart(dst []byte, v []uint64) []byte {
-	base, step := v[0], uint64(0)
+	base := v[0]
+	step := uint64(0)
 	most := v[0]
 	for _, x := range v {
 		base, most = min(base, x), max(most, x)
@@ -131,7 +133,8 @@ func appendPrefixed(dst []byte, n int, at func(i int) []byte) []byte {
 	var restarts []byte
 	var last []byte
 	for i := range n {
-		k, shared := at(i), 0
+		k := at(i)
+		shared := 0
 		if i%keyRestart == 0 {
 			restarts = binary.LittleEndian.AppendUint32(restarts, uint32(len(dst)-start))
 		} else {
@@ -191,7 +194,8 @@ func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 			return nil, corrupt("key column %d: got %d bytes, want %d", len(out), len(d), partHeader+n)
 		}
 		p.residuals.data = d[partHeader : partHeader+n+packedSlack]
-		out, d = append(out, p), d[partHeader+n:]
+		out = append(out, p)
+		d = d[partHeader+n:]
 	}
 	if len(d) != 0 {
 		return nil, corrupt("got %d bytes after the last key column, want none", len(d))
@@ -227,7 +231,8 @@ func (b *keyBlock) search(key []byte) (row, equal int, err error) {
 	}
 	lo, hi := 0, b.rows
 	for k := 0; k < len(parts) && lo < hi; k++ { // rows with equal earlier parts are sorted by the next
-		part, want := &parts[k], keyPart(key, b.widths[k])
+		part := &parts[k]
+		want := keyPart(key, b.widths[k])
 		key = key[b.widths[k]:]
 		lo = part.lowerBound(want, lo, hi)
 		switch {
@@ -271,36 +276,43 @@ func (b *keyBlock) searchPrefixed(key []byte) (row, equal int, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+
+	// Only the keys at restarts can be read without those before them, so only they are searched by
+	// bisection.
 	lo, hi := 0, len(restarts)/4 // the first restart at or above key
 	for lo < hi {
-		m := int(uint(lo+hi) >> 1)
-		full, _, err := restartKey(keys, restarts, m)
+		middle := int(uint(lo+hi) >> 1)
+		full, _, err := restartKey(keys, restarts, middle)
 		if err != nil {
 			return 0, 0, err
 		}
 		if bytes.Compare(full, key) < 0 {
-			lo = m + 1
+			lo = middle + 1
 		} else {
-			hi = m
+			hi = middle
 		}
 	}
+
+	// Several rows may have the key, so the first may precede that restart. Decoding therefore
+	// starts at the one before it.
 	from := max(lo-1, 0)
-	d := keys[min(int(binary.LittleEndian.Uint32(restarts[from*4:])), len(keys)):]
-	k := make([]byte, 0, shortKey)
+	rest := keys[min(int(binary.LittleEndian.Uint32(restarts[from*4:])), len(keys)):]
+	decoded := make([]byte, 0, shortKey)
 	first := -1
 	for i := from * keyRestart; i < b.rows; i++ {
-		if k, d, err = nextPrefixed(k, d); err != nil {
+		if decoded, rest, err = nextPrefixed(decoded, rest); err != nil {
 			return 0, 0, err
 		}
-		switch c := bytes.Compare(k, key); {
-		case c == 0 && first < 0:
+		switch order := bytes.Compare(decoded, key); {
+		case order == 0 && first < 0:
 			first = i
-		case c > 0 && first < 0:
+		case order > 0 && first < 0:
 			return i, 0, nil
-		case c > 0:
+		case order > 0:
 			return first, i - first, nil
 		}
 	}
+
 	if first < 0 {
 		return b.rows, 0, nil
 	}
@@ -350,8 +362,10 @@ func (b *keyBlock) decodeParts(keys *keyList) error {
 	if err != nil {
 		return err
 	}
-	width, off := keyWidthOf(b.widths), 0
-	keys.data, keys.ends = grow(keys.data, b.rows*width), grow(keys.ends, b.rows)
+	width := keyWidthOf(b.widths)
+	off := 0
+	keys.data = grow(keys.data, b.rows*width)
+	keys.ends = grow(keys.ends, b.rows)
 	for k, w := range b.widths {
 		parts[k].putAll(keys.data[off:], w, width)
 		off += w

@@ -54,7 +54,9 @@ func (p *probeRate) share(probes, clock, window int64) float64 {
 		elapsed = max(probes, clock-m.clock)
 	}
 	kept := float64(window) / float64(window+probes)
-	m.own, m.all, m.clock = m.own*kept+float64(probes), m.all*kept+float64(elapsed), clock
+	m.own = m.own*kept + float64(probes)
+	m.all = m.all*kept + float64(elapsed)
+	m.clock = clock
 	return m.own / m.all
 }
 
@@ -65,7 +67,9 @@ func (k *keysFile) filterFor(footer *keyFooter, n int, a access) (*keyFilter, er
 		return nil, nil
 	}
 	size := footer.sections[sectionBloom].size
-	clock, probes, due := k.cache.probes.Add(int64(n)), k.probes.recent.Add(int64(n)), reviewProbesMin+size/readCostBytes
+	clock := k.cache.probes.Add(int64(n))
+	probes := k.probes.recent.Add(int64(n))
+	due := reviewProbesMin + size/readCostBytes
 	if f := k.filter.Get(); probes >= due && a == cachedOnly && (f == nil || f.segments[len(f.segments)-1].Get() == nil) {
 		return nil, ErrNotCached // otherwise gets that the operating system's cache serves would never load it
 	}
@@ -78,36 +82,43 @@ func (k *keysFile) filterFor(footer *keyFooter, n int, a access) (*keyFilter, er
 // loadFilter caches as much of the filter as its class allows. It returns nil if not even the
 // checksums fit.
 func (k *keysFile) loadFilter(footer *keyFooter, class cache.Class) (*keyFilter, error) {
-	f := k.filter.Get()
-	if f == nil {
+	// Summing the pieces streams the complete filter, which is wasted if the sums cannot be kept.
+	filter := k.filter.Get()
+	if filter == nil {
 		size := footer.sections[sectionBloom].size
 		segments := (size + filterSegment - 1) / filterSegment
-		memory := int64(unsafe.Sizeof(*f)) + 4*size/filterPiece + slotBytes*segments
+		memory := int64(unsafe.Sizeof(*filter)) + 4*size/filterPiece + slotBytes*segments
 		if !k.cache.Shared().Admits(memory, cache.Index) {
 			return nil, nil
 		}
-		p, err := k.sumPieces(footer, sectionBloom, filterPiece)
+		summed, err := k.sumPieces(footer, sectionBloom, filterPiece)
 		if err != nil {
 			return nil, err
 		}
-		f = keep(k.cache, k.sharedFile, &k.filter, &keyFilter{p, make([]cache.Slot[bloom.SplitBlockFilter], segments)}, memory)
+		fresh := &keyFilter{pieces: summed, segments: make([]cache.Slot[bloom.SplitBlockFilter], segments)}
+		filter = keep(k.cache, k.sharedFile, &k.filter, fresh, memory)
 	}
-	parent := k.filter.Parent(f)
-	for i := range f.segments {
-		slot, size := &f.segments[i], int64(min(filterSegment, f.size-i*filterSegment))
-		if old, ok := slot.Class(); ok && old == class || !ok && !parent.Admits(size, class) {
+
+	// A segment that is cached in another class is put again, without a read, so that its priority
+	// follows the file's share of the probes.
+	parent := k.filter.Parent(filter)
+	for i := range filter.segments {
+		slot := &filter.segments[i]
+		size := int64(min(filterSegment, filter.size-i*filterSegment))
+		if old, ok := slot.Class(); (ok && old == class) || (!ok && !parent.Admits(size, class)) {
 			continue
 		}
+
 		segment := slot.Get()
 		if segment == nil {
 			segment = new(make(bloom.SplitBlockFilter, size/bloom.BlockSize))
-			if err := f.read(segment.Bytes(), i*filterSegment); err != nil {
+			if err := filter.read(segment.Bytes(), i*filterSegment); err != nil {
 				return nil, fmt.Errorf("section %d: %w", sectionBloom, err)
 			}
 		}
 		slot.PutUnder(parent, segment, size, class)
 	}
-	return f, nil
+	return filter, nil
 }
 
 // filterBlock returns the block for a hash in a filter of size bytes.
@@ -150,7 +161,8 @@ type prober struct {
 // filter returns those of the positions whose keys may be present. The result is valid until the
 // next call.
 func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32, noWait bool) ([]uint32, error) {
-	p.passed, p.uncached = p.passed[:0], p.uncached[:0]
+	p.passed = p.passed[:0]
+	p.uncached = p.uncached[:0]
 	var blocks [probeGroup]*bloom.Block
 	for ; len(at) > 0; at = at[min(probeGroup, len(at)):] {
 		group := at[:min(probeGroup, len(at))]
@@ -183,7 +195,8 @@ func (p *prober) filterUncached(f *keyFilter, hashes []uint64, noWait bool) ([]u
 	pieceOf := func(probe uint64) int { return int(probe>>32) * bloom.BlockSize &^ (filterPiece - 1) }
 	slices.Sort(p.uncached)
 	for rest := p.uncached; len(rest) > 0; {
-		from, n := pieceOf(rest[0]), 1
+		from := pieceOf(rest[0])
+		n := 1
 		for n < len(rest) && pieceOf(rest[n])-pieceOf(rest[n-1]) <= readCostBytes && pieceOf(rest[n])-from < streamBytes {
 			n++
 		}

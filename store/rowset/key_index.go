@@ -66,33 +66,43 @@ func (k *keysFile) loadIndex(f *keyFooter, a access) (*keyIndex, error) {
 	if a == streaming {
 		return x, nil
 	}
-	x.shift, x.bundles = f.bundleShift(), make([]bytesSlot, f.bundleCount())
+	x.shift = f.bundleShift()
+	x.bundles = make([]bytesSlot, f.bundleCount())
 	if x.mayShare() {
 		x.resolved = make([]bytesSlot, x.count)
 	}
 	return keep(k.cache, k.sharedFile, &k.index, x, f.indexBytes()), nil
 }
 
+// parse decodes and checks the section that keysWriter.putIndex writes. The index aliases d.
 func (k *keyIndex) parse(d []byte) error {
 	if len(d) < 9 {
 		return corrupt("got %d bytes, want at least 9", len(d))
 	}
+
+	// The header is padded to 8 bytes. One more entry than there are blocks marks the end of the
+	// last.
 	k.count = int(binary.LittleEndian.Uint32(d))
 	parts := int(d[8])
 	head := 9 + parts
 	head += -head & 7
 	entries := (k.count + 1) * indexEntry
-	count, rows := k.blockCount(), binary.LittleEndian.Uint32(d[4:])
+	count := k.blockCount()
+	rows := binary.LittleEndian.Uint32(d[4:])
 	if k.count != count || rows != keyBlockRows || parts > keyPartsMax || len(d) < head+entries {
 		return corrupt("got %d blocks of %d rows with %d key columns in %d bytes, want %d of %d with at most %d in at least %d",
 			k.count, rows, parts, len(d), count, keyBlockRows, keyPartsMax, head+entries)
 	}
+
+	// Keys of a fixed width are split by these widths without further checks.
 	for _, w := range d[9 : 9+parts] {
 		k.widths = append(k.widths, int(w))
 	}
 	if width := keyWidthOf(k.widths); parts > 0 && width != len(k.lo) {
 		return corrupt("got key columns of %v bytes, want 1, 2, 4 or 8 each and %d in total", k.widths, len(k.lo))
 	}
+
+	// Offsets that ascend, and end at the sizes of their data, are all within bounds.
 	k.entries, k.firsts = d[head:head+entries], d[head+entries:]
 	for i := range k.count {
 		if k.place(i) > k.place(i+1) || k.firstAt(i) > k.firstAt(i+1) {
@@ -162,37 +172,46 @@ func (r *blockReader) loadIndex() (err error) {
 }
 
 // at returns block i, which is valid until the next call. The index must be loaded.
-func (r *blockReader) at(i int) (b keyBlock, err error) {
-	x, caches := r.index, r.access != streaming
-	b = keyBlock{rows: x.rowsOf(i), widths: x.widths}
+func (r *blockReader) at(i int) (block keyBlock, err error) {
+	index := r.index
+	caches := r.access != streaming
+	block = keyBlock{rows: index.rowsOf(i), widths: index.widths}
+
+	// The previous block and a cached block without references need no further work.
 	if r.last != nil && r.lastIndex == i {
-		b.data = r.last
-	} else if caches && x.resolved != nil {
-		b.data = x.resolved[i].get()
+		block.data = r.last
+	} else if caches && index.resolved != nil {
+		block.data = index.resolved[i].get()
 	}
-	if b.data != nil {
-		return b, nil
+	if block.data != nil {
+		return block, nil
 	}
+
+	// The read may overwrite the buffer that holds the previous block, even if it fails.
 	r.last = nil
 	stored, fresh, err := r.stored(i)
 	if err != nil {
-		return b, err
+		return block, err
 	}
-	b.data = stored
-	resolved, err := r.resolve(b)
+	block.data = stored
+
+	// A block with references is cached in its resolved form, which also saves the read of the
+	// Parquet file. Other blocks are cached with their bundle, once after it was read.
+	resolved, err := r.resolve(block)
 	switch {
 	case err != nil:
-		return b, err
+		return block, err
 	case resolved != nil:
-		b.data = resolved
+		block.data = resolved
 		if caches {
-			x.resolved[i].offer(r.file.index.Parent(x), resolved, r.access.class())
+			index.resolved[i].offer(r.file.index.Parent(index), resolved, r.access.class())
 		}
 	case caches && fresh:
-		x.bundles[i>>x.shift].offer(r.file.index.Parent(x), r.buf, r.access.class())
+		index.bundles[i>>index.shift].offer(r.file.index.Parent(index), r.buf, r.access.class())
 	}
-	r.last, r.lastIndex = b.data, i
-	return b, nil
+
+	r.last, r.lastIndex = block.data, i
+	return block, nil
 }
 
 // stored returns block i as it is in the file, and whether it has just filled the buffer.
@@ -225,12 +244,17 @@ func (r *blockReader) stored(i int) (block []byte, fresh bool, _ error) {
 // read fills the buffer with the blocks [first, next).
 func (r *blockReader) read(first, next int) error {
 	x := r.index
-	start, n := x.sections[sectionBlocks].off, int(x.place(next)-x.place(first))
-	r.buf, r.next = grow(r.buf, n+packedSlack)[:n], 0
+	start := x.sections[sectionBlocks].off
+	n := int(x.place(next) - x.place(first))
+	r.buf = grow(r.buf, n+packedSlack)[:n]
+	r.next = 0
 	err := r.file.readUnless(r.noWait, r.buf, start+int64(x.place(first)), func(b []byte) error {
 		for i := first; i < next; i++ {
-			s := section{start + int64(x.place(i)), int64(x.place(i+1) - x.place(i)),
-				binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:])}
+			s := section{
+				off:  start + int64(x.place(i)),
+				size: int64(x.place(i+1) - x.place(i)),
+				crc:  binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:]),
+			}
 			if err := s.check(b[:s.size]); err != nil {
 				return err
 			}

@@ -83,73 +83,92 @@ func errNotKeys(size int64) error {
 
 // readKeyFooter reads and verifies the footer of a file of this size.
 func readKeyFooter(read readFunc, size int64) (*keyFooter, error) {
-	most := size - keysEnd - int64(len(keysMagic))
-	if most < keysFooter {
+	lengthMax := size - keysEnd - int64(len(keysMagic))
+	if lengthMax < keysFooter {
 		return nil, errNotKeys(size)
 	}
-	d := make([]byte, min(size, footerGuess))
-	if err := read(d, size-int64(len(d))); err != nil {
+
+	// The footer's length is at the end of the file. One read usually gets both.
+	tail := make([]byte, min(size, footerGuess))
+	if err := read(tail, size-int64(len(tail))); err != nil {
 		return nil, err
 	}
-	end := d[len(d)-keysEnd:]
+	end := tail[len(tail)-keysEnd:]
 	if string(end[8:]) != keysMagic {
 		return nil, errNotKeys(size)
 	}
 	length := int64(binary.LittleEndian.Uint32(end))
-	if length < keysFooter || length > most {
-		return nil, corrupt("length of the footer at %d: got %d, want %d to %d", size-keysEnd, length, keysFooter, most)
+	if length < keysFooter || length > lengthMax {
+		return nil, corrupt("length of the footer at %d: got %d, want %d to %d", size-keysEnd, length, keysFooter, lengthMax)
 	}
+
 	start := size - keysEnd - length
-	if size-start > int64(len(d)) {
-		// A damaged length must not allocate as much as the file's size.
-		if err := read(d[:footerHead], start); err != nil {
+	if size-start > int64(len(tail)) {
+		// A damaged length must not allocate as much as the file's size. So a large one is first
+		// compared with the lengths of the two keys, which are in the footer's head.
+		if err := read(tail[:footerHead], start); err != nil {
 			return nil, err
 		}
-		want := keysFooter + int64(binary.LittleEndian.Uint32(d[32:])) + int64(binary.LittleEndian.Uint32(d[36:]))
+		want := keysFooter + int64(binary.LittleEndian.Uint32(tail[32:])) + int64(binary.LittleEndian.Uint32(tail[36:]))
 		if length > streamBytes && length != want {
 			return nil, corrupt("length of the footer at %d: got %d, want %d", size-keysEnd, length, want)
 		}
-		d = make([]byte, size-start)
-		if err := read(d, start); err != nil {
+
+		tail = make([]byte, size-start)
+		if err := read(tail, start); err != nil {
 			return nil, err
 		}
 	}
-	d = d[int64(len(d))-keysEnd-length:]
-	f := &keyFooter{checksum: binary.LittleEndian.Uint32(end[4:])}
-	if got := crc32.Checksum(d[:length+4], castagnoli); got != f.checksum {
-		return nil, corrupt("footer at %d: got crc %08x, want %08x", start, got, f.checksum)
+
+	// The checksum also covers the length, which follows the footer.
+	tail = tail[int64(len(tail))-keysEnd-length:]
+	footer := &keyFooter{checksum: binary.LittleEndian.Uint32(end[4:])}
+	if got := crc32.Checksum(tail[:length+4], castagnoli); got != footer.checksum {
+		return nil, corrupt("footer at %d: got crc %08x, want %08x", start, got, footer.checksum)
 	}
-	return f, f.parse(d[:length], start)
+	return footer, footer.parse(tail[:length], start)
 }
 
 // parse decodes a footer that is at offset start.
 func (f *keyFooter) parse(d []byte, start int64) error {
+	// The version comes first, because a newer file may have another layout, and must not be
+	// reported as corrupt.
 	f.format = Format(d[44])
 	if v := binary.LittleEndian.Uint32(d); v < 1 || v > keysVersion || !f.format.Valid() {
 		return fmt.Errorf("footer at %d: got version %d (%s), want 1 to %d: %w", start, v, f.format, keysVersion, vfs.ErrNewerFormat)
 	}
+
 	f.rows = int(binary.LittleEndian.Uint32(d[4:]))
 	f.firstInsert, f.lastInsert = int64(binary.LittleEndian.Uint64(d[8:])), int64(binary.LittleEndian.Uint64(d[16:]))
 	f.parquet = int64(binary.LittleEndian.Uint64(d[24:]))
-	lo, hi := int(binary.LittleEndian.Uint32(d[32:])), int(binary.LittleEndian.Uint32(d[36:]))
-	if sections := binary.LittleEndian.Uint32(d[40:]); lo+hi != len(d)-keysFooter || sections != sectionCount || f.rows < 1 {
+	loBytes, hiBytes := int(binary.LittleEndian.Uint32(d[32:])), int(binary.LittleEndian.Uint32(d[36:]))
+	if sections := binary.LittleEndian.Uint32(d[40:]); loBytes+hiBytes != len(d)-keysFooter || sections != sectionCount || f.rows < 1 {
 		return corrupt("footer at %d: got %d rows, %d sections and bounds of %d bytes, want at least 1, %d and %d",
-			start, f.rows, sections, lo+hi, sectionCount, len(d)-keysFooter)
+			start, f.rows, sections, loBytes+hiBytes, sectionCount, len(d)-keysFooter)
 	}
-	f.lo, f.hi = slices.Clip(bytes.Clone(d[keysFooter:keysFooter+lo])), slices.Clip(bytes.Clone(d[keysFooter+lo:]))
+
+	// The keys are copied, so that a cached footer does not retain the buffer of the read.
+	f.lo = slices.Clip(bytes.Clone(d[keysFooter : keysFooter+loBytes]))
+	f.hi = slices.Clip(bytes.Clone(d[keysFooter+loBytes:]))
+
+	// The padded sections must fill the file from the magic to the footer, so that a checksum
+	// covers every byte. A size is compared before it is padded too, because padding could
+	// overflow.
 	at := int64(len(keysMagic))
 	for i := range f.sections {
-		e := d[footerHead+i*sectionEntry:]
-		off, size := binary.LittleEndian.Uint64(e), binary.LittleEndian.Uint64(e[8:])
+		entry := d[footerHead+i*sectionEntry:]
+		off, size := binary.LittleEndian.Uint64(entry), binary.LittleEndian.Uint64(entry[8:])
 		if off != uint64(at) || size > uint64(start-at) || size+-size&7 > uint64(start-at) {
 			return corrupt("section %d: got %d bytes at %d, want at most %d at %d", i, size, off, start-at, at)
 		}
-		f.sections[i] = section{at, int64(size), binary.LittleEndian.Uint32(e[16:])}
+		f.sections[i] = section{off: at, size: int64(size), crc: binary.LittleEndian.Uint32(entry[16:])}
 		at += f.sections[i].padded()
 	}
 	if at != start {
 		return corrupt("footer at %d: got %d bytes between the sections and it, want none", start, start-at)
 	}
+
+	// The readers of these two sections rely on their sizes.
 	if s := f.sections[sectionBloom]; s.size == 0 || s.size%bloom.BlockSize != 0 {
 		return corrupt("Bloom filter at %d: got %d bytes, want one or more blocks of %d", s.off, s.size, bloom.BlockSize)
 	}

@@ -85,7 +85,8 @@ func (l *keyList) at(i int) []byte {
 func (l *keyList) appendHashes(dst []uint64) []uint64 {
 	from := 0
 	for _, to := range l.ends {
-		dst, from = append(dst, schema.HashBytes(l.data[from:to])), to
+		dst = append(dst, schema.HashBytes(l.data[from:to]))
+		from = to
 	}
 	return dst
 }
@@ -97,7 +98,9 @@ func (w *keysWriter) begin(rows int, spill *spillFile) {
 	w.numbers.reset(spill)
 	w.blocks.reset(spill)
 	w.block.reset()
-	w.rows, w.entries, w.firsts = 0, w.entries[:0], w.firsts[:0]
+	w.rows = 0
+	w.entries = w.entries[:0]
+	w.firsts = w.firsts[:0]
 }
 
 // release frees the per-row buffers, which are large after a compaction.
@@ -109,11 +112,12 @@ func (w *keysWriter) release() {
 // that of the timeNumbering.
 func (w *keysWriter) add(key []byte, insertTime int64, number uint32) error {
 	if w.rows > 0 {
-		if c := bytes.Compare(w.last, key); c > 0 || c == 0 && w.lastTime > insertTime {
+		if c := bytes.Compare(w.last, key); c > 0 || (c == 0 && w.lastTime > insertTime) {
 			return fmt.Errorf("rowset: row %d: got a key and insert time below those of the previous row, want ascending order", w.rows)
 		}
 	}
-	w.last, w.lastTime = w.block.add(key), insertTime
+	w.last = w.block.add(key)
+	w.lastTime = insertTime
 	w.numbers.data = binary.LittleEndian.AppendUint32(w.numbers.data, number)
 	w.rows++
 	if len(w.block.ends) == keyBlockRows {
@@ -148,6 +152,8 @@ func (w *keysWriter) appendEntry(start int, sum uint32) {
 
 // finish writes the key file for the added rows. Their Parquet file must already be written.
 func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, tail int64, of *parquetWriter) (FileInfo, error) {
+	// The index precedes the blocks in the file, so it must be complete first. Its last entry marks
+	// the end of the last block.
 	if len(w.block.ends) > 0 {
 		w.endBlock()
 	}
@@ -156,26 +162,34 @@ func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, t
 	if err != nil {
 		return FileInfo{}, err
 	}
+
 	w.out.reset(f, false)
 	w.out.put([]byte(keysMagic))
 	footer := make([]byte, keysFooter)
+
+	// The sections follow in the order of their numbers, which the reader checks.
 	w.section = section{off: w.out.size()}
 	w.put(w.filter.Bytes())
 	w.endSection(footer, sectionBloom)
+
 	w.putIndex(entries)
 	w.endSection(footer, sectionIndex)
+
 	if err := w.eachBlock(of.shared, func(_ int, block []byte) { w.put(block) }); err != nil {
 		return FileInfo{}, err
 	}
 	w.endSection(footer, sectionBlocks)
+
 	least, greatest, err := w.putInsertTimes(times)
 	if err != nil {
 		return FileInfo{}, err
 	}
 	w.endSection(footer, sectionInsertTimes)
+
 	w.put(appendSums(w.scratch[:0], tail, of.sums))
 	w.endSection(footer, sectionPages)
 
+	// The footer already locates the sections. The package comment has its layout.
 	lo, hi := w.firsts[:w.firstLength()], w.last
 	binary.LittleEndian.PutUint32(footer, keysVersion-uint32(oneIf(of.format == FirstFormat)))
 	binary.LittleEndian.PutUint32(footer[4:], uint32(w.rows))
@@ -186,6 +200,8 @@ func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, t
 	binary.LittleEndian.PutUint32(footer[36:], uint32(len(hi)))
 	binary.LittleEndian.PutUint32(footer[40:], sectionCount)
 	footer[44] = byte(of.format)
+
+	// The footer's checksum covers those of the sections, and through them both files.
 	footer = append(append(footer, lo...), hi...)
 	footer = binary.LittleEndian.AppendUint32(footer, uint32(len(footer)))
 	footer = binary.LittleEndian.AppendUint32(footer, crc32.Checksum(footer, castagnoli))
@@ -245,7 +261,8 @@ func (w *keysWriter) addAll(rows *Rows) error {
 	w.numbers.data = slices.Grow(w.numbers.data, 4*len(rows.Refs))
 	number := uint32(0)
 	for _, r := range rows.Refs {
-		insertTimes, row := rows.Births[r.Batch], r.Row
+		insertTimes := rows.Births[r.Batch]
+		row := r.Row
 		if len(insertTimes) == 1 {
 			row = 0
 		}

@@ -65,7 +65,8 @@ func (p *parquetFile) bindLegacy(elements []format.SchemaElement) {
 
 // appendLegacy appends plain values of the leaf in its legacy form.
 func (n *node) appendLegacy(dst, plain []byte) []byte {
-	le, width := binary.LittleEndian, int(n.legacyWidth)
+	le := binary.LittleEndian
+	width := int(n.legacyWidth)
 	switch {
 	case n.Type.Kind == schema.Timestamp:
 		for ; len(plain) > 0; plain = plain[8:] {
@@ -91,7 +92,8 @@ func (n *node) appendLegacy(dst, plain []byte) []byte {
 
 // appendFromLegacy is the inverse of appendLegacy, for count values.
 func (n *node) appendFromLegacy(dst, stored []byte, count int) ([]byte, error) {
-	le, width := binary.LittleEndian, int(n.legacyWidth)
+	le := binary.LittleEndian
+	width := int(n.legacyWidth)
 	if len(stored) != count*width {
 		return nil, corrupt("got %d bytes of values, want %d", len(stored), count*width)
 	}
@@ -123,7 +125,8 @@ func (c *writtenChunk) convertBounds() {
 	c.noIndex = true
 	c.cix = format.ColumnIndex{}
 
-	leaf, stats := c.plan.leaf, &c.meta.Statistics
+	leaf := c.plan.leaf
+	stats := &c.meta.Statistics
 	if leaf.Type.Kind == schema.Timestamp {
 		stats.MinValue, stats.MaxValue = nil, nil
 		return

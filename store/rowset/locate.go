@@ -21,7 +21,7 @@ func (s *KeySet) All() bool { return s.Keys == nil && s.From == nil && s.To == n
 
 // Contains reports whether key is in s.
 func (s *KeySet) Contains(key []byte) bool {
-	if s.From != nil && bytes.Compare(key, s.From) < 0 || s.To != nil && bytes.Compare(key, s.To) >= 0 {
+	if (s.From != nil && bytes.Compare(key, s.From) < 0) || (s.To != nil && bytes.Compare(key, s.To) >= 0) {
 		return false
 	}
 	_, found := slices.BinarySearchFunc(s.Keys, key, bytes.Compare)
@@ -35,7 +35,7 @@ func (s *KeySet) Between(least, greatest []byte) [][]byte {
 		return bytes.Compare(s.Keys[i], least) >= 0 && bytes.Compare(s.Keys[i], s.From) >= 0
 	}):]
 	return keys[:sort.Search(len(keys), func(i int) bool {
-		return greatest != nil && bytes.Compare(keys[i], greatest) > 0 || s.To != nil && bytes.Compare(keys[i], s.To) >= 0
+		return (greatest != nil && bytes.Compare(keys[i], greatest) > 0) || (s.To != nil && bytes.Compare(keys[i], s.To) >= 0)
 	})]
 }
 
@@ -159,9 +159,11 @@ func (h *Handle) EachKey(from, to []byte, descending bool, skip func(row uint32)
 	if err != nil || len(rows) == 0 {
 		return h.keys.named(err)
 	}
-	row, end, step := rows[0].first, rows[0].next, 1
+	row, end := rows[0].first, rows[0].next
+	step := 1
 	if descending {
-		row, end, step = end-1, row-1, -1
+		row, end = end-1, row-1
+		step = -1
 	}
 	for block := -1; row != end; row += step {
 		if skip(uint32(row)) {

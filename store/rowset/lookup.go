@@ -47,7 +47,8 @@ func (h *Handle) find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit
 	}
 	s, err := h.keys.newSearch(len(at), forWrite)
 	defer s.free()
-	s.noWait, left = noWait, at
+	s.noWait = noWait
+	left = at
 	if err == nil && s.filter != nil {
 		at, err = s.prober.filter(s.filter, hashes, at, noWait)
 	}
@@ -94,7 +95,9 @@ var searches = sync.Pool{New: func() any { return new(keySearch) }}
 // newSearch prepares for this many keys. The caller frees the search, even after an error.
 func (k *keysFile) newSearch(keys int, a access) (s *keySearch, err error) {
 	s = searches.Get().(*keySearch)
-	s.file, s.access, s.noWait = k, a, a == cachedOnly
+	s.file = k
+	s.access = a
+	s.noWait = a == cachedOnly
 	if s.footer, err = k.loadFooter(a); err == nil && keys > 0 {
 		s.filter, err = k.filterFor(s.footer, keys, a)
 	}
@@ -102,7 +105,9 @@ func (k *keysFile) newSearch(keys int, a access) (s *keySearch, err error) {
 }
 
 func (s *keySearch) free() {
-	s.blockReader, s.filter, s.near = blockReader{blockBuffers: s.blockBuffers}, nil, 0
+	s.blockReader = blockReader{blockBuffers: s.blockBuffers}
+	s.filter = nil
+	s.near = 0
 	searches.Put(s)
 }
 

@@ -62,6 +62,8 @@ func (w *Writer) MergeInto(ctx context.Context, fsys vfs.FS, inputs []Input, fil
 	if fileRows < 0 {
 		return fmt.Errorf("rowset: merge: got files of %d rows, want 0 or more", fileRows)
 	}
+
+	// The rows are counted first, because an output's share determines the size of its filter.
 	m := merger{Writer: w}
 	for i := range inputs {
 		if err := w.check(inputs[i].Schema()); err != nil {
@@ -72,6 +74,7 @@ func (w *Writer) MergeInto(ctx context.Context, fsys vfs.FS, inputs []Input, fil
 	if m.rows == 0 {
 		return nil
 	}
+
 	if m.order, err = newKeyOrder(ctx, inputs, true); err != nil {
 		return err
 	}
@@ -81,11 +84,17 @@ func (w *Writer) MergeInto(ctx context.Context, fsys vfs.FS, inputs []Input, fil
 	}
 	defer m.group.close()
 	defer w.keys.release()
+
+	// A row group never has more rows than its output, which has at most twice its share.
 	outputs := 1 + (m.rows-1)/cmp.Or(fileRows, m.rows)
 	m.groupRows = groupRowsOf(inputs, &w.options)
 	m.group.order = make([]Ref, 0, min(m.groupRows, m.rows, 2*m.rows/outputs))
+
+	// An output may exceed its share to finish a key, so each share is computed from the rows that
+	// are left.
 	for i := 0; m.taken < m.rows; i++ {
-		name, share := base(i), 1+(m.rows-m.taken-1)/(outputs-i)
+		name := base(i)
+		share := 1 + (m.rows-m.taken-1)/(outputs-i)
 		out, err := create(fsys, name, share, func(out *Written) error {
 			spill := &spillFile{fsys: fsys, name: name + SpillSuffix, after: w.spillAfter}
 			return errors.Join(m.writeOutput(out, share, spill), spill.remove())
@@ -108,7 +117,7 @@ func (w *Writer) check(s *schema.Schema) error {
 		if own.DroppedIn(c.ID) != 0 {
 			continue
 		}
-		if p := own.PositionOf(c.ID); p < 0 || !own.Columns[p].Had(c.Type) || c.Nullable && !own.Columns[p].Nullable {
+		if p := own.PositionOf(c.ID); p < 0 || !own.Columns[p].Had(c.Type) || (c.Nullable && !own.Columns[p].Nullable) {
 			return fmt.Errorf("column %s: got type %s (nullable: %t), want one that schema version %d has",
 				c.Name, c.Type, c.Nullable, own.Version)
 		}
@@ -116,7 +125,7 @@ func (w *Writer) check(s *schema.Schema) error {
 	for c := range schema.Walk(s.Columns) {
 		for i := 0; i < len(c.Fields) && own.ByID(c.ID) != nil; i++ {
 			f := &c.Fields[i]
-			if to := own.ByID(f.ID); to == nil && own.DroppedIn(f.ID) == 0 || to != nil && !to.Had(f.Type) {
+			if to := own.ByID(f.ID); (to == nil && own.DroppedIn(f.ID) == 0) || (to != nil && !to.Had(f.Type)) {
 				return fmt.Errorf("field %s of %s: got type %s, want one that schema version %d has", f.Name, c.Name, f.Type, own.Version)
 			}
 		}
@@ -147,17 +156,21 @@ func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 	m.parquet.begin(out.files[0], m.options.SHA256)
 	m.keys.begin(share, spill)
 	clear(m.order.times.used)
+
 	for m.continues(share) {
+		// The keys alone determine the order of a row group. A rank orders like the insert time
+		// that it stands for, so it serves as both the time and its number.
 		m.group.clear()
 		for len(m.group.order) < m.groupRows && m.continues(share) {
-			c := m.order.first()
-			rank := c.rank()
-			if err := m.keys.add(c.key, int64(rank), rank); err != nil {
+			next := m.order.first()
+			rank := next.rank()
+			if err := m.keys.add(next.key, int64(rank), rank); err != nil {
 				return err
 			}
 			m.order.times.use(rank)
-			m.group.add(c.input, c.row)
+			m.group.add(next.input, next.row)
 			m.taken++
+
 			if len(m.group.order)%keyBlockRows == 0 {
 				m.options.Step.take()
 			}
@@ -165,13 +178,17 @@ func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 				return err
 			}
 		}
+
+		// With the order known, each column is copied with only one page of each input in memory.
 		if err := m.parquet.writeColumns(m.group, len(m.group.order)); err != nil {
 			return err
 		}
 	}
+
 	if len(m.order.heap) == 0 && m.taken != m.rows {
 		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted", m.taken, m.rows)
 	}
+
 	out.Rows = m.keys.rows
 	return m.finish(out, m.order.times)
 }
@@ -180,7 +197,7 @@ func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 // so that they are noticed.
 func (m *merger) continues(share int) bool {
 	return len(m.order.heap) > 0 &&
-		(m.keys.rows < share || m.taken >= m.rows || m.keys.rows < 2*share && bytes.Equal(m.order.first().key, m.keys.last))
+		(m.keys.rows < share || m.taken >= m.rows || (m.keys.rows < 2*share && bytes.Equal(m.order.first().key, m.keys.last)))
 }
 
 // groupRowsOf returns the number of rows that makes a row group of about GroupBytes. It uses the
@@ -226,31 +243,48 @@ func MergeIntoBytes(inputs []Input, fileRows int) int64 {
 		decoderBuffers = 2 * pageBytes // those of an input for the other types
 		dictRatio      = 16            // a generous compression ratio
 	)
-	var total, rows, decoded, keys, held, largest int64
+
+	var total, rows, decoded, keyFileBytes, outputBytes, pageMax int64
 	for i := range inputs {
-		r, most := inputs[i].RowSet, int64(0)
-		for _, g := range r.parquet.groups {
-			for _, leaf := range r.parquet.leaves {
-				c := g.sizeOf(leaf)
-				page := c.uncompressed / int64(c.pages)
-				cursor := min(mergeReadAhead(len(inputs)), c.stored) + min(decoderBuffers, 3*c.decoded) + 2*page
-				cursor += min(dictMax, c.uncompressed, dictRatio*int64(c.dictionary))
-				most, largest = max(most, cursor), max(largest, page)
-				decoded += c.decoded
+		// An input has one cursor at a time, so only its most expensive chunk counts. A cursor
+		// holds what it has read ahead, its decoder's buffers, a page and a dictionary.
+		input := inputs[i].RowSet
+		cursorMax := int64(0)
+		for _, group := range input.parquet.groups {
+			for _, leaf := range input.parquet.leaves {
+				chunk := group.sizeOf(leaf)
+				page := chunk.uncompressed / int64(chunk.pages)
+				cursor := min(mergeReadAhead(len(inputs)), chunk.stored) + min(decoderBuffers, 3*chunk.decoded) + 2*page
+				cursor += min(dictMax, chunk.uncompressed, dictRatio*int64(chunk.dictionary))
+				cursorMax = max(cursorMax, cursor)
+				pageMax = max(pageMax, page)
+				decoded += chunk.decoded
 			}
 		}
-		s := &r.footer.sections
-		total += most + r.footerBytes() + s[sectionIndex].size + min(3*streamBytes, 3*r.keys.size)
-		total += min(4*r.footer.distinctMax(), 4*plainRanks/int64(len(inputs))) + r.footer.distinctMax()*3/2
-		total += 2 * s[sectionIndex].size / int64(r.footer.blockCount()) * int64(min(keyBlockRows, r.Rows())) // a decoded block
-		rows, keys = rows+int64(r.Rows()), keys+r.keys.size
-		held += s[sectionBloom].size + s[sectionIndex].size + r.decodedFooterBytes() // the outputs have about as much
+
+		// Throughout the merge, an input also holds its footer, its key index, the buffers that
+		// stream its key file, and the ranks of its insert times.
+		sections := &input.footer.sections
+		indexBytes := sections[sectionIndex].size
+		total += cursorMax + input.footerBytes() + indexBytes + min(3*streamBytes, 3*input.keys.size)
+		total += min(4*input.footer.distinctMax(), 4*plainRanks/int64(len(inputs))) + input.footer.distinctMax()*3/2
+		total += 2 * indexBytes / int64(input.footer.blockCount()) * int64(min(keyBlockRows, input.Rows())) // a decoded block
+
+		rows += int64(input.Rows())
+		keyFileBytes += input.keys.size
+		outputBytes += sections[sectionBloom].size + indexBytes + input.decodedFooterBytes() // the outputs have about as much
 	}
+
+	// Only one output is written at a time.
 	if fileRows > 0 && int64(fileRows) < rows {
-		held, rows = int64(float64(held)*float64(fileRows)/float64(rows)), int64(fileRows)
+		outputBytes = int64(float64(outputBytes) * float64(fileRows) / float64(rows))
+		rows = int64(fileRows)
 	}
-	total += held*9/4 + 8*min(2*rows, groupRows) + min(2*(keys+4*rows), 4*spillBytes) // Verify also holds the filter and indexes
-	return total + writerBytes + min(4*decoded, max(columnBytes, 6*largest))
+
+	// An output needs its filter and indexes, which Verify also holds, the order of a row group,
+	// and its key blocks and numbers of insert times until they spill.
+	total += outputBytes*9/4 + 8*min(2*rows, groupRows) + min(2*(keyFileBytes+4*rows), 4*spillBytes)
+	return total + writerBytes + min(4*decoded, max(columnBytes, 6*pageMax))
 }
 
 // distinctMax returns the most distinct insert times for which their section is large enough.

@@ -58,7 +58,10 @@ func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGrou
 func (m *mergedGroup) close() { m.tools.close() }
 
 // clear empties the group.
-func (m *mergedGroup) clear() { m.order, m.source.scattered = m.order[:0], scattered{} }
+func (m *mergedGroup) clear() {
+	m.order = m.order[:0]
+	m.source.scattered = scattered{}
+}
 
 // add appends a row of an input. Each input's rows must be ascending.
 func (m *mergedGroup) add(input int, row uint32) {
@@ -68,14 +71,19 @@ func (m *mergedGroup) add(input int, row uint32) {
 
 // reset implements columns.
 func (m *mergedGroup) reset(c *schema.Column) error {
-	m.column, m.err = c, nil
+	m.column = c
+	m.err = nil
 	s := &m.source
-	s.kind, s.layout, s.pieces = physicalOf(c.Type), c.Type.Layout(), grow(s.pieces, len(m.parts))
+	s.kind = physicalOf(c.Type)
+	s.layout = c.Type.Layout()
+	s.pieces = grow(s.pieces, len(m.parts))
 	clear(s.pieces)
 	s.scattered.active = false
 	for i := range m.parts {
 		p := &m.parts[i]
-		p.first, p.next, p.step, p.ids = 0, 0, 1, nil
+		p.first, p.next = 0, 0
+		p.step = 1
+		p.ids = nil
 		if own := p.file.column(c.ID); own != nil {
 			m.open(p, own.first)
 			continue
@@ -84,7 +92,9 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 		if err := checkColumn(c, &p.constant, 1); err != nil {
 			return fmt.Errorf("rowset: column %s: %w", c.Name, err)
 		}
-		p.next, p.step, s.pieces[i] = math.MaxUint32, 0, pieceOf(&p.constant)
+		p.next = math.MaxUint32
+		p.step = 0
+		s.pieces[i] = pieceOf(&p.constant)
 	}
 	return m.scatter()
 }
@@ -102,30 +112,39 @@ func (m *mergedGroup) open(p *mergedPart, leaf int) *cursor {
 // cells implements columns. It assembles them from one leaf of each input: the same one, or a
 // neighbour if the input predates it. Complete cells would need a page of every leaf of every input.
 func (m *mergedGroup) cells(leaf *node) (cell func(row int) []byte, same bool) {
-	path, inputs := leaf.path(), make([]*assembler, len(m.parts))
+	// An input that lacks the column has a step of 0, and needs no assembler.
+	path := leaf.path()
+	inputs := make([]*assembler, len(m.parts))
 	onPath := func(id schema.ColumnID) bool {
 		return slices.ContainsFunc(path, func(n *node) bool { return n.ID == id })
 	}
 	for i := range m.parts {
-		if p := &m.parts[i]; p.step != 0 {
-			inputs[i] = newAssembler(p.file.column(m.column.ID), onPath, func(leaf int) *cursor { return m.open(p, leaf) })
+		if part := &m.parts[i]; part.step != 0 {
+			inputs[i] = newAssembler(part.file.column(m.column.ID), onPath, func(leaf int) *cursor { return m.open(part, leaf) })
 		}
 	}
+
 	unpaced := 0
 	m.data = slices.Grow(m.data, slack) // not nil
 	return func(row int) []byte {
+		// The assemblers read their pages without readPage, so pacing and cancellation are due
+		// here, after about a page of cells.
 		unpaced += 1 + len(m.data)
 		if unpaced >= pageBytes && m.err == nil {
 			m.step.take()
-			m.err, unpaced = m.ctx.Err(), 0
+			m.err = m.ctx.Err()
+			unpaced = 0
 		}
-		r := m.order[row]
-		p, null := &m.parts[r.Batch], false
+
+		// After an error, which finish returns, the remaining cells are not read.
+		ref := m.order[row]
+		part := &m.parts[ref.Batch]
+		null := false
 		m.data = m.data[:0]
-		if p.step == 0 {
-			null = p.constant.IsNull(0) // a default is empty
+		if part.step == 0 {
+			null = part.constant.IsNull(0) // a default is empty
 		} else if m.err == nil {
-			m.data, null, m.err = inputs[r.Batch].appendCell(m.data, int(r.Row), p.until)
+			m.data, null, m.err = inputs[ref.Batch].appendCell(m.data, int(ref.Row), part.until)
 		}
 		if null {
 			return nil
@@ -147,7 +166,9 @@ func (m *mergedGroup) take(at, n, limit int) span {
 		return m.source.takeScattered(at, n, limit)
 	}
 	t := span{}
-	m.valid, m.data, m.off = m.valid[:0], m.data[:0], append(m.off[:0], 0)
+	m.valid = m.valid[:0]
+	m.data = m.data[:0]
+	m.off = append(m.off[:0], 0)
 	for t.rows < n && (m.source.layout != schema.Bytes || len(m.data) < limit) {
 		var refs []Ref
 		if refs, m.err = m.locate(m.order[at+t.rows : at+n]); m.err != nil {
@@ -183,7 +204,8 @@ func (m *mergedGroup) append(t, s *span) {
 			m.off = append(m.off, last+o)
 		}
 	}
-	t.rows, t.nulls = t.rows+s.rows, t.nulls+s.nulls
+	t.rows += s.rows
+	t.nulls += s.nulls
 }
 
 // locateMax limits the rows that are located at a time, so that their positions stay in the cache.
@@ -247,7 +269,8 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	if err != nil {
 		return err
 	}
-	*piece, p.ids = pieceOf(values), page.ids
+	*piece = pieceOf(values)
+	p.ids = page.ids
 	if page.col.Nulls > 0 {
 		piece.valid = unsafe.Pointer(unsafe.SliceData(page.col.Valid))
 	}

@@ -135,7 +135,7 @@ func (c *keyCursor) rank() uint32 { return uint32(c.ranks[int(c.row)-c.from]) }
 
 // before orders by key, insert time and input.
 func (c *keyCursor) before(d *keyCursor) bool {
-	return c.prefix < d.prefix || c.prefix == d.prefix && c.breakTie(d)
+	return c.prefix < d.prefix || (c.prefix == d.prefix && c.breakTie(d))
 }
 
 func (c *keyCursor) breakTie(d *keyCursor) bool {

@@ -52,7 +52,9 @@ func (m *mergedTimes) close() {
 
 // walk calls take for each time of each input's table, in ascending order.
 func (m *mergedTimes) walk(take func(input, rank int, insertTime int64)) error {
-	ended, left, next := make([]bool, len(m.readers)), len(m.readers), int64(math.MaxInt64)
+	ended := make([]bool, len(m.readers))
+	left := len(m.readers)
+	next := int64(math.MaxInt64)
 	for _, r := range m.readers {
 		r.id, r.mark = 0, r.marks[0]
 		next = min(next, r.mark.time)
@@ -137,7 +139,8 @@ func (l *packedList) add(v uint64) {
 		l.scratch = append(appendPart(l.scratch[:0], l.rest), make([]byte, packedSlack)...)
 		p := partOf(l.scratch)
 		p.residuals.data = bytes.Clone(l.scratch[partHeader:])
-		l.parts, l.rest = append(l.parts, p), l.rest[:0]
+		l.parts = append(l.parts, p)
+		l.rest = l.rest[:0]
 	}
 }
 

@@ -54,14 +54,17 @@ func (g *rowGroup) preparePatterns() {
 	var leaves, stored, ofGet int64
 	for i := range g.refs {
 		if ref := &g.refs[i]; ref.sparse {
-			leaves, stored, ofGet = leaves+1, stored+ref.stored, ofGet+ref.stored/int64(ref.pages)
+			leaves++
+			stored += ref.stored
+			ofGet += ref.stored / int64(ref.pages)
 		}
 	}
 	rows := min(patternBytes*int64(g.rows)/max(stored, 1), patternRowsMax)
 	if leaves < patternLeavesMin || rows < patternRowsMin || len(g.refs) > 1<<16 {
 		return
 	}
-	calls, ofBlock := leaves*readCostBytes, min(stored, stored*rows/int64(g.rows)+ofGet)
+	calls := leaves * readCostBytes
+	ofBlock := min(stored, stored*rows/int64(g.rows)+ofGet)
 	g.patterns = groupPatterns{blocks: make([]patternBlock, (int64(g.rows)+rows-1)/rows), blockRows: int(rows), leaves: int(leaves),
 		dueGets: int32(2 + (calls+ofBlock)/(calls+ofGet))}
 }
@@ -104,7 +107,8 @@ func (s *Scan) patternsOf(block int) *nullPatterns {
 		return nil
 	}
 	first := block * g.patterns.blockRows
-	next, parent := min(first+g.patterns.blockRows, g.rows), s.file.entry()
+	next := min(first+g.patterns.blockRows, g.rows)
+	parent := s.file.entry()
 	if !parent.Admits(2*int64(next-first), cache.Block) {
 		return nil
 	}
@@ -122,8 +126,9 @@ func (s *Scan) patternsOf(block int) *nullPatterns {
 // returns nil if some are damaged or not in the operating system's cache, because no get should wait for pages
 // that it does not need. It gives up if the values of these rows are far larger than the group's mean.
 func (p *parquetFile) derivePatterns(group, first, next int) *nullPatterns {
-	t := patternBuilder{nullPatterns: nullPatterns{make([]uint16, next-first), []patternNode{{}}}, longer: []uint16{0}}
-	c, read := newCursor(p, 0, &pageTools{onlyCached: true, onlyLevels: true}, 1), int64(0)
+	t := patternBuilder{nullPatterns: nullPatterns{ofRow: make([]uint16, next-first), tree: []patternNode{{}}}, longer: []uint16{0}}
+	c := newCursor(p, 0, &pageTools{onlyCached: true, onlyLevels: true}, 1)
+	read := int64(0)
 	for leaf := range p.leaves {
 		if !p.groups[group].refs[leaf].sparse {
 			continue
@@ -167,7 +172,8 @@ func (t *patternBuilder) addPage(p *page, first int, leaf uint16) bool {
 				return false
 			}
 			t.longer[old] = uint16(len(t.tree))
-			t.tree, t.longer = append(t.tree, patternNode{old, leaf}), append(t.longer, 0)
+			t.tree = append(t.tree, patternNode{parent: old, leaf: leaf})
+			t.longer = append(t.longer, 0)
 		}
 		t.ofRow[row] = t.longer[old]
 	}

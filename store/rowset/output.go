@@ -51,7 +51,11 @@ func (o *output) reset(f io.WriterAt, withSHA bool) {
 	if o.block == nil {
 		o.block = TakeBlock()[:]
 	}
-	o.file, o.block, o.off, o.err, o.sha = f, o.block[:0], 0, nil, nil
+	o.file = f
+	o.block = o.block[:0]
+	o.off = 0
+	o.err = nil
+	o.sha = nil
 	o.hasher.Reset()
 	if withSHA {
 		o.sha = sha256.New()

@@ -141,14 +141,19 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	if err != nil {
 		return err
 	}
+
+	// A page of a portable file is converted, so that the rest needs to know only one version.
 	if h.kind == format.DataPage {
 		if body, err = d.fromVersion1(&h, body, codec); err != nil {
 			return err
 		}
 	}
-	repBytes, defBytes, repeated := h.repBytes, h.defBytes, d.column.rep > 0
+
+	// The counts size buffers and slice the body, so they are checked before any use.
+	repBytes, defBytes := h.repBytes, h.defBytes
+	repeated := d.column.rep > 0
 	rowsValid := 0 <= h.rows && h.rows <= bitPageRows && h.rows <= h.values
-	repeatsValid := repeated || h.values == h.rows && repBytes == 0
+	repeatsValid := repeated || (h.values == h.rows && repBytes == 0)
 	nullsValid := 0 <= h.nulls && h.nulls <= h.values
 	levelsValid := min(repBytes, defBytes) >= 0 && repBytes+defBytes <= len(body)
 	if h.kind != format.DataPageV2 || !rowsValid || !repeatsValid || !nullsValid || !levelsValid {
@@ -156,8 +161,12 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 			"most %d rows, which repeat only in lists and maps, and levels of at most %d bytes",
 			h.kind, h.rows, h.values, h.nulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))
 	}
+
+	// A nested leaf keeps its levels encoded (see levelReader), in a copy because the buffer of b
+	// is reused. The levels of a flat column become a bitmap, and the page starts out sparse.
 	levels := body[:repBytes+defBytes]
-	p.rows, p.levels, p.ids, p.present = h.rows, h.values, nil, nil
+	p.rows, p.levels = h.rows, h.values
+	p.ids, p.present = nil, nil
 	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: h.values - h.nulls}
 	if d.column.parent != nil {
 		d.levels = append(d.levels[:0], levels...)
@@ -171,10 +180,13 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	if d.onlyLevels {
 		return nil
 	}
+
+	// Texts are not copied out of the body, so their body must last as long as the page. It cannot
+	// be in d.body, which all decoders of a goroutine share, or in b, unless d may borrow.
 	compressed := codec == format.Zstd && h.isCompressed
 	body = body[len(levels):]
 	buf := &d.body
-	if h.encoding == format.DeltaLengthByteArray { // its values stay where they are
+	if h.encoding == format.DeltaLengthByteArray {
 		buf = &d.values
 		if !compressed && !d.borrows {
 			d.values = append(d.values[:0], body...)
@@ -185,6 +197,8 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	if err != nil {
 		return err
 	}
+
+	// parquet-go's decoders may panic on malformed input.
 	defer func() {
 		if r := recover(); r != nil {
 			err = corrupt("values in encoding %s: cannot be decoded: %v", h.encoding, r)
@@ -193,6 +207,8 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	if err := d.decodeValues(h.encoding, body, p); err != nil {
 		return err
 	}
+
+	// Only a page that is mostly null stays sparse.
 	if p.col.Rows*sparseShare > p.rows {
 		d.spread(p)
 	}
@@ -203,15 +219,18 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 	d.valid = grow(d.valid, (rows+7)/8)
 	clear(d.valid)
+
 	at, ones := 0, 0
 	for len(b) > 0 && at < rows {
-		u, n := binary.Uvarint(b)
-		if n <= 0 || u>>1 > math.MaxInt32 {
+		// The lowest bit of a header distinguishes a run of one level from bit-packed levels. The
+		// other bits count the run's rows, or the packed bytes.
+		header, n := binary.Uvarint(b)
+		if n <= 0 || header>>1 > math.MaxInt32 {
 			return corrupt("definition levels: got no run length at row %d", at)
 		}
 		b = b[n:]
-		if u&1 == 0 { // a run
-			run := min(int(u>>1), rows-at)
+		if header&1 == 0 {
+			run := min(int(header>>1), rows-at)
 			if len(b) < 1 || run == 0 {
 				return corrupt("definition levels: got an empty or truncated run at row %d", at)
 			}
@@ -219,25 +238,33 @@ func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 				setBits(d.valid, at, run)
 				ones += run
 			}
-			b, at = b[1:], at+run
+			b = b[1:]
+			at += run
 			continue
 		}
-		bytes := int(u >> 1)
-		if len(b) < bytes || bytes == 0 {
-			return corrupt("definition levels: got a run of %d bytes at row %d, want 1 to %d", bytes, at, len(b))
+
+		// Packed levels already are a bitmap, and can be copied if they start at a byte of it. The
+		// last byte may have padding after the last row, so it goes bit by bit, like levels that
+		// need a shift.
+		size := int(header >> 1)
+		if len(b) < size || size == 0 {
+			return corrupt("definition levels: got a run of %d bytes at row %d, want 1 to %d", size, at, len(b))
 		}
-		whole := 0 // bytes that need no shift
+		aligned := 0
 		if at&7 == 0 {
-			whole = copy(d.valid[at>>3:rows>>3], b[:bytes])
+			aligned = copy(d.valid[at>>3:rows>>3], b[:size])
 		}
-		ones += countOnes(b[:whole])
-		for i := 8 * whole; i < min(bytes*8, rows-at); i++ {
+		ones += countOnes(b[:aligned])
+		for i := 8 * aligned; i < min(size*8, rows-at); i++ {
 			v := bit(b, i)
 			d.valid[(at+i)>>3] |= v << ((at + i) & 7)
 			ones += int(v)
 		}
-		b, at = b[bytes:], at+bytes*8
+		b = b[size:]
+		at += size * 8
 	}
+
+	// Readers trust that the bitmap has exactly one bit for each value.
 	if at < rows || rows-ones != nulls {
 		return corrupt("definition levels: got %d rows with %d nulls, want %d with %d", min(at, rows), min(at, rows)-ones, rows, nulls)
 	}
@@ -268,47 +295,49 @@ func countOnes(b []byte) (n int) {
 }
 
 // decodeValues decodes the p.col.Rows values of a page, without slots for its nulls.
-func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err error) {
-	n := p.col.Rows
+func (d *pageDecoder) decodeValues(encoding format.Encoding, body []byte, p *page) (err error) {
+	count := p.col.Rows
 	switch {
-	case e == format.RLEDictionary:
+	case encoding == format.RLEDictionary:
 		if cap(body)-len(body) < slack { // parquet-go would allocate a padded copy for each page
 			d.body = append(grow(d.body, len(body)+slack)[:0], body...)
 			body = d.body
 		}
-		d.ints32 = grow(d.ints32, min(n, bitPageRows)+slack)
-		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < n {
-			return miscounted("dictionary ids", len(d.ints32), n, err)
+
+		// The last run may be padded, so there may be more ids than values.
+		d.ints32 = grow(d.ints32, min(count, bitPageRows)+slack)
+		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < count {
+			return miscounted("dictionary ids", len(d.ints32), count, err)
 		}
-		p.ids = d.ints32[:n]
+		p.ids = d.ints32[:count]
 		return nil
-	case e == format.DeltaBinaryPacked && d.kind == physInt32:
+	case encoding == format.DeltaBinaryPacked && d.kind == physInt32:
 		d.ints32, err = d.deltaInts.DecodeInt32(d.ints32[:0], body)
-		if err != nil || len(d.ints32) != n {
-			return miscounted("integers", len(d.ints32), n, err)
+		if err != nil || len(d.ints32) != count {
+			return miscounted("integers", len(d.ints32), count, err)
 		}
 		p.col.Values = narrow(d.column.Type, d.ints32)
 		return nil
-	case e == format.DeltaBinaryPacked && d.kind == physInt64:
+	case encoding == format.DeltaBinaryPacked && d.kind == physInt64:
 		d.ints64, err = d.deltaInts.DecodeInt64(d.ints64[:0], body)
-		if err != nil || len(d.ints64) != n {
-			return miscounted("integers", len(d.ints64), n, err)
+		if err != nil || len(d.ints64) != count {
+			return miscounted("integers", len(d.ints64), count, err)
 		}
 		p.col.Values = batch.BytesOf(d.ints64)
 		return nil
-	case e == format.DeltaLengthByteArray && d.kind == physBytes:
-		return d.texts(body, n, p)
-	case e == format.Plain && d.kind == physBytes:
-		return d.plainTexts(body, n, p)
-	case e == format.Plain && d.column.legacyWidth > 0:
-		d.values, err = d.column.appendFromLegacy(d.values[:0], body, n)
+	case encoding == format.DeltaLengthByteArray && d.kind == physBytes:
+		return d.texts(body, count, p)
+	case encoding == format.Plain && d.kind == physBytes:
+		return d.plainTexts(body, count, p)
+	case encoding == format.Plain && d.column.legacyWidth > 0:
+		d.values, err = d.column.appendFromLegacy(d.values[:0], body, count)
 		d.values = slices.Grow(d.values, slack)
 		p.col.Values = d.values
 		return err
-	case e == format.Plain:
-		return d.plain(body, n, p)
+	case encoding == format.Plain:
+		return d.plain(body, count, p)
 	}
-	return corrupt("got encoding %s, want one that nyala writes for type %s", e, d.column.Type)
+	return corrupt("got encoding %s, want one that nyala writes for type %s", encoding, d.column.Type)
 }
 
 // texts decodes DELTA_LENGTH_BYTE_ARRAY. Unlike parquet-go's decoder, it does not copy the values.
@@ -317,7 +346,8 @@ func (d *pageDecoder) texts(body []byte, n int, p *page) (err error) {
 		return miscounted("texts", len(d.ints32), n, err)
 	}
 	d.offsets = grow(d.offsets, n+1)
-	ends, total := d.offsets[1:], uint64(0)
+	ends := d.offsets[1:]
+	total := uint64(0)
 	for i, length := range d.ints32 {
 		total += uint64(uint32(length))
 		ends[i] = uint32(total)
@@ -326,7 +356,8 @@ func (d *pageDecoder) texts(body []byte, n int, p *page) (err error) {
 		return corrupt("got texts of %d bytes, want less than %d", total, len(body))
 	}
 	d.offsets[0] = 0
-	p.col.Values, p.col.Offsets = body[len(body)-int(total):], view[int32](batch.BytesOf(d.offsets))
+	p.col.Values = body[len(body)-int(total):]
+	p.col.Offsets = view[int32](batch.BytesOf(d.offsets))
 	return nil
 }
 
@@ -378,14 +409,18 @@ func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.Compression
 		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s",
 			h.kind, h.encoding, h.values, format.DictionaryPage, format.Plain)
 	}
+
 	if body, err = d.decompressAll(body, h.size, codec); err != nil {
 		return nil, err
 	}
+
+	// The dictionary outlives the decoder's buffers, and may be cached, so each path copies it.
 	n := h.values
 	col = &batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: n}
 	if d.kind == physBytes {
 		return col, dictionaryBytes(col, body)
 	}
+
 	if d.column.legacyWidth > 0 {
 		if body, err = d.column.appendFromLegacy(nil, body, n); err != nil {
 			return nil, err
@@ -394,6 +429,8 @@ func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.Compression
 	if len(body) != n*d.kind.width() || d.kind == physBool {
 		return nil, corrupt("got %d bytes, want %d values of type %s", len(body), n, d.column.Type)
 	}
+
+	// The copy is also what narrow may overwrite.
 	col.Values = append(make([]byte, 0, len(body)+slack), body...)
 	if d.kind == physInt32 {
 		col.Values = narrow(d.column.Type, view[int32](col.Values))

@@ -70,28 +70,38 @@ func parsePageHeader(b []byte) (h pageHeader, rest []byte, ok bool) {
 		h.encoding = format.Encoding(inner[2])
 		return h, rest, ok && outer[5] == thriftStruct
 	}
-	h.nulls, h.rows, h.encoding = inner[2], inner[3], format.Encoding(inner[4])
-	h.defBytes, h.repBytes, h.isCompressed = inner[5], inner[6], inner[7] != thriftFalse
+	h.nulls = inner[2]
+	h.rows = inner[3]
+	h.encoding = format.Encoding(inner[4])
+	h.defBytes = inner[5]
+	h.repBytes = inner[6]
+	h.isCompressed = inner[7] != thriftFalse
 	return h, rest, ok && outer[8] == thriftStruct
 }
 
 // parseStruct decodes a struct into levels[0], and those inside it into the following levels.
 func parseStruct(b []byte, levels []thriftFields) (rest []byte, ok bool) {
 	for id := 0; len(b) > 0 && len(levels) > 0; {
+		// A field starts with the step from the previous id, and its type. A zero byte ends the
+		// struct. Any other step of 0 means that an id follows in full, which no page header needs.
 		step, kind := int(b[0]>>4), int(b[0]&15)
-		id, b = id+step, b[1:]
+		id += step
+		b = b[1:]
 		if step == 0 || id >= len(levels[0]) {
 			return b, step == 0 && kind == 0
 		}
+
+		// A field that is not an integer is recorded as its type, which shows that it is present.
 		levels[0][id] = kind
 		switch kind {
 		case thriftTrue, thriftFalse:
 		case thriftInt32, thriftInt64:
-			v, n := binary.Varint(b)
-			if n <= 0 || v != int64(int32(v)) {
+			value, n := binary.Varint(b)
+			if n <= 0 || value != int64(int32(value)) {
 				return nil, false
 			}
-			levels[0][id], b = int(v), b[n:]
+			levels[0][id] = int(value)
+			b = b[n:]
 		case thriftBinary:
 			size, n := binary.Uvarint(b)
 			if n <= 0 || size > uint64(len(b)-n) {

@@ -60,7 +60,8 @@ type columnChunk struct {
 }
 
 func (c *columnChunk) setPages(pages []format.PageLocation) {
-	c.pages, c.lastPageRow = pages, int(pages[len(pages)-1].FirstRowIndex)
+	c.pages = pages
+	c.lastPageRow = int(pages[len(pages)-1].FirstRowIndex)
 }
 
 // dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
@@ -113,6 +114,8 @@ func (p *parquetFile) load(read readFunc) (err error) {
 			err = corrupt("footer: cannot be decoded: %v", r)
 		}
 	}()
+
+	// The magic at both ends identifies the file, and the footer's length precedes the last.
 	var head [len(parquetMagic)]byte
 	var end [parquetEnd]byte
 	if p.size < int64(len(head)+len(end)) {
@@ -127,6 +130,10 @@ func (p *parquetFile) load(read readFunc) (err error) {
 			"got %q at 0, %q at the end and a footer of %d bytes, want a Parquet file, which has %q at both and a footer of at most %d",
 			head[:], end[4:], length, parquetMagic, p.size-parquetEnd-int64(len(head)))
 	}
+
+	// With a key file, the end of the pages is known, and one read and one checksum cover the
+	// indexes and the footer. Without one, only the footer is read here, and indexBytes reads each
+	// index.
 	start := p.size - parquetEnd - length
 	if p.sums != nil {
 		start = p.tail
@@ -138,31 +145,37 @@ func (p *parquetFile) load(read readFunc) (err error) {
 	if err := read(tailBytes, start); err != nil {
 		return err
 	}
-	p.tailBytes, p.tail = tailBytes, start
+	p.tailBytes = tailBytes
+	p.tail = start
 	defer func() { p.tailBytes = nil }()
+
 	if p.sums != nil {
 		if got, want := crc32.Checksum(tailBytes, castagnoli), p.sums[len(p.sums)-1]; got != want {
 			return corrupt("indexes and footer at %d: got crc %08x, want %08x", start, got, want)
 		}
 	}
+
+	// A wide file does not keep the metadata of all its chunks, so it decodes the footer in parts.
 	footer := tailBytes[int64(len(tailBytes))-parquetEnd-length : len(tailBytes)-parquetEnd]
 	p.wide = p.wide && isWide(footer)
 	if p.wide {
 		return p.bindWide(footer)
 	}
+
 	meta := new(format.FileMetaData)
 	if err := thrift.Unmarshal(new(thrift.CompactProtocol), footer, meta); err != nil {
 		return corrupt("footer: cannot be decoded: %v", err)
 	}
 	for _, kv := range meta.KeyValueMetadata {
-		p.footer = append(p.footer, Pair{kv.Key, kv.Value})
+		p.footer = append(p.footer, Pair{Key: kv.Key, Value: kv.Value})
 	}
 	return p.bind(meta, len(meta.RowGroups), func(i int, sum *int) (rowGroup, error) { return p.bindGroup(&meta.RowGroups[i], sum) })
 }
 
 // bind checks the footer against the schema that it carries. It calls bindGroup for each row group in turn.
-func (p *parquetFile) bind(m *format.FileMetaData, groups int, bindGroup func(i int, sum *int) (rowGroup, error)) error {
-	for _, kv := range m.KeyValueMetadata {
+func (p *parquetFile) bind(meta *format.FileMetaData, groups int, bindGroup func(i int, sum *int) (rowGroup, error)) error {
+	// The schema comes first, because the chunks are checked against its leaves.
+	for _, kv := range meta.KeyValueMetadata {
 		switch kv.Key {
 		case "nyala.format":
 			p.portable = kv.Value == portableVersion && p.sums == nil // a DiskRowSet is never portable
@@ -179,23 +192,28 @@ func (p *parquetFile) bind(m *format.FileMetaData, groups int, bindGroup func(i 
 		return errors.New("footer: got no nyala.schema, want a file that nyala wrote")
 	}
 	if p.portable {
-		p.bindLegacy(m.Schema)
+		p.bindLegacy(meta.Schema)
 	}
-	if m.NumRows < 0 || m.NumRows > math.MaxUint32 {
-		return corrupt("footer: got %d rows, want 0 to %d", m.NumRows, uint32(math.MaxUint32))
+
+	// A row's number has 32 bits.
+	if meta.NumRows < 0 || meta.NumRows > math.MaxUint32 {
+		return corrupt("footer: got %d rows, want 0 to %d", meta.NumRows, uint32(math.MaxUint32))
 	}
+
+	// sum counts the pages in file order, which gives each chunk its position in p.sums.
 	sum := 0
 	for i := range groups {
-		g, err := bindGroup(i, &sum)
+		group, err := bindGroup(i, &sum)
 		if err != nil {
 			return fmt.Errorf("row group %d: %w", i, err)
 		}
-		g.first = p.rows
-		p.groups = append(p.groups, g)
-		p.rows += g.rows
+		group.first = p.rows
+		p.groups = append(p.groups, group)
+		p.rows += group.rows
 	}
-	if p.rows != int(m.NumRows) {
-		return corrupt("row groups: got %d rows, want %d according to the footer", p.rows, m.NumRows)
+
+	if p.rows != int(meta.NumRows) {
+		return corrupt("row groups: got %d rows, want %d according to the footer", p.rows, meta.NumRows)
 	}
 	if p.sums != nil && sum != len(p.sums)-1 {
 		return corrupt("row groups: got %d pages, want %d according to the keys file", sum, len(p.sums)-1)
@@ -209,7 +227,8 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 		return g, corrupt("got %d columns and %d rows, want %d and at least 1", len(m.Columns), m.NumRows, len(p.leaves))
 	}
 	for i := range m.Columns {
-		c, column := columnChunk{meta: &m.Columns[i].MetaData, sum: *sum}, p.leaves[i]
+		c := columnChunk{meta: &m.Columns[i].MetaData, sum: *sum}
+		column := p.leaves[i]
 		if err := p.bindChunk(&c, &m.Columns[i], g.rows, column); err != nil {
 			return g, fmt.Errorf("column %s: %w", column.fullName(), err)
 		}
@@ -219,49 +238,59 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 	return g, nil
 }
 
-func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int, column *node) error {
+// bindChunk checks the metadata of a chunk against its leaf, and loads its indexes.
+func (p *parquetFile) bindChunk(c *columnChunk, stored *format.ColumnChunk, rows int, column *node) error {
 	if column.legacyWidth > 0 { // a scan cannot compare bounds in that form
 		c.meta.Statistics = format.Statistics{NullCount: c.meta.Statistics.NullCount}
 	}
+
 	isSnappy := p.portable && c.meta.Codec == format.Snappy
 	switch {
 	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed && !isSnappy: // LZ4_RAW would silently decode to wrong values
 		return fmt.Errorf("got codec %s, want %s or %s", c.meta.Codec, format.Zstd, format.Uncompressed)
 	case c.meta.Type != column.storedType():
 		return corrupt("got type %s, want %s for %s", c.meta.Type, column.storedType(), column.Type)
-	case c.meta.NumValues < int64(rows) || column.rep == 0 && c.meta.NumValues != int64(rows):
+	case c.meta.NumValues < int64(rows) || (column.rep == 0 && c.meta.NumValues != int64(rows)):
 		return corrupt("got %d values, want %d", c.meta.NumValues, rows)
 	case c.meta.BloomFilterLength < 0 || int64(c.meta.BloomFilterLength) > p.size:
 		return corrupt("got a Bloom filter of %d bytes, want one within the %d of the file", c.meta.BloomFilterLength, p.size)
 	}
-	var oix format.OffsetIndex
-	b, err := p.indexBytes(m.OffsetIndexOffset, m.OffsetIndexLength)
+
+	var offsetIndex format.OffsetIndex
+	b, err := p.indexBytes(stored.OffsetIndexOffset, stored.OffsetIndexLength)
 	if err == nil {
-		err = unmarshal(b, &oix)
+		err = unmarshal(b, &offsetIndex)
 	}
 	if err != nil {
 		return fmt.Errorf("offset index: %w", err)
 	}
-	last := int64(-1)
-	for i, l := range oix.PageLocations {
-		ascends := l.FirstRowIndex > last && (i > 0 || l.FirstRowIndex == 0)
-		inFile := l.Offset >= int64(len(parquetMagic)) && l.CompressedPageSize > 0 && l.Offset+int64(l.CompressedPageSize) <= p.size
-		if !ascends || l.FirstRowIndex >= int64(rows) || !inFile {
+
+	// columnChunk.find relies on a first page that starts at row 0, and on ascending rows. A cursor
+	// reads the locations without a check.
+	lastRow := int64(-1)
+	for i, location := range offsetIndex.PageLocations {
+		ascends := location.FirstRowIndex > lastRow && (i > 0 || location.FirstRowIndex == 0)
+		inFile := location.Offset >= int64(len(parquetMagic)) && location.CompressedPageSize > 0 &&
+			location.Offset+int64(location.CompressedPageSize) <= p.size
+		if !ascends || location.FirstRowIndex >= int64(rows) || !inFile {
 			return corrupt("offset index: page %d: got %d bytes at %d from row %d on, want them within %d bytes, and rows that ascend "+
 				"from 0 to less than %d",
-				i, l.CompressedPageSize, l.Offset, l.FirstRowIndex, p.size, rows)
+				i, location.CompressedPageSize, location.Offset, location.FirstRowIndex, p.size, rows)
 		}
-		last = l.FirstRowIndex
+		lastRow = location.FirstRowIndex
 	}
-	if len(oix.PageLocations) == 0 {
+	if len(offsetIndex.PageLocations) == 0 {
 		return corrupt("offset index: got no pages, want at least one")
 	}
-	c.setPages(oix.PageLocations)
-	c.dictionary, c.codec = c.meta.DictionaryPageOffset, c.meta.Codec
-	if m.ColumnIndexOffset == 0 {
+	c.setPages(offsetIndex.PageLocations)
+	c.dictionary = c.meta.DictionaryPageOffset
+	c.codec = c.meta.Codec
+
+	// A chunk with a NaN or a legacy form has no column index.
+	if stored.ColumnIndexOffset == 0 {
 		return nil
 	}
-	if err := p.bindIndex(c, m, column); err != nil {
+	if err := p.bindIndex(c, stored, column); err != nil {
 		return fmt.Errorf("column index: %w", err)
 	}
 	return nil

@@ -72,7 +72,8 @@ const (
 )
 
 func (o *Options) fill() error {
-	o.GroupRows, o.GroupBytes = cmp.Or(o.GroupRows, groupRows), cmp.Or(o.GroupBytes, groupBytes)
+	o.GroupRows = cmp.Or(o.GroupRows, groupRows)
+	o.GroupBytes = cmp.Or(o.GroupBytes, groupBytes)
 	for _, p := range o.Footer {
 		if !strings.HasPrefix(p.Key, "nyala.") {
 			return fmt.Errorf("rowset: footer: got key %q, want one that begins with %q", p.Key, "nyala.")
@@ -189,15 +190,20 @@ func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 	if err != nil {
 		return fmt.Errorf("rowset: schema: %w", err)
 	}
-	w.schema, w.layout = s, layoutOf(s.Columns)
-	w.nested, w.plans = w.layout.nested(), planColumns(&w.layout, s)
-	w.footer = append([]Pair{{"nyala.format", formatVersion}, {"nyala.schema", string(text)}}, footer...)
+	w.schema = s
+	w.layout = layoutOf(s.Columns)
+	w.nested = w.layout.nested()
+	w.plans = planColumns(&w.layout, s)
+	w.footer = append([]Pair{{Key: "nyala.format", Value: formatVersion}, {Key: "nyala.schema", Value: string(text)}}, footer...)
 	return nil
 }
 
 func (w *parquetWriter) begin(f io.WriterAt, withSHA bool) {
 	w.out.reset(f, withSHA)
-	w.groups, w.chunks, w.sums, w.rows, w.err = nil, nil, w.sums[:0], 0, nil
+	w.groups, w.chunks = nil, nil
+	w.sums = w.sums[:0]
+	w.rows = 0
+	w.err = nil
 	w.shared = map[sharedPart]section{}
 	w.out.put([]byte(parquetMagic))
 }
@@ -353,38 +359,47 @@ func (w *parquetWriter) end() (FileInfo, error) {
 	return info, cmp.Or(err, w.err)
 }
 
+// metadata returns the footer of the file.
 func (w *parquetWriter) metadata() *format.FileMetaData {
-	m := &format.FileMetaData{Version: w.version, NumRows: w.rows, RowGroups: w.groups, CreatedBy: parquetCreator}
+	meta := &format.FileMetaData{Version: w.version, NumRows: w.rows, RowGroups: w.groups, CreatedBy: parquetCreator}
 	columns := w.schema.Columns
 	if w.declared != nil {
 		columns = w.declared
 	}
-	m.Schema = append(m.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(columns)))})
+
+	// Parquet lists the schema's tree depth first, below a root. That is also the order of the
+	// leaves, so the next flat column is always leaves[0].
+	meta.Schema = append(meta.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(columns)))})
 	leaves := w.layout.leaves
-	for c := range schema.Walk(columns) {
-		e := schemaElement(c)
-		if !c.Type.Nested() {
+	for column := range schema.Walk(columns) {
+		element := schemaElement(column)
+		if !column.Type.Nested() {
 			if leaves[0].legacyWidth > 0 {
-				leaves[0].declareLegacy(&e)
+				leaves[0].declareLegacy(&element)
 			}
 			leaves = leaves[1:]
 		}
-		if w.declared != nil && isSmallDecimal(c.Type) {
-			e.Type = thrift.New(format.Int32)
+		if w.declared != nil && isSmallDecimal(column.Type) {
+			element.Type = thrift.New(format.Int32)
 		}
-		m.Schema = append(m.Schema, e)
-		if group, ok := repeatedGroups[c.Type.Kind]; ok {
-			m.Schema = append(m.Schema, format.SchemaElement{Name: group, RepetitionType: thrift.New(format.Repeated),
-				NumChildren: thrift.New(int32(len(c.Fields)))})
+		meta.Schema = append(meta.Schema, element)
+
+		// A list or a map has a repeated group between itself and its fields, which our schema
+		// lacks.
+		if group, ok := repeatedGroups[column.Type.Kind]; ok {
+			meta.Schema = append(meta.Schema, format.SchemaElement{Name: group, RepetitionType: thrift.New(format.Repeated),
+				NumChildren: thrift.New(int32(len(column.Fields)))})
 		}
 	}
+
+	// Without an order for each leaf, the meaning of its bounds is undefined for other readers.
 	for range w.plans {
-		m.ColumnOrders = append(m.ColumnOrders, format.ColumnOrder{Value: &format.TypeDefinedOrder{}})
+		meta.ColumnOrders = append(meta.ColumnOrders, format.ColumnOrder{Value: &format.TypeDefinedOrder{}})
 	}
-	for _, p := range w.footer {
-		m.KeyValueMetadata = append(m.KeyValueMetadata, format.KeyValue{Key: p.Key, Value: p.Value})
+	for _, pair := range w.footer {
+		meta.KeyValueMetadata = append(meta.KeyValueMetadata, format.KeyValue{Key: pair.Key, Value: pair.Value})
 	}
-	return m
+	return meta
 }
 
 var physTypes = [...]format.Type{physBool: format.Boolean, physInt32: format.Int32, physInt64: format.Int64, physFloat: format.Float,
@@ -392,15 +407,16 @@ var physTypes = [...]format.Type{physBool: format.Boolean, physInt32: format.Int
 
 // schemaElement describes a column, with both its logical type and its legacy converted type.
 func schemaElement(c *schema.Column) format.SchemaElement {
-	e := format.SchemaElement{Name: c.Name, FieldID: int32(c.ID), RepetitionType: thrift.New(format.Required)}
+	element := format.SchemaElement{Name: c.Name, FieldID: int32(c.ID), RepetitionType: thrift.New(format.Required)}
 	if !c.Type.Nested() {
-		e.Type = thrift.New(physTypes[physicalOf(c.Type)])
+		element.Type = thrift.New(physTypes[physicalOf(c.Type)])
 	}
 	if c.Nullable {
-		e.RepetitionType = thrift.New(format.Optional)
+		element.RepetitionType = thrift.New(format.Optional)
 	}
+
 	logical := func(v format.LogicalTypeValue, old deprecated.ConvertedType) {
-		e.LogicalType.Value, e.ConvertedType = v, thrift.New(old)
+		element.LogicalType.Value, element.ConvertedType = v, thrift.New(old)
 	}
 	switch c.Type.Kind {
 	case schema.Int8:
@@ -408,9 +424,9 @@ func schemaElement(c *schema.Column) format.SchemaElement {
 	case schema.Int16:
 		logical(&format.IntType{BitWidth: 16, IsSigned: true}, deprecated.Int16)
 	case schema.Decimal:
-		p, s := int32(c.Type.Precision), int32(c.Type.Scale)
-		logical(&format.DecimalType{Precision: p, Scale: s}, deprecated.Decimal)
-		e.Precision, e.Scale = thrift.New(p), thrift.New(s)
+		precision, scale := int32(c.Type.Precision), int32(c.Type.Scale)
+		logical(&format.DecimalType{Precision: precision, Scale: scale}, deprecated.Decimal)
+		element.Precision, element.Scale = thrift.New(precision), thrift.New(scale)
 	case schema.String:
 		logical(&format.StringType{}, deprecated.UTF8)
 	case schema.JSON:
@@ -421,19 +437,20 @@ func schemaElement(c *schema.Column) format.SchemaElement {
 		logical(&format.TimestampType{IsAdjustedToUTC: true, Unit: format.TimeUnit{Value: &format.MicroSeconds{}}},
 			deprecated.TimestampMicros)
 	case schema.UUID:
-		e.LogicalType.Value = &format.UUIDType{}
+		element.LogicalType.Value = &format.UUIDType{}
 	case schema.List:
 		logical(&format.ListType{}, deprecated.List)
-		e.NumChildren = thrift.New(int32(1))
+		element.NumChildren = thrift.New(int32(1))
 	case schema.Map:
 		logical(&format.MapType{}, deprecated.Map)
-		e.NumChildren = thrift.New(int32(1))
+		element.NumChildren = thrift.New(int32(1))
 	case schema.Struct:
-		e.NumChildren = thrift.New(int32(len(c.Fields)))
+		element.NumChildren = thrift.New(int32(len(c.Fields)))
 	case schema.Bool, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Binary:
 	}
+
 	if c.Type.Layout() == schema.Fixed16 {
-		e.TypeLength = thrift.New(int32(16))
+		element.TypeLength = thrift.New(int32(16))
 	}
-	return e
+	return element
 }

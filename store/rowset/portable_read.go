@@ -87,7 +87,8 @@ func checkIDRuns(b []byte, n int) error {
 
 	for b = b[1:]; len(b) > 0; {
 		header, used := binary.Uvarint(b)
-		ids, size := header>>1, (width+7)/8
+		ids := header >> 1
+		size := (width + 7) / 8
 		if isPacked := header&1 == 1; isPacked && ids <= left {
 			size = ids * width
 			ids *= 8
@@ -114,7 +115,8 @@ func cutPrefixed(b []byte) (first, rest []byte, _ error) {
 func countLevel(encoded []byte, highest uint8, n int, level uint8) (count int) {
 	r := levelReader{data: encoded, width: levelWidth(highest)}
 	for n > 0 {
-		got, repeats := r.next(), 1
+		got := r.next()
+		repeats := 1
 		if r.shift == 0 { // the rest of a run needs no decoding
 			rest := min(r.left, uint64(n-1))
 			r.left -= rest

@@ -23,19 +23,26 @@ func (e *Encoder) PositionsByPath(s *schema.Schema, positions map[string][]uint3
 		return nil, err
 	}
 	defer w.src.forget()
-	w.plans[0].dictAlways = true // PyIceberg reads it as a dictionary, which pyarrow cannot build from deltas
+
+	// PyIceberg reads the path as a dictionary, which pyarrow cannot build from deltas.
+	w.plans[0].dictAlways = true
 	var out appender
 	w.begin(&out, false)
+
 	left := 0
 	for _, rows := range positions {
 		left += len(rows)
 	}
+
+	// A row group may have several paths, and a path may span several row groups. A group is
+	// written when it is full, or has the last position.
 	group := newPositionColumns(&w.src, s, min(left, groupRows))
 	for _, path := range slices.Sorted(maps.Keys(positions)) {
 		for rows := positions[path]; len(rows) > 0; {
 			n := min(len(rows), groupRows-len(group.pathOf))
 			group.add(path, rows[:n])
-			rows, left = rows[n:], left-n
+			rows = rows[n:]
+			left = left - n
 			if len(group.pathOf) < groupRows && left > 0 {
 				continue
 			}
@@ -45,6 +52,7 @@ func (e *Encoder) PositionsByPath(s *schema.Schema, positions map[string][]uint3
 			group = newPositionColumns(&w.src, s, min(left, groupRows))
 		}
 	}
+
 	_, err = w.end()
 	return out.bytes, err
 }
@@ -58,7 +66,12 @@ type positionColumns struct {
 }
 
 func newPositionColumns(src *source, s *schema.Schema, rows int) *positionColumns {
-	return &positionColumns{src, batch.NewBuilder(s.Columns[:1], 1), batch.NewBuilder(s.Columns[1:], rows), make([]Ref, 0, rows)}
+	return &positionColumns{
+		source:  src,
+		paths:   batch.NewBuilder(s.Columns[:1], 1),
+		numbers: batch.NewBuilder(s.Columns[1:], rows),
+		pathOf:  make([]Ref, 0, rows),
+	}
 }
 
 func (p *positionColumns) add(path string, positions []uint32) {
@@ -74,7 +87,8 @@ func (p *positionColumns) add(path string, positions []uint32) {
 func (p *positionColumns) reset(c *schema.Column) error {
 	p.batches, p.refs = []*batch.Batch{new(p.paths.View())}, p.pathOf
 	if p.batches[0].Column(c.ID) == nil {
-		p.batches[0], p.refs = new(p.numbers.View()), make([]Ref, len(p.pathOf))
+		p.batches[0] = new(p.numbers.View())
+		p.refs = make([]Ref, len(p.pathOf))
 		for i := range p.refs {
 			p.refs[i].Row = uint32(i)
 		}

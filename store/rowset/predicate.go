@@ -56,7 +56,8 @@ func NewFilter(predicates []Predicate, columns []schema.Column) (*Filter, error)
 		if err != nil {
 			return nil, fmt.Errorf("rowset: predicate on column %s: %w", columns[i].Name, err)
 		}
-		f.matchers, f.columns = append(f.matchers, m), append(f.columns, columns[i])
+		f.matchers = append(f.matchers, m)
+		f.columns = append(f.columns, columns[i])
 	}
 	return f, nil
 }
@@ -86,7 +87,8 @@ func (m *matcher) applyPacked(c *batch.Column, selection []uint64) {
 	if c.Nulls > 0 {
 		keepWhere(c.Rows, selection, 0, func(i int) bool { return !c.IsNull(i) })
 	}
-	s, rest := c.Sparse, *m
+	s := c.Sparse
+	rest := *m
 	if s.Codes != nil {
 		var matches [256]bool
 		for code := range s.Values.Rows {
@@ -121,14 +123,16 @@ type matcher struct {
 	wanted []schema.Value // for Equal and In
 }
 
+// newMatcher checks a predicate, and compiles it for a column of type t.
 func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
 	m := matcher{column: p.Column, typ: t, op: p.Op, lo: math.MinInt64, hi: math.MaxInt64}
-	want := 1
+
+	operands := 1
 	switch p.Op {
 	case IsNull, IsNotNull:
-		want = 0
+		operands = 0
 	case In:
-		want = len(p.Values)
+		operands = len(p.Values)
 	case Equal, NotEqual, Less, LessEqual, Greater, GreaterEqual:
 	default:
 		return m, fmt.Errorf("unknown operator %q", p.Op)
@@ -136,22 +140,30 @@ func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
 	if t.Nested() && p.Op != IsNull && p.Op != IsNotNull {
 		return m, fmt.Errorf("got operator %s, want %s or %s for a %s", p.Op, IsNull, IsNotNull, t)
 	}
-	if len(p.Values) != want || slices.ContainsFunc(p.Values, func(v schema.Value) bool { return v.Null }) {
-		return m, fmt.Errorf("operator %s: got %d values, want %d that are not null", p.Op, len(p.Values), want)
+	if len(p.Values) != operands || slices.ContainsFunc(p.Values, func(value schema.Value) bool { return value.Null }) {
+		return m, fmt.Errorf("operator %s: got %d values, want %d that are not null", p.Op, len(p.Values), operands)
 	}
-	for _, v := range p.Values {
+
+	// Each operand is kept as bytes and as an ordinal, because a file may store a decimal in either
+	// size. Both lists are sorted for binary searches.
+	for _, value := range p.Values {
 		if t.Kind == schema.Decimal {
-			wide := v.Decimal128()
-			v.Bytes = wide[:]
+			wide := value.Decimal128()
+			value.Bytes = wide[:]
 		}
-		m.values, m.list = append(m.values, v.Bytes), append(m.list, ordinal(t, v))
+		m.values = append(m.values, value.Bytes)
+		m.list = append(m.list, ordinal(t, value))
 	}
 	slices.SortFunc(m.values, m.compare)
 	slices.Sort(m.list)
+
+	// Only these operators can use a Bloom filter.
 	if p.Op == Equal || p.Op == In {
 		m.wanted = p.Values
 	}
-	if want == 1 && p.Op != In {
+
+	// A comparison with one ordinal becomes a range, so that one loop serves all such operators.
+	if operands == 1 && p.Op != In {
 		m.bound(m.list[0])
 	}
 	return m, nil
@@ -162,7 +174,8 @@ func (m *matcher) bound(v int64) {
 	case Equal:
 		m.lo, m.hi = v, v
 	case NotEqual:
-		m.lo, m.hi, m.negate = v, v, true
+		m.lo, m.hi = v, v
+		m.negate = true
 	case LessEqual:
 		m.hi = v
 	case GreaterEqual:
@@ -214,39 +227,43 @@ func floatOrdinal(f float64) int64 {
 }
 
 // apply clears bits [at, at+n) of selection where rows [from, from+n) of c do not match.
-func (m *matcher) apply(c *batch.Column, from, n int, selection []uint64, at int) {
+func (m *matcher) apply(column *batch.Column, from, n int, selection []uint64, at int) {
 	if m.op == IsNull || m.op == IsNotNull {
-		keepWhere(n, selection, at, func(i int) bool { return c.IsNull(from+i) == (m.op == IsNull) })
+		keepWhere(n, selection, at, func(i int) bool { return column.IsNull(from+i) == (m.op == IsNull) })
 		return
 	}
-	if c.Nulls > 0 {
-		keepWhere(n, selection, at, func(i int) bool { return !c.IsNull(from + i) })
+
+	// A null satisfies no comparison, but its slot has a value that might. So nulls are cleared
+	// first.
+	if column.Nulls > 0 {
+		keepWhere(n, selection, at, func(i int) bool { return !column.IsNull(from + i) })
 	}
-	if isBytes(c.Type) {
-		m.applyBytes(c, from, n, selection, at)
+
+	if isBytes(column.Type) {
+		m.applyBytes(column, from, n, selection, at)
 		return
 	}
-	switch c.Type.Layout() {
+	switch column.Type.Layout() {
 	case schema.Bits:
-		keepWhere(n, selection, at, func(i int) bool { return m.matches(c.Int(from + i)) })
+		keepWhere(n, selection, at, func(i int) bool { return m.matches(column.Int(from + i)) })
 	case schema.Fixed1:
-		keepInts(m, c.Int8s()[from:from+n], selection, at)
+		keepInts(m, column.Int8s()[from:from+n], selection, at)
 	case schema.Fixed2:
-		keepInts(m, c.Int16s()[from:from+n], selection, at)
+		keepInts(m, column.Int16s()[from:from+n], selection, at)
 	case schema.Fixed4:
-		if c.Type.Kind == schema.Float32 {
-			v := c.Float32s()[from : from+n]
-			keepWhere(n, selection, at, func(i int) bool { return m.matches(floatOrdinal(float64(v[i]))) })
+		if column.Type.Kind == schema.Float32 {
+			values := column.Float32s()[from : from+n]
+			keepWhere(n, selection, at, func(i int) bool { return m.matches(floatOrdinal(float64(values[i]))) })
 			return
 		}
-		keepInts(m, c.Int32s()[from:from+n], selection, at)
+		keepInts(m, column.Int32s()[from:from+n], selection, at)
 	case schema.Fixed8:
-		if c.Type.Kind == schema.Float64 {
-			v := c.Float64s()[from : from+n]
-			keepWhere(n, selection, at, func(i int) bool { return m.matches(floatOrdinal(v[i])) })
+		if column.Type.Kind == schema.Float64 {
+			values := column.Float64s()[from : from+n]
+			keepWhere(n, selection, at, func(i int) bool { return m.matches(floatOrdinal(values[i])) })
 			return
 		}
-		keepInts(m, c.Int64s()[from:from+n], selection, at)
+		keepInts(m, column.Int64s()[from:from+n], selection, at)
 	}
 }
 
@@ -297,7 +314,8 @@ func keepInts[T int8 | int16 | int32 | int64](m *matcher, values []T, selection 
 		keepWhere(len(values), selection, at, func(i int) bool { return m.matches(int64(values[i])) })
 		return
 	}
-	lo, width := m.lo, uint64(m.hi)-uint64(m.lo)
+	lo := m.lo
+	width := uint64(m.hi) - uint64(m.lo)
 	for len(values) > 0 {
 		shift := at & 63
 		n := min(64-shift, len(values))
@@ -313,7 +331,8 @@ func keepInts[T int8 | int16 | int32 | int64](m *matcher, values []T, selection 
 			keep = ^keep
 		}
 		selection[at>>6] &= keep<<shift | ^(^uint64(0) >> (64 - n) << shift)
-		values, at = values[n:], at+n
+		values = values[n:]
+		at += n
 	}
 }
 

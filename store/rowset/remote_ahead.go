@@ -67,13 +67,16 @@ func (s *Scan) requestAhead(first int) {
 		a.shared.scans.Add(1)
 	}
 	for len(a.steps) > 0 && a.steps[0].next <= first {
-		a.passed, a.steps = a.passed+a.steps[0].bytes, a.steps[1:]
+		a.passed += a.steps[0].bytes
+		a.steps = a.steps[1:]
 	}
 	isDense := len(s.ids) == 0 || a.selected >= denseAfter
 	if isDense && !a.isDense { // the steps lack columns
-		a.steps, a.next = nil, first
+		a.steps = nil
+		a.next = first
 	}
-	a.isDense, a.next = isDense, max(a.next, first)
+	a.isDense = isDense
+	a.next = max(a.next, first)
 	if len(a.steps) >= 2 {
 		return
 	}
@@ -102,7 +105,8 @@ func (s *Scan) leavesAhead() (leaves []int) {
 
 // requestStep requests about that many bytes, for the next rows that the scan has not pruned.
 func (s *Scan) requestStep(leaves []int, bytes int64) (st step) {
-	a, group := &s.ahead, s.group
+	a := &s.ahead
+	group := s.group
 	from, _ := slices.BinarySearchFunc(s.todo, a.next+1, func(r interval, row int) int { return r.next - row })
 	for _, r := range s.todo[from:] {
 		first := max(r.first, a.next)
@@ -131,7 +135,8 @@ func (g *rowGroup) eachExtent(leaves []int, first, next int, visit func(off, n i
 	var located columnChunk
 	for _, leaf := range leaves {
 		c := g.pagesOf(leaf, &located)
-		from, last := c.pages[c.find(first-g.first)].Offset, &c.pages[c.find(next-1-g.first)]
+		from := c.pages[c.find(first-g.first)].Offset
+		last := &c.pages[c.find(next-1-g.first)]
 		end := last.Offset + int64(last.CompressedPageSize)
 		bytes += end - from
 		switch {
@@ -166,10 +171,11 @@ func (s *keySearch) requestBlocks(keys [][]byte) error {
 	if err := s.loadIndex(); err != nil {
 		return err
 	}
-	x, last := s.index, -1
+	x := s.index
+	last := -1
 	for _, key := range keys {
 		i := x.find(key, max(last, s.near))
-		isCached := x.resolved != nil && x.resolved[i].get() != nil || x.bundles[i>>x.shift].get() != nil
+		isCached := (x.resolved != nil && x.resolved[i].get() != nil) || x.bundles[i>>x.shift].get() != nil
 		if i != last && !isCached {
 			s.file.prefetch(x.sections[sectionBlocks].off+int64(x.place(i)), int64(x.place(i+1)-x.place(i)))
 		}

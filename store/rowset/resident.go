@@ -166,7 +166,8 @@ func (r *RowSet) KeyBlocks() int { return r.footer.blockCount() }
 //
 // Deprecated: use [Handle.Find].
 func (r *RowSet) AppendBlockHashes(dst []uint64, block int) ([]uint64, error) {
-	blocks, keys := r.blocks(forWrite), keyList{}
+	blocks := r.blocks(forWrite)
+	keys := keyList{}
 	if err := blocks.decode(block, &keys); err != nil {
 		return dst, r.keys.named(err)
 	}
@@ -181,7 +182,8 @@ func (r *RowSet) MemoryBytes() int64 { return r.keyBytes() + 2*(r.parquet.size-r
 // keyBytes returns the memory for the parts of the key file that are not evicted.
 func (r *RowSet) keyBytes() int64 {
 	const entries = 512 // the cache's own memory
-	s, n := &r.footer.sections, entries+r.footer.bytes()+r.footer.indexBytes()
+	s := &r.footer.sections
+	n := entries + r.footer.bytes() + r.footer.indexBytes()
 	keys, filter := r.Evicted()
 	if !filter {
 		n += s[sectionBloom].size + s[sectionBloom].size/100
@@ -197,7 +199,8 @@ func (r *RowSet) change(apply func(*resident)) int64 {
 	if r.resident == nil {
 		return 0
 	}
-	before, limit := r.keyBytes(), int64(math.MaxInt64)
+	before := r.keyBytes()
+	limit := int64(math.MaxInt64)
 	apply(r.resident)
 	if keys, _ := r.Evicted(); keys {
 		limit = r.keyBytes()

@@ -33,7 +33,8 @@ func Open(fsys vfs.FS, base string) (*RowSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.keys.cache, r.resident = new(Cache), new(resident)
+	r.keys.cache = new(Cache)
+	r.resident = new(resident)
 	keys, err := r.ReadKeys()
 	if err == nil {
 		r.UseKeys(keys)

@@ -22,31 +22,39 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 		return false, err
 	}
 	defer a.Close()
+
 	b, err := openFooters(fsys, other)
 	if err != nil {
 		return false, err
 	}
 	defer b.Close()
+
+	// The comparisons that need little I/O come first. Those below rely on equal shapes.
 	if a.Rows() != b.Rows() || !a.Schema().Equal(b.Schema()) || len(a.parquet.groups) != len(b.parquet.groups) {
 		return false, nil
 	}
 	if same, err := sameInsertTimes(a, b); !same || err != nil {
 		return false, err
 	}
+
 	tools, err := newPageTools()
 	if err != nil {
 		return false, err
 	}
 	defer tools.close()
-	for i, n := range a.parquet.columns {
-		if n.children != nil {
-			left, right := a.parquet.assembleAll(&n, tools), b.parquet.assembleAll(&b.parquet.columns[i], tools)
+
+	// Pages may end at different rows, so the values are compared, and not the pages. A nested
+	// column is compared by its cells.
+	for i, column := range a.parquet.columns {
+		if column.children != nil {
+			left, right := a.parquet.assembleAll(&column, tools), b.parquet.assembleAll(&b.parquet.columns[i], tools)
 			if same, err := left.same(right, a.Rows()); !same || err != nil {
 				return false, err
 			}
 			continue
 		}
-		left, right := newCursor(a.parquet, n.first, tools, 1), newCursor(b.parquet, n.first, tools, 1)
+
+		left, right := newCursor(a.parquet, column.first, tools, 1), newCursor(b.parquet, column.first, tools, 1)
 		for g := range a.parquet.groups {
 			left.enter(g)
 			right.enter(g)

@@ -86,12 +86,14 @@ type predicateTable struct {
 	hit  []byte
 }
 
+// newScan plans a scan: it lists the intervals of rows that the indexes do not rule out.
 func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	buffers, err := takeScanBuffers()
 	if err != nil {
 		return nil, err
 	}
 	s := &Scan{file: f, options: o, buffers: buffers, group: -1, fitting: max(1, batchBytes/(8*len(o.Columns)+1))}
+
 	if o.Cached {
 		buffers.cache = f.cache
 	}
@@ -101,34 +103,41 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if o.Where != nil {
 		s.ids = make([]predicateTable, len(o.Where.matchers))
 	}
+
 	next := cmp.Or(o.Next, f.rows)
 	if o.First < 0 || next > f.rows || o.First > next {
 		return nil, fmt.Errorf("rowset: %s: got a scan of rows %d to %d, want a part of 0 to %d", f.name, o.First, next, f.rows)
 	}
+
+	// An interval must not cross a row group, because each has its own pages and indexes. The spans
+	// ascend, so one pass over the row groups serves them all.
 	only := o.Only
 	if only == nil {
-		only = Spans{{0, f.rows}}
+		only = Spans{{first: 0, next: f.rows}}
 	}
 	s.todo = make([]interval, 0, len(only))
 	g := 0
 	for _, rows := range only {
 		for first, end := max(rows.first, o.First), min(rows.next, next); first < end; {
-			r := &f.groups[g]
-			if first >= r.first+r.rows {
+			group := &f.groups[g]
+			if first >= group.first+group.rows {
 				g++
 				continue
 			}
-			if err := s.add(r, interval{first, min(end, r.first+r.rows)}); err != nil {
+			if err := s.add(group, interval{first: first, next: min(end, group.first+group.rows)}); err != nil {
 				s.Close()
 				return nil, err
 			}
-			first = r.first + r.rows
+			first = group.first + group.rows
 		}
 	}
+
 	if len(s.todo) > 0 {
 		s.at = s.todo[0].first
 	}
 	s.lender = newLender(f, &s.options)
+
+	// Scattered rows would otherwise give a batch for each interval, often of one row.
 	if len(o.Only) > 1 {
 		s.combine = min(int(combineBytes/f.rowBytes(o.Columns)), cmp.Or(o.Rows, scanBatchRows), scanBatchRows)
 	}
@@ -165,13 +174,16 @@ func (s *Scan) Prefetch() {
 	s.enter(s.at)
 	var located columnChunk
 	for _, c := range s.buffers.cursors {
-		left, group, last := cmp.Or(s.options.Rows, scanBatchRows), s.group, -1
+		left := cmp.Or(s.options.Rows, scanBatchRows)
+		group := s.group
+		last := -1
 		for i := 0; i < len(s.todo) && left > 0; i++ {
 			first := max(s.todo[i].first, s.at)
 			next := min(s.todo[i].next, first+left)
 			left -= next - first
 			for first < next && first >= s.file.groups[group].first+s.file.groups[group].rows {
-				group, last = group+1, -1
+				group++
+				last = -1
 			}
 			g := &s.file.groups[group]
 			chunk := c.chunk
@@ -188,67 +200,90 @@ func (s *Scan) Prefetch() {
 	}
 }
 
+// next returns the next batch. It filters one range of rows after the other, until some are
+// selected.
 func (s *Scan) next() (*ScanBatch, error) {
+	// Rows that did not fit into the last batch come first, while the cursors are still in their
+	// row group.
 	if len(s.pending) > 0 {
 		if s.buffers.onlyCached && !s.mayTry() {
 			return nil, ErrNotCached
 		}
 		return s.read(s.pending, s.until)
 	}
+
+	// A batch usually ends with the first range that has a selected row. Only a scan that combines
+	// intervals continues, and only up to end.
 	var numbers []uint32
 	end, until := 0, 0 // once it has rows, the batch takes none from end on
-	for len(s.todo) > 0 && (numbers == nil || len(numbers) < s.combine && s.at < end) {
-		r := s.todo[0]
-		if s.at == r.next {
+	for len(s.todo) > 0 && (numbers == nil || (len(numbers) < s.combine && s.at < end)) {
+		current := s.todo[0]
+		if s.at == current.next {
 			s.todo = s.todo[1:]
 			if len(s.todo) > 0 {
 				s.at = s.todo[0].first
 			}
 			continue
 		}
+
+		// mayTry depends on the cursors and assemblers, which the first enter creates.
 		s.enter(s.at)
 		if s.buffers.onlyCached && !s.mayTry() {
 			return nil, ErrNotCached
 		}
-		first, next := s.at, r.next
+
+		// The range is limited to what the batch can take, and to the pages that the cursors can
+		// hold. Once intervals are combined, nothing is read ahead, because the pages between them
+		// may be of no use.
+		first, next := s.at, current.next
 		if numbers != nil {
-			next, until = min(next, end, first+s.combine-len(numbers)), 0
+			next = min(next, end, first+s.combine-len(numbers))
+			until = 0
 		} else {
-			end, until = s.batchEnd(), r.next
+			end = s.batchEnd()
+			until = current.next
 			if s.options.Rows > 0 {
 				next = min(next, first+s.options.Rows)
 				until = next
 			}
 		}
 		s.at = s.pagesEnd(min(next, first+scanBatchRows))
+
+		// For a remote file, the pages of the predicates are requested before the filter runs, and
+		// those of the result only if it selects a row.
 		requests := s.file.isRemote() && !s.buffers.onlyCached
 		if requests {
 			s.requestForFilter(first, until)
 		}
-		left, err := s.filter(first, s.at-first, until)
-		s.ahead.noteBatch(left > 0)
-		if requests && left > 0 && !s.options.Count {
+		selected, err := s.filter(first, s.at-first, until)
+		s.ahead.noteBatch(selected > 0)
+		if requests && selected > 0 && !s.options.Count {
 			s.requestForSelection(first, until)
 		}
+
+		// A count and a lent batch need no row numbers. If lending fails for lack of a dictionary,
+		// the rows are read as usual.
 		switch {
 		case err != nil:
 			return nil, err
-		case left == 0:
+		case selected == 0:
 			continue
 		case s.options.Count:
-			return &ScanBatch{Batch: batch.Batch{Rows: left}}, nil
+			return &ScanBatch{Batch: batch.Batch{Rows: selected}}, nil
 		case s.lender != nil:
-			if b, err := s.lend(first, left, until); b != nil || err != nil {
-				return b, err
+			if lent, err := s.lend(first, selected, until); lent != nil || err != nil {
+				return lent, err
 			}
 		}
-		numbers = slices.Grow(numbers, left+min(len(s.todo), s.combine))
-		for i, w := range s.selection {
-			for ; w != 0; w &= w - 1 {
-				numbers = append(numbers, uint32(first+i*64+bits.TrailingZeros64(w)))
+
+		numbers = slices.Grow(numbers, selected+min(len(s.todo), s.combine))
+		for i, word := range s.selection {
+			for ; word != 0; word &= word - 1 {
+				numbers = append(numbers, uint32(first+i*64+bits.TrailingZeros64(word)))
 			}
 		}
 	}
+
 	if numbers == nil {
 		return nil, io.EOF
 	}
@@ -261,7 +296,8 @@ func (s *Scan) TryNext() (*ScanBatch, error) {
 	if len(s.todo)+len(s.pending) == 0 {
 		return nil, io.EOF
 	}
-	todo, at := s.todo, s.at
+	todo := s.todo
+	at := s.at
 	s.buffers.onlyCached = true
 	b, err := s.next()
 	s.buffers.onlyCached = false
@@ -328,7 +364,8 @@ func (s *Scan) open() {
 			c = &s.options.Columns[i-len(s.ids)]
 		}
 		if own := s.file.column(c.ID); own != nil && own.children != nil {
-			s.assemblers[i], s.nested = newAssembler(own, wantedIn(c, s.options.Fields), use), true
+			s.assemblers[i] = newAssembler(own, wantedIn(c, s.options.Fields), use)
+			s.nested = true
 		} else if own != nil {
 			use(own.first)
 		}
@@ -394,35 +431,44 @@ func (s *Scan) filter(first, n, until int) (int, error) {
 
 // match evaluates a predicate page by page. For dictionary-encoded pages, it tests the ids.
 func (s *Scan) match(i, first, n, until int) (err error) {
-	m := &s.options.Where.matchers[i]
-	own := s.file.column(m.column)
+	predicate := &s.options.Where.matchers[i]
+	own := s.file.column(predicate.column)
 	if own == nil {
 		return nil // already evaluated for all rows when the scan started
 	}
-	if a := s.assemblers[i]; a != nil {
+
+	// A nested column is only tested for null, which its assembler reports for each row.
+	if cells := s.assemblers[i]; cells != nil {
 		keepWhere(n, s.selection, 0, func(row int) (null bool) {
 			if err == nil {
-				_, null, err = a.appendCell(nil, first+row, until)
+				_, null, err = cells.appendCell(nil, first+row, until)
 			}
-			return null == (m.op == IsNull)
+			return null == (predicate.op == IsNull)
 		})
 		return err
 	}
-	c, base := s.buffers.byLeaf[own.first], s.file.groups[s.group].first
+
+	// at is relative to the row group, from to the page, and the selection starts at first.
+	leaf := s.buffers.byLeaf[own.first]
+	base := s.file.groups[s.group].first
 	for at := first - base; at < first+n-base; {
-		p, err := c.page(c.chunk.find(at), until-base)
+		page, err := leaf.page(leaf.chunk.find(at), until-base)
 		if err != nil {
 			return err
 		}
-		from, k := at-p.first, min(p.first+p.rows, first+n-base)-at
-		if p.ids != nil && m.op != IsNull && m.op != IsNotNull {
-			t := &s.ids[i]
-			t.work(m, c.dict)
-			keepIDs(p, t.hit, from, k, s.selection, at+base-first)
+		from := at - page.first
+		count := min(page.first+page.rows, first+n-base) - at
+
+		// A dictionary is tested once for all its pages. It has no nulls, so it cannot answer a
+		// test for them.
+		if page.ids != nil && predicate.op != IsNull && predicate.op != IsNotNull {
+			table := &s.ids[i]
+			table.work(predicate, leaf.dict)
+			keepIDs(page, table.hit, from, count, s.selection, at+base-first)
 		} else {
-			m.apply(&p.col, from, k, s.selection, at+base-first)
+			predicate.apply(&page.col, from, count, s.selection, at+base-first)
 		}
-		at += k
+		at += count
 	}
 	return nil
 }
@@ -433,7 +479,8 @@ func (t *predicateTable) work(m *matcher, dict *batch.Column) {
 	}
 	selection := batch.SelectAll(nil, dict.Rows)
 	m.apply(dict, 0, dict.Rows, selection, 0)
-	t.dict, t.hit = dict, grow(t.hit, dict.Rows)
+	t.dict = dict
+	t.hit = grow(t.hit, dict.Rows)
 	for i := range t.hit {
 		t.hit[i] = byte(selection[i>>6] >> (i & 63) & 1)
 	}
@@ -453,6 +500,7 @@ func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
 			keep |= uint64(hit[id]) << (i & 63)
 		}
 		selection[at>>6] &= keep<<shift | ^(^uint64(0) >> (64 - k) << shift)
-		ids, at = ids[k:], at+k
+		ids = ids[k:]
+		at += k
 	}
 }

@@ -76,34 +76,48 @@ func (s *Scan) lend(first, selected, until int) (*ScanBatch, error) {
 	return &l.out, nil
 }
 
+// lendColumn fills one column of the lent batch. It fails if a coded column has a page without ids.
 func (s *Scan) lendColumn(lent *lentColumn, first, until int) (ok bool, _ error) {
-	l, c, base := s.lender, s.buffers.byLeaf[lent.leaf], s.file.groups[s.group].first
-	o := lent.begin(c.leaf().Column, l.out.Rows)
-	all := l.out.Rows == s.at-first
-	for at := first; o.rows < l.out.Rows; {
+	lender := s.lender
+	leaf := s.buffers.byLeaf[lent.leaf]
+	base := s.file.groups[s.group].first
+	built := lent.begin(leaf.leaf().Column, lender.out.Rows)
+	all := lender.out.Rows == s.at-first
+
+	// Each round starts at a selected row, so that pages without one are not decoded.
+	for at := first; built.rows < lender.out.Rows; {
 		at = first + nextSelected(s.selection, at-first)
-		p, err := c.page(c.chunk.find(at-base), until-base)
-		if err != nil || lent.coded != nil && p.ids == nil {
+		current, err := leaf.page(leaf.chunk.find(at-base), until-base)
+		if err != nil || (lent.coded != nil && current.ids == nil) {
 			return false, err
 		}
-		start, end := base+p.first, min(base+p.first+p.rows, s.at)
+		start, end := base+current.first, min(base+current.first+current.rows, s.at)
+
+		// The values of a coded column are its ids, so they must not be looked up in the
+		// dictionary.
 		if lent.coded != nil {
-			p = &page{col: batch.Column{Nulls: p.col.Nulls, Valid: p.col.Valid, Values: batch.BytesOf(p.ids)}}
+			current = &page{col: batch.Column{Nulls: current.col.Nulls, Valid: current.col.Valid, Values: batch.BytesOf(current.ids)}}
 		}
-		if all && end-at == l.out.Rows && o.alias(p, at-start, end-start) {
+
+		// The cheapest way that applies is used: no copy if this page has the complete batch, then
+		// a copy of a range, and otherwise a copy of each selected row.
+		if all && end-at == lender.out.Rows && built.alias(current, at-start, end-start) {
 			break
 		}
-		if !all || !o.takeRange(p, c.dict, at-start, end-start) {
-			l.rows = appendSelected(l.rows[:0], s.selection, at-first, end-first, first-start)
-			o.take(p, c.dict, l.rows, l.out.Rows)
+		if !all || !built.takeRange(current, leaf.dict, at-start, end-start) {
+			lender.rows = appendSelected(lender.rows[:0], s.selection, at-first, end-first, first-start)
+			built.take(current, leaf.dict, lender.rows, lender.out.Rows)
 		}
 		at = end
 	}
-	out, column := &l.out.Columns[lent.at], &s.options.Columns[lent.at]
-	*out = o.view()
+
+	// A coded column was built as int32, and now gets its own id and type.
+	out, column := &lender.out.Columns[lent.at], &s.options.Columns[lent.at]
+	*out = built.view()
 	if lent.coded != nil {
-		*lent.coded = batch.Coded{Dictionary: c.dict, IDs: out.Int32s()}
-		out.ID, out.Type, out.Values, out.Coded = column.ID, column.Type, nil, lent.coded
+		*lent.coded = batch.Coded{Dictionary: leaf.dict, IDs: out.Int32s()}
+		out.ID, out.Type = column.ID, column.Type
+		out.Values, out.Coded = nil, lent.coded
 	}
 	*out = *widened(out, column)
 	return true, nil
@@ -127,7 +141,8 @@ func (o *columnOut) alias(p *page, first, next int) bool {
 		return false
 	}
 	w := o.column.Type.Width()
-	o.values, o.rows = p.col.Values[first*w:next*w], next-first
+	o.values = p.col.Values[first*w : next*w]
+	o.rows = next - first
 	return true
 }
 

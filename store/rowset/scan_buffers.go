@@ -49,10 +49,12 @@ func (b *scanBuffers) cursor(f *parquetFile, leaf int) *cursor {
 		c = newCursor(f, leaf, b.pageTools, 1)
 	} else {
 		c, b.spare = b.spare[last], b.spare[:last]
-		c.file, c.returns = f, false
+		c.file = f
+		c.returns = false
 		c.retarget(leaf)
 	}
-	b.byLeaf[leaf], b.cursors = c, append(b.cursors, c)
+	b.byLeaf[leaf] = c
+	b.cursors = append(b.cursors, c)
 	return c
 }
 
@@ -76,12 +78,15 @@ func (b *scanBuffers) touch(f *parquetFile, row int) {
 // release returns the cursors and buffers to the pool, without their references to the cache.
 func (b *scanBuffers) release() {
 	for _, c := range slices.Backward(b.cursors) { // the next scan of these columns finds buffers of the right types
-		c.file, c.chunk, c.dict, c.buf = nil, nil, nil, c.buf[:0]
+		c.file, c.chunk, c.dict = nil, nil, nil
+		c.buf = c.buf[:0]
 		for i := range c.slots {
 			c.slots[i].page = page{}
 		}
-		b.byLeaf[c.position], b.spare = nil, append(b.spare, c)
+		b.byLeaf[c.position] = nil
+		b.spare = append(b.spare, c)
 	}
-	b.cursors, b.cache, b.dictionaries = b.cursors[:0], nil, nil
+	b.cursors = b.cursors[:0]
+	b.cache, b.dictionaries = nil, nil
 	scanBuffersPool.Put(b)
 }

@@ -9,8 +9,9 @@ import "github.com/parquet-go/parquet-go/format"
 func (s *Scan) add(g *rowGroup, rows interval) error {
 	left := []interval{rows}
 	for i := range s.ids {
-		m := s.options.Where.matchers[i]
-		own := s.file.column(m.column)
+		// All rows have the default of a column that the file lacks, so one test decides.
+		predicate := s.options.Where.matchers[i]
+		own := s.file.column(predicate.column)
 		if own == nil {
 			if !s.constantMatches(i) {
 				return nil
@@ -20,33 +21,41 @@ func (s *Scan) add(g *rowGroup, rows interval) error {
 		if len(left) == 0 {
 			return nil
 		}
+
+		// A wide file would have to load the chunk's metadata, which costs more than a few rows.
 		few := s.options.Cached && rows.next-rows.first <= scanBatchRows
 		if few && s.file.wide {
 			continue
 		}
-		c, err := s.file.chunk(g, own.first, forRead)
+		chunk, err := s.file.chunk(g, own.first, forRead)
 		if err != nil {
 			return err
 		}
+
 		// Filters and deferred indexes are read from the file, which costs more than a few rows.
-		if !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
+		if !s.options.Cached && s.file.bloomExcludes(chunk, physicalOf(own.Type), predicate.wanted) {
 			return nil
 		}
-		if own.children != nil || c.deferred != nil && few {
+		if own.children != nil || (chunk.deferred != nil && few) {
 			continue
 		}
-		m.typ = own.Type // the type of the bounds; the column may have been widened since
-		if lo, hi, ok := c.chunkBounds(own); ok && !m.mayMatch(lo, hi, true, int64(g.rows), c.meta.Statistics.NullCount) {
+
+		// The chunk's bounds are tested before those of its pages, because they need no column
+		// index. Both have the file's type, and the column may have been widened since. The matcher
+		// is a copy, so the Filter does not change.
+		predicate.typ = own.Type
+		if lo, hi, ok := chunk.chunkBounds(own); ok && !predicate.mayMatch(lo, hi, true, int64(g.rows), chunk.meta.Statistics.NullCount) {
 			return nil
 		}
-		index, err := s.file.columnIndex(c, own)
+		index, err := s.file.columnIndex(chunk, own)
 		if err != nil {
 			return err
 		}
 		if index != nil {
-			left = intersect(left, m.matchingPages(g, c, index, rows))
+			left = intersect(left, predicate.matchingPages(g, chunk, index, rows))
 		}
 	}
+
 	s.todo = append(s.todo, left...)
 	return nil
 }
@@ -73,7 +82,7 @@ func (s *Scan) constantMatches(i int) bool {
 func intersect(a, b []interval) (out []interval) {
 	for len(a) > 0 && len(b) > 0 {
 		if first, next := max(a[0].first, b[0].first), min(a[0].next, b[0].next); first < next {
-			out = append(out, interval{first, next})
+			out = append(out, interval{first: first, next: next})
 		}
 		if a[0].next < b[0].next {
 			a = a[1:]

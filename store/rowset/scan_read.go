@@ -19,7 +19,8 @@ const (
 // read builds a ScanBatch from the first of the rows with these numbers, and leaves the others pending.
 func (s *Scan) read(numbers []uint32, until int) (_ *ScanBatch, err error) {
 	n := min(len(numbers), s.fitting)
-	columns, rows := make([]batch.Column, len(s.options.Columns)), make([]uint32, n)
+	columns := make([]batch.Column, len(s.options.Columns))
+	rows := make([]uint32, n)
 	total, largest := 1, 1
 	s.findFilled(numbers[:n])
 	for i := range columns {
@@ -27,7 +28,8 @@ func (s *Scan) read(numbers []uint32, until int) (_ *ScanBatch, err error) {
 		if columns[i], err = s.readColumn(i, numbers[:n], rows, until, limit); err != nil {
 			return nil, err
 		}
-		n, total = columns[i].Rows, total+columns[i].Size()
+		n = columns[i].Rows
+		total += columns[i].Size()
 	}
 	total = 1
 	for i := range columns {
@@ -36,12 +38,14 @@ func (s *Scan) read(numbers []uint32, until int) (_ *ScanBatch, err error) {
 				return nil, err
 			}
 		}
-		total, largest = total+columns[i].Size(), max(largest, columns[i].Size())
+		total += columns[i].Size()
+		largest = max(largest, columns[i].Size())
 	}
 	fitting := min(int64(n)*batchBytes/int64(total), int64(n)*batchColumnBytes/int64(largest), scanBatchRows)
 	s.fitting = max(1, min(int(fitting), 2*s.fitting))
-	s.pending, s.until = numbers[n:], until
-	return &ScanBatch{batch.Batch{Rows: n, Columns: columns}, numbers[:n:n]}, nil
+	s.pending = numbers[n:]
+	s.until = until
+	return &ScanBatch{Batch: batch.Batch{Rows: n, Columns: columns}, Numbers: numbers[:n:n]}, nil
 }
 
 // readColumn reads column i of the result. It stops once values of variable length reach limit bytes.
@@ -70,35 +74,46 @@ func (s *Scan) readColumn(i int, numbers, rows []uint32, until, limit int) (out 
 
 // readFlat is readColumn for a column that is not nested.
 func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (batch.Column, error) {
-	base, variable := s.file.groups[s.group].first, c.leaf().Type.Layout() == schema.Bytes
-	o := newColumnOut(c.leaf().Column, len(numbers))
+	base := s.file.groups[s.group].first
+	variable := c.leaf().Type.Layout() == schema.Bytes
+	out := newColumnOut(c.leaf().Column, len(numbers))
+
+	// A column that is known to be null in all these rows needs no page.
 	if s.knowsNull(c.position) {
 		for range numbers {
-			o.appendNull(len(numbers))
+			out.appendNull(len(numbers))
 		}
-		return o.view(), nil
+		return out.view(), nil
 	}
-	for i := 0; i < len(numbers) && (!variable || len(o.values) < limit); {
+
+	// Each round takes the rows [i, k), which are in one page.
+	for i := 0; i < len(numbers) && (!variable || len(out.values) < limit); {
 		index := c.chunk.find(int(numbers[i]) - base)
-		p, err := c.sparsePage(index, until-base)
+		page, err := c.sparsePage(index, until-base)
 		if err != nil {
 			return batch.Column{}, err
 		}
-		start, end, most := base+p.first, base+p.first+p.rows, len(numbers)
-		if variable && p.ids != nil {
-			most = min(most, i+1+(limit-len(o.values))/min(dictValueMax, len(c.dict.Values)+1))
+		start, end := base+page.first, base+page.first+page.rows
+		endMax := len(numbers)
+
+		// A page of ids does not bound the size of its values, so the round takes only as many rows
+		// as reach the limit if each has the longest possible value.
+		if variable && page.ids != nil {
+			endMax = min(endMax, i+1+(limit-len(out.values))/min(dictValueMax, len(c.dict.Values)+1))
 		}
 		k := i
-		for ; k < most && int(numbers[k]) < end; k++ {
+		for ; k < endMax && int(numbers[k]) < end; k++ {
 			rows[k] = numbers[k] - uint32(start)
 		}
-		if p.present != nil && k-i <= sparseRowsMax {
-			o.takeSparse(p, c.dict, rows[i:k], len(numbers))
+
+		// For a few rows, finding each value costs less than giving all nulls a slot.
+		if page.present != nil && k-i <= sparseRowsMax {
+			out.takeSparse(page, c.dict, rows[i:k], len(numbers))
 		} else {
 			c.spread(index)
-			o.take(p, c.dict, rows[i:k], len(numbers))
+			out.take(page, c.dict, rows[i:k], len(numbers))
 		}
 		i = k
 	}
-	return o.view(), nil
+	return out.view(), nil
 }

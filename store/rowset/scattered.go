@@ -49,7 +49,8 @@ const (
 // begin starts a column, and reports whether the row group allows this way of writing it.
 func (s *scattered) begin(inputs int, refs []Ref) bool {
 	if !s.built {
-		s.built, s.invertible = true, s.invert(inputs, refs)
+		s.built = true
+		s.invertible = s.invert(inputs, refs)
 	}
 	s.values = s.values[:0]
 	return s.invertible
@@ -60,7 +61,8 @@ func (s *scattered) invert(inputs int, refs []Ref) bool {
 	s.inputs = slices.Repeat([]inputRows{{first: math.MaxInt}}, inputs)
 	for _, r := range refs {
 		in := &s.inputs[r.Batch]
-		in.first, in.end = min(in.first, int(r.Row)), max(in.end, int(r.Row)+1)
+		in.first = min(in.first, int(r.Row))
+		in.end = max(in.end, int(r.Row)+1)
 	}
 	total := 0
 	for i, in := range s.inputs {
@@ -90,7 +92,7 @@ func (s *scattered) add(input, row int, from Ref) bool {
 	}
 	position := s.positions[in.offset+row-in.first]
 	if position != 0 {
-		s.values = append(s.values, scatteredValue{position - 1, from})
+		s.values = append(s.values, scatteredValue{position: position - 1, from: from})
 	}
 	return position != 0
 }
@@ -113,14 +115,16 @@ func (s *scattered) activate(rows int) {
 		lower := s.taken[v.position/64] & (1<<(v.position%64) - 1)
 		s.sorted[int(s.before[v.position/64])+bits.OnesCount64(lower)] = v
 	}
-	s.values, s.sorted, s.active = s.sorted, s.values, true
+	s.values, s.sorted = s.sorted, s.values
+	s.active = true
 }
 
 // takeScattered is take for an active scattered.
 func (s *source) takeScattered(at, n, limit int) span {
 	values := s.scattered.values
 	values = values[sort.Search(len(values), func(i int) bool { return int(values[i].position) >= at }):]
-	s.valid, s.present = grow(s.valid, (n+7)/8), s.present[:0]
+	s.valid = grow(s.valid, (n+7)/8)
+	s.present = s.present[:0]
 	clear(s.valid)
 	for _, v := range values {
 		row := int(v.position) - at
@@ -167,7 +171,8 @@ func (s *source) scatter(c *schema.Column) {
 // scatter copies and lists the values of the current column. It gives up at the first sign that they are
 // many, which for most columns is the first page.
 func (m *mergedGroup) scatter() error {
-	c, list := m.column, &m.source.scattered
+	c := m.column
+	list := &m.source.scattered
 	if !c.Nullable || c.Type.Nested() || c.Initial() != nil || len(m.order) == 0 {
 		return nil
 	}
@@ -193,7 +198,8 @@ func (m *mergedGroup) scatter() error {
 
 // scatterInput adds the values of an input, and reports whether the values are still few.
 func (m *mergedGroup) scatterInput(input int, copies *batch.Builder) (few bool, _ error) {
-	p, list := &m.parts[input], &m.source.scattered
+	p := &m.parts[input]
+	list := &m.source.scattered
 	for next := list.inputs[input].first; p.step != 0 && next < list.inputs[input].end; {
 		page, first, err := m.readPage(p, next)
 		if err != nil {

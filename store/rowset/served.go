@@ -76,34 +76,41 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 	if err != nil {
 		return Served{}, err
 	}
+
+	// The writer accepts only columns of its own types, so the batches get views in which narrower
+	// values are widened and json is a string.
 	filled := make([]*batch.Batch, len(batches))
-	for i, b := range batches {
-		filled[i] = &batch.Batch{Rows: b.Rows} // the writer adds the columns that b lacks, one at a time
+	for i, stored := range batches {
+		filled[i] = &batch.Batch{Rows: stored.Rows} // the writer adds the missing columns, one at a time
 		for k := range s.Columns {
-			c := &s.Columns[k]
-			own := b.Find(k, c.ID)
+			column := &s.Columns[k]
+			own := stored.Find(k, column.ID)
 			if own == nil {
 				continue
 			}
-			if !own.Fits(c.Type) {
-				return Served{}, errWidened(*c)
+			if !own.Fits(column.Type) {
+				return Served{}, errWidened(*column)
 			}
-			converted := *own.As(c.Type)
-			if isJSON(c.Type) {
+			converted := *own.As(column.Type)
+			if isJSON(column.Type) {
 				converted.Type = w.schema.Columns[k].Type
 			}
 			filled[i].Columns = append(filled[i].Columns, converted)
 		}
 	}
+
 	var out appender
 	w.begin(&out, false)
 	if err := w.writeGroup(filled, refs); err != nil {
 		return Served{}, err
 	}
+
+	// The writer declares each row group as sorted by key, which these rows are not. The statistics
+	// must be taken before end, which drops the row groups.
 	w.groups[0].SortingColumns = nil
 	stats := w.stats()
 	_, err = w.end()
-	return Served{out.bytes, stats}, err
+	return Served{Tail: out.bytes, Stats: stats}, err
 }
 
 // PagesEnd returns the offset at which the Parquet file's pages end and its tail begins.
@@ -129,7 +136,9 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	}
 	for _, c := range s.Columns {
 		if v := c.Initial(); v != nil && !v.Null && p.column(c.ID) == nil {
-			full.Version, full.Columns, differs = s.Version, append(full.Columns, c), true
+			full.Version = s.Version
+			full.Columns = append(full.Columns, c)
+			differs = true
 		}
 	}
 	if !differs && !slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
@@ -155,7 +164,8 @@ func takeNames(file, table []schema.Column, clash func(a, b string) bool) (renam
 			if err != nil {
 				return false, err
 			}
-			file[i].Name, renamed = table[at].Name, renamed || inside
+			file[i].Name = table[at].Name
+			renamed = renamed || inside
 		} else if slices.ContainsFunc(table, func(o schema.Column) bool { return clash(o.Name, c.Name) }) {
 			file[i].Name = fmt.Sprintf("%s-%d", c.Name, c.ID) // no column's name has a hyphen
 		}
@@ -166,20 +176,27 @@ func takeNames(file, table []schema.Column, clash func(a, b string) bool) (renam
 
 // extendTail replaces the footer with one for the schema full, preceded by the chunks of the
 // columns that the file lacks.
-func (e *Encoder) extendTail(p *parquetFile, f *Served, full *schema.Schema) error {
-	end := len(f.Tail) - parquetEnd
-	start := end - int(binary.LittleEndian.Uint32(f.Tail[end:]))
+func (e *Encoder) extendTail(p *parquetFile, served *Served, full *schema.Schema) error {
+	// The stored footer is decoded from a copy, because the new bytes overwrite it.
+	end := len(served.Tail) - parquetEnd
+	start := end - int(binary.LittleEndian.Uint32(served.Tail[end:]))
 	var stored format.FileMetaData
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), bytes.Clone(f.Tail[start:end]), &stored); err != nil {
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), bytes.Clone(served.Tail[start:end]), &stored); err != nil {
 		return err
 	}
+
+	// The writer first knows only the added columns. It continues the file in place of the old
+	// footer, so the stored pages and indexes keep their offsets.
 	w, err := e.writer(&schema.Schema{Columns: full.Columns[len(p.schema.Columns):]})
 	if err != nil {
 		return err
 	}
-	out := appender{f.Tail[:start]}
+	out := appender{bytes: served.Tail[:start]}
 	w.begin(&out, false)
-	w.out.block, w.out.off = w.out.block[:0], p.tail+int64(start) // the file already has its magic
+	w.out.block = w.out.block[:0] // the file already has its magic
+	w.out.off = p.tail + int64(start)
+
+	// The stored chunks get the current names, and each row group gets the added columns.
 	leaves := layoutOf(full.Columns).leaves
 	for i := range stored.RowGroups {
 		for k := range stored.RowGroups[i].Columns {
@@ -189,13 +206,18 @@ func (e *Encoder) extendTail(p *parquetFile, f *Served, full *schema.Schema) err
 			return err
 		}
 	}
-	f.Stats = append(f.Stats, w.stats()...)
+	served.Stats = append(served.Stats, w.stats()...)
+
+	// The footer describes all columns. The writer gets no chunks, because all indexes are already
+	// written.
 	if err := w.setSchema(full, nil); err != nil {
 		return err
 	}
-	w.groups, w.chunks, w.rows = stored.RowGroups, nil, stored.NumRows
+	w.groups = stored.RowGroups
+	w.chunks = nil
+	w.rows = stored.NumRows
 	_, err = w.end()
-	f.Tail = out.bytes
+	served.Tail = out.bytes
 	return err
 }
 
@@ -245,12 +267,16 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 	if off < 0 || end > p.tail {
 		return fmt.Errorf("rowset: %s: got a read of bytes %d to %d, want a part of 0 to %d", p.name, off, end, p.tail)
 	}
+
 	// The pages that are inside b are read together. A damaged one is then read again, from any copy.
 	failed := p.read(b, off)
 	if errors.Is(failed, ErrUnavailable) {
 		return failed
 	}
+
+	// The magic has no checksum, so it is supplied from the constant.
 	copy(b, parquetMagic[min(off, int64(len(parquetMagic))):])
+
 	for page, err := range p.pagesFrom(off) {
 		switch {
 		case err != nil, page.off+page.size <= off:
@@ -261,6 +287,7 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 				err = p.readSummed(in, page.off, page.sum)
 			}
 		default:
+			// The checksum covers the complete page, so one that is partly in b is read in full.
 			full := make([]byte, page.size)
 			err = p.readSummed(full, page.off, page.sum)
 			copy(b[max(page.off-off, 0):], full[max(off-page.off, 0):])
@@ -290,11 +317,12 @@ func (p *parquetFile) pagesFrom(off int64) iter.Seq2[summedPage, error] {
 				yield(summedPage{}, err)
 				return
 			}
-			if off, size := c.dictionaryAt(); off > 0 && !yield(summedPage{off, size, p.sums[c.sum]}, nil) {
+			if off, size := c.dictionaryAt(); off > 0 && !yield(summedPage{off: off, size: size, sum: p.sums[c.sum]}, nil) {
 				return
 			}
 			for k, l := range c.pages {
-				if !yield(summedPage{l.Offset, int64(l.CompressedPageSize), p.sums[c.sum+c.dictionaryPages()+k]}, nil) {
+				data := summedPage{off: l.Offset, size: int64(l.CompressedPageSize), sum: p.sums[c.sum+c.dictionaryPages()+k]}
+				if !yield(data, nil) {
 					return
 				}
 			}

@@ -32,10 +32,11 @@ func (w *parquetWriter) sharesKeys(c *writtenChunk) bool {
 // noteShared records the key blocks that lie within the page just written, which ends with values.
 func (w *parquetWriter) noteShared(c *writtenChunk, values []byte) {
 	rows := len(values) / uuidBytes
-	first, start := int(w.rows+c.rows)-rows, w.out.size()-int64(len(values))
+	first := int(w.rows+c.rows) - rows
+	start := w.out.size() - int64(len(values))
 	for at := -first & (keyBlockRows - 1); at+keyBlockRows <= rows; at += keyBlockRows {
 		b := values[at*uuidBytes:][:keyBlockRows*uuidBytes]
-		w.shared[sharedPart{(first + at) / keyBlockRows, c.plan.keyPart}] = section{
+		w.shared[sharedPart{block: (first + at) / keyBlockRows, part: c.plan.keyPart}] = section{
 			off: start + int64(at*uuidBytes), size: int64(len(b)), crc: crc32.Checksum(b, castagnoli)}
 	}
 }
@@ -46,7 +47,8 @@ func (w *keysWriter) indexStoredBlocks(shared map[sharedPart]section) ([]byte, e
 	if len(shared) == 0 {
 		return w.entries, nil
 	}
-	entries, end := slices.Clone(w.entries), 0
+	entries := slices.Clone(w.entries)
+	end := 0
 	return entries, w.eachBlock(shared, func(i int, block []byte) {
 		end += len(block)
 		binary.LittleEndian.PutUint32(entries[i*indexEntry+12:], crc32.Checksum(block, castagnoli))
@@ -56,7 +58,8 @@ func (w *keysWriter) indexStoredBlocks(shared map[sharedPart]section) ([]byte, e
 
 // eachBlock calls take with each block as it is stored.
 func (w *keysWriter) eachBlock(shared map[sharedPart]section, take func(i int, block []byte)) error {
-	x, i := keyIndex{entries: w.entries}, 0
+	x := keyIndex{entries: w.entries}
+	i := 0
 	return w.blocks.each(func(data []byte) {
 		for ; len(data) > 0; i++ {
 			block := data[:x.place(i+1)-x.place(i)]
@@ -79,7 +82,7 @@ func partBytes(block []byte) int {
 func appendWithReferences(dst, block []byte, i int, shared map[sharedPart]section) []byte {
 	for part := 0; len(block) > 0; part++ {
 		n := partBytes(block)
-		if s, ok := shared[sharedPart{i, part}]; ok {
+		if s, ok := shared[sharedPart{block: i, part: part}]; ok {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(s.off))
 			dst = append(binary.LittleEndian.AppendUint64(dst, uint64(s.crc)), sharedMark)
 			n += partBytes(block[n:])
@@ -109,7 +112,8 @@ func (r *blockReader) resolve(b keyBlock) ([]byte, error) {
 		return nil, nil
 	}
 	r.resolved = r.resolved[:0]
-	rest, at := b.data, 0
+	rest := b.data
+	at := 0
 	for part := 0; part < len(b.widths) && at+partHeader <= len(rest); part++ {
 		if rest[at+partHeader-1] != sharedMark {
 			at += partBytes(rest[at:])

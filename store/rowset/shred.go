@@ -36,7 +36,10 @@ const resumeBytes = 32
 
 // begin starts the pass of a leaf. The leaves of a column must be passed in order.
 func (s *shredder) begin(leaf *node, cell func(row int) []byte, sameCells bool) {
-	s.cell, s.path, s.kind, s.resumes = cell, leaf.path(), physicalOf(leaf.Type), sameCells
+	s.cell = cell
+	s.path = leaf.path()
+	s.kind = physicalOf(leaf.Type)
+	s.resumes = sameCells
 	for depth, n := range s.path[:len(s.path)-1] {
 		if n.first == leaf.first {
 			s.resume[depth] = s.resume[depth][:0]
@@ -52,13 +55,15 @@ func (s *shredder) take(at, n, limit int) span {
 	} else if at == s.from {
 		s.seen = s.before
 	}
-	s.from, s.before = at, s.seen
+	s.from = at
+	s.before = s.seen
 	o := &s.out
 	*o = span{data: o.data[:0], off: append(o.off[:0], 0), rep: o.rep[:0], def: o.def[:0]}
 	for ; o.rows < n && len(o.def) < min(max(n, dictStep), pageLevels) && len(o.data) < limit; o.rows++ {
 		s.add(0, s.cell(at+o.rows), 0)
 	}
-	o.data, o.repeats = slices.Grow(o.data, slack), len(o.def)-o.rows
+	o.data = slices.Grow(o.data, slack)
+	o.repeats = len(o.def) - o.rows
 	return *o
 }
 
@@ -72,7 +77,8 @@ func (s *shredder) add(depth int, item []byte, rep uint8) {
 	case n.children == nil:
 		s.addValue(n, schema.ItemValue(n.Type, item), rep)
 	default:
-		levels, isKey := len(s.out.def), !s.path[depth+1].Nullable
+		levels := len(s.out.def)
+		isKey := !s.path[depth+1].Nullable
 		for len(item) > 0 {
 			var key, value []byte
 			if n.Type.Kind == schema.Map {
@@ -96,7 +102,8 @@ func (s *shredder) add(depth int, item []byte, rep uint8) {
 
 // field returns the field of a struct that leads to the leaf.
 func (s *shredder) field(depth int, cell []byte) []byte {
-	id, at := s.path[depth+1].ID, new(uint32)
+	id := s.path[depth+1].ID
+	at := new(uint32)
 	if s.resumes && len(cell) >= resumeBytes {
 		if s.seen[depth] == len(s.resume[depth]) {
 			s.resume[depth] = append(s.resume[depth], 0)
@@ -119,38 +126,44 @@ func (s *shredder) field(depth int, cell []byte) []byte {
 // addNull appends a level that has no value.
 func (s *shredder) addNull(rep, def uint8) {
 	o := &s.out
-	o.rep, o.def, o.nulls = append(o.rep, int32(rep)), append(o.def, int32(def)), o.nulls+1
+	o.rep, o.def = append(o.rep, int32(rep)), append(o.def, int32(def))
+	o.nulls++
 }
 
-func (s *shredder) addValue(leaf *node, v schema.Value, rep uint8) {
-	if v.Null { // malformed
+// addValue appends a level and its value, in the leaf's physical type.
+func (s *shredder) addValue(leaf *node, value schema.Value, rep uint8) {
+	// A malformed item is written as a null.
+	if value.Null {
 		s.addNull(rep, leaf.def-1)
 		return
 	}
-	o := &s.out
+
+	out := &s.out
 	switch s.kind {
 	case physBool:
-		i := len(o.def) - o.nulls
+		// Only values take up a bit, so the nulls do not count.
+		i := len(out.def) - out.nulls
 		if i&7 == 0 {
-			o.data = append(o.data, 0)
+			out.data = append(out.data, 0)
 		}
-		o.data[i>>3] |= oneIf(v.Int != 0) << (i & 7)
+		out.data[i>>3] |= oneIf(value.Int != 0) << (i & 7)
 	case physInt32:
-		o.data = binary.LittleEndian.AppendUint32(o.data, uint32(v.Int))
+		out.data = binary.LittleEndian.AppendUint32(out.data, uint32(value.Int))
 	case physInt64:
-		o.data = binary.LittleEndian.AppendUint64(o.data, uint64(v.Int))
+		out.data = binary.LittleEndian.AppendUint64(out.data, uint64(value.Int))
 	case physFloat:
-		o.data = binary.LittleEndian.AppendUint32(o.data, math.Float32bits(float32(v.Float)))
+		out.data = binary.LittleEndian.AppendUint32(out.data, math.Float32bits(float32(value.Float)))
 	case physDouble:
-		o.data = binary.LittleEndian.AppendUint64(o.data, math.Float64bits(v.Float))
+		out.data = binary.LittleEndian.AppendUint64(out.data, math.Float64bits(value.Float))
 	case physDecimal128:
-		wide := v.Decimal128()
-		o.data = append(o.data, wide[:]...)
+		wide := value.Decimal128()
+		out.data = append(out.data, wide[:]...)
 	case physFixed16:
-		o.data = append(o.data, v.Bytes...)
+		out.data = append(out.data, value.Bytes...)
 	case physBytes:
-		o.data = append(o.data, v.Bytes...)
-		o.off = append(o.off, uint32(len(o.data)))
+		out.data = append(out.data, value.Bytes...)
+		out.off = append(out.off, uint32(len(out.data)))
 	}
-	o.rep, o.def = append(o.rep, int32(rep)), append(o.def, int32(leaf.def))
+
+	out.rep, out.def = append(out.rep, int32(rep)), append(out.def, int32(leaf.def))
 }

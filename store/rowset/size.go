@@ -44,7 +44,8 @@ func (g *rowGroup) sizeOf(leaf *node) chunkSize {
 // cursorBytes estimates the memory of a cursor for a leaf of this group.
 func (g *rowGroup) cursorBytes(leaf *node) int64 {
 	c := g.sizeOf(leaf)
-	total, decoded := min(readAhead, c.stored), c.decoded
+	total := min(readAhead, c.stored)
+	decoded := c.decoded
 	if c.dictionary > 0 {
 		total += min(dictMax, c.uncompressed)
 	}
@@ -59,7 +60,8 @@ func (g *rowGroup) decodedBytes(leaf *node) int64 {
 	if g.refs != nil {
 		return g.refs[leaf.first].decoded
 	}
-	m, kind := g.chunks[leaf.first].meta, physicalOf(leaf.Type)
+	m := g.chunks[leaf.first].meta
+	kind := physicalOf(leaf.Type)
 	slots, bytes := m.NumValues, m.SizeStatistics.UnencodedByteArrayDataBytes
 	if leaf.parent != nil {
 		slots, bytes = slots-m.Statistics.NullCount, bytes+levelBytes*slots

@@ -3,13 +3,10 @@ package rowset
 // Gathers the rows of one column from many batches.
 
 import (
-	"encoding/binary"
 	"fmt"
-	"iter"
 	"math/bits"
 	"unsafe"
 
-	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -137,8 +134,10 @@ func checkRefs(batches []*batch.Batch, refs []Ref) error {
 // reset implements columns. The refs must have been checked. A batch that predates the column reads
 // as its default or null.
 func (s *source) reset(c *schema.Column) error {
-	s.kind, s.layout, s.nulls, s.sparse = physicalOf(c.Type), c.Type.Layout(), false, false
-	s.pieces, s.columns, s.scattered.active = s.pieces[:0], s.columns[:0], false
+	s.kind, s.layout = physicalOf(c.Type), c.Type.Layout()
+	s.nulls, s.sparse = false, false
+	s.pieces, s.columns = s.pieces[:0], s.columns[:0]
+	s.scattered.active = false
 	for i, b := range s.batches {
 		col := b.Find(max(int(c.ID)-1, 0), c.ID) // ids count from 1, until a column is dropped
 		if col == nil && batch.MayOmit(c) {
@@ -163,8 +162,10 @@ func (s *source) reset(c *schema.Column) error {
 
 // addNulls adds a piece without values. gatherValues must not get its rows.
 func (s *source) addNulls(rows int) {
-	s.zeros, s.columns = grow(s.zeros, rows/8+1), append(s.columns, nil)
-	s.pieces, s.nulls, s.sparse = append(s.pieces, piece{valid: unsafe.Pointer(unsafe.SliceData(s.zeros))}), true, true
+	s.zeros = grow(s.zeros, rows/8+1)
+	s.columns = append(s.columns, nil)
+	s.pieces = append(s.pieces, piece{valid: unsafe.Pointer(unsafe.SliceData(s.zeros))})
+	s.nulls, s.sparse = true, true
 }
 
 // finish implements columns.
@@ -197,9 +198,12 @@ func pieceOf(c *batch.Column) piece {
 	p := piece{values: unsafe.Pointer(unsafe.SliceData(values)), limit: len(values), off: unsafe.Pointer(unsafe.SliceData(off)),
 		sparse: c.Sparse}
 	if s := c.Sparse; s.Packed() {
-		p.sparse, p.codes, p.prefix = nil, unsafe.Pointer(unsafe.SliceData(s.Codes)), len(s.Prefix)
+		p.sparse = nil
+		p.codes = unsafe.Pointer(unsafe.SliceData(s.Codes))
+		p.prefix = len(s.Prefix)
 	} else if s.IsSpilled() {
-		p.sparse, p.spilled = nil, s.Spilled
+		p.sparse = nil
+		p.spilled = s.Spilled
 	}
 	if c.Valid != nil && c.Nulls > 0 {
 		p.valid = unsafe.Pointer(unsafe.SliceData(c.Valid))
@@ -233,7 +237,9 @@ func (s *source) touch(c *batch.Column) {
 func (s *source) forget() {
 	clear(s.pieces)
 	clear(s.columns)
-	s.batches, s.refs, s.scattered = nil, nil, scattered{}
+	s.batches = nil
+	s.refs = nil
+	s.scattered = scattered{}
 }
 
 func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
@@ -243,7 +249,7 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 		return fmt.Errorf("got type %s, want %s", c.Type, want.Type)
 	case c.Rows != rows:
 		return fmt.Errorf("got %d rows, want %d", c.Rows, rows)
-	case c.Valid == nil && c.Nulls != 0 || c.Valid != nil && len(c.Valid) < bitmap:
+	case (c.Valid == nil && c.Nulls != 0) || (c.Valid != nil && len(c.Valid) < bitmap):
 		return fmt.Errorf("got %d nulls and a bitmap of %d bytes, want %d", c.Nulls, len(c.Valid), bitmap)
 	case c.Nulls > 0 && !want.Nullable:
 		return fmt.Errorf("got %d nulls, want none", c.Nulls)
@@ -339,230 +345,6 @@ func grow[T any](s []T, n int) []T {
 		return make([]T, n, n+n/4)
 	}
 	return s[:n]
-}
-
-// take implements columns.
-func (s *source) take(at, n, limit int) span {
-	if s.scattered.active {
-		return s.takeScattered(at, n, limit)
-	}
-	refs := s.refs[at : at+n]
-	sp := span{rows: n}
-	if s.nulls {
-		s.gatherValid(refs, &sp)
-	}
-	if s.sparse {
-		s.gatherSparse(refs, &sp, limit)
-	} else {
-		s.gatherValues(refs, &sp, limit)
-	}
-	return sp
-}
-
-// gatherSparse is gatherValues for a column with sparse pieces. It gives the same span.
-func (s *source) gatherSparse(refs []Ref, sp *span, limit int) {
-	s.present = s.present[:0]
-	for row := range ones(s.valid) {
-		r := refs[row]
-		if sparse := s.pieces[r.Batch].sparse; sparse != nil {
-			r.Row = sparse.Index(r.Row)
-		}
-		s.present = append(s.present, r)
-	}
-	s.gatherPresent(sp, limit)
-}
-
-// gatherPresent gathers the values of s.present, whose rows are those of s.valid.
-func (s *source) gatherPresent(sp *span, limit int) {
-	values := span{rows: len(s.present)}
-	s.gatherValues(s.present, &values, limit)
-	sp.data, sp.off = values.data, values.off
-	if s.layout != schema.Bytes || len(sp.data) < limit {
-		return
-	}
-	for row := range ones(s.valid) { // the span ends with the value that reached the limit
-		values.rows--
-		if values.rows == 0 {
-			s.truncate(sp, row+1)
-			return
-		}
-	}
-}
-
-// ones iterates over the positions of the set bits of a bitmap.
-func ones(bitmap []byte) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for at := 0; at < len(bitmap); at += 8 {
-			var word [8]byte
-			copy(word[:], bitmap[at:])
-			for w := binary.LittleEndian.Uint64(word[:]); w != 0; w &= w - 1 {
-				if !yield(8*at + bits.TrailingZeros64(w)) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// gatherValues gathers the values of refs that are not null.
-func (s *source) gatherValues(refs []Ref, sp *span, limit int) {
-	s.data = grow(s.data, len(refs)*max(s.kind.width(), 1)+slack)
-	switch s.layout {
-	case schema.Bits:
-		s.gatherBits(refs, sp)
-	case schema.Fixed1:
-		gatherWide[int8](s, refs, sp)
-	case schema.Fixed2:
-		gatherWide[int16](s, refs, sp)
-	case schema.Fixed4:
-		gatherFixed[uint32](s, refs, sp)
-	case schema.Fixed8:
-		gatherFixed[uint64](s, refs, sp)
-	case schema.Fixed16:
-		gatherFixed[[2]uint64](s, refs, sp)
-	case schema.Bytes:
-		s.gatherBytes(refs, sp, limit)
-	}
-}
-
-func (s *source) gatherValid(refs []Ref, sp *span) {
-	s.valid = grow(s.valid, (len(refs)+7)/8)
-	n, pieces := 0, s.pieces
-	for at := 0; at < len(refs); at += 8 {
-		var b byte
-		for i, r := range refs[at:min(at+8, len(refs))] {
-			v := byte(1)
-			if p := pieces[r.Batch].valid; p != nil {
-				v = *(*byte)(unsafe.Add(p, r.Row>>3)) >> (r.Row & 7) & 1
-			}
-			b |= v << (i & 7)
-		}
-		s.valid[at>>3] = b
-		n += bits.OnesCount8(b)
-	}
-	sp.nulls = len(refs) - n
-	if sp.nulls > 0 {
-		sp.valid = s.valid
-	}
-}
-
-// bit is bit i of a bitmap.
-func bit(b []byte, i int) byte { return b[i>>3] >> (i & 7) & 1 }
-
-func (s *source) gatherBits(refs []Ref, sp *span) {
-	d := s.data
-	clear(d[:len(refs)/8+1])
-	j := 0
-	for i, r := range refs {
-		if sp.valid != nil && bit(sp.valid, i) == 0 {
-			continue
-		}
-		v := *(*byte)(unsafe.Add(s.pieces[r.Batch].values, r.Row>>3)) >> (r.Row & 7) & 1
-		d[j>>3] |= v << (j & 7)
-		j++
-	}
-	sp.data = d[:(j+7)/8]
-}
-
-func gatherFixed[T uint32 | uint64 | [2]uint64](s *source, refs []Ref, sp *span) {
-	var zero T
-	size := unsafe.Sizeof(zero)
-	dst := unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(s.data))), len(refs)+1)
-	if sp.valid == nil {
-		for i, r := range refs {
-			dst[i] = *(*T)(unsafe.Add(s.pieces[r.Batch].values, uintptr(r.Row)*size))
-		}
-	} else {
-		j := 0
-		for i, r := range refs {
-			dst[j] = *(*T)(unsafe.Add(s.pieces[r.Batch].values, uintptr(r.Row)*size))
-			j += int(bit(sp.valid, i))
-		}
-	}
-	sp.data = s.data[:sp.values()*int(size)]
-}
-
-// gatherWide widens to int32, the smallest integer that Parquet has.
-func gatherWide[T int8 | int16](s *source, refs []Ref, sp *span) {
-	var zero T
-	size := unsafe.Sizeof(zero)
-	dst := unsafe.Slice((*int32)(unsafe.Pointer(unsafe.SliceData(s.data))), len(refs)+1)
-	j := 0
-	for i, r := range refs {
-		dst[j] = int32(*(*T)(unsafe.Add(s.pieces[r.Batch].values, uintptr(r.Row)*size)))
-		if sp.valid == nil {
-			j++
-		} else {
-			j += int(bit(sp.valid, i))
-		}
-	}
-	sp.data = s.data[:sp.values()*4]
-}
-
-func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
-	s.off = grow(s.off, sp.values()+1)
-	d, pos, j := s.data[:cap(s.data)], 0, 0
-	s.off[0] = 0
-	for i, r := range refs {
-		if pos >= limit {
-			s.truncate(sp, i)
-			break
-		}
-		if sp.valid != nil && bit(sp.valid, i) == 0 {
-			continue
-		}
-		p := &s.pieces[r.Batch]
-		if p.codes != nil {
-			r.Row = uint32(*(*byte)(unsafe.Add(p.codes, r.Row)))
-		}
-		o := (*[2]int32)(unsafe.Add(p.off, uintptr(r.Row)*4))
-		from, l := uint(o[0]), int(o[1]-o[0])
-		if uint(pos+p.prefix+l+slack) > uint(len(d)) {
-			assert.That(l >= 0, "rowset: a batch has decreasing offsets")
-			d = append(make([]byte, 0, 2*(pos+p.prefix+l+slack)+1<<16), d[:pos]...)
-			d = d[:cap(d)]
-		}
-		if p.prefix > 0 {
-			pos += copy(d[pos:], unsafe.Slice((*byte)(p.values), p.prefix))
-		}
-		if uint(l) <= 16 && from+16 <= uint(p.limit) {
-			*(*[2]uint64)(unsafe.Pointer(&d[pos])) = *(*[2]uint64)(unsafe.Add(p.values, from))
-		} else if uint(l) <= slack && from+slack <= uint(p.limit) { // copy full words, which may pass the value's end but not the buffer's
-			src := unsafe.Add(p.values, from)
-			for x := 0; x < l; x += 16 {
-				*(*[2]uint64)(unsafe.Pointer(&d[pos+x])) = *(*[2]uint64)(unsafe.Add(src, x))
-			}
-		} else if p.spilled != nil { // its limit is 0
-			copy(d[pos:pos+l], p.spilled.Read(int(r.Row), int(r.Row)+1))
-		} else {
-			copy(d[pos:pos+l], unsafe.Slice((*byte)(p.values), p.limit)[from:from+uint(l)])
-		}
-		pos += l
-		j++
-		s.off[j] = uint32(pos)
-	}
-	s.data = d
-	sp.data, sp.off = d[:pos], s.off[:j+1]
-}
-
-// truncate truncates a span to its first n rows.
-func (s *source) truncate(sp *span, n int) {
-	sp.rows = n
-	if sp.valid == nil {
-		return
-	}
-	sp.valid = sp.valid[:(n+7)/8]
-	if n&7 != 0 {
-		sp.valid[n>>3] &= 1<<(n&7) - 1
-	}
-	set := 0
-	for _, b := range sp.valid {
-		set += bits.OnesCount8(b)
-	}
-	sp.nulls = n - set
-	if sp.nulls == 0 {
-		sp.valid = nil
-	}
 }
 
 // view reinterprets bytes as values.

@@ -34,7 +34,9 @@ func (p *page) positionOf(row int) (at int, ok bool) {
 // be sparse or not.
 func (p *page) values() iter.Seq2[int, int] {
 	return func(yield func(row, at int) bool) {
-		rows, sparse, count := &p.col, p.present != nil, 0
+		rows := &p.col
+		sparse := p.present != nil
+		count := 0
 		if sparse {
 			rows = &batch.Column{Rows: p.rows, Valid: p.present}
 		}
@@ -57,7 +59,8 @@ func (d *pageDecoder) spread(p *page) {
 		return
 	}
 	c := &p.col
-	c.Rows, c.Nulls, c.Valid, p.present = p.rows, p.rows-c.Rows, p.present, nil
+	c.Rows, c.Nulls, c.Valid = p.rows, p.rows-c.Rows, p.present
+	p.present = nil
 	switch {
 	case p.ids != nil:
 		d.ints32 = slices.Grow(append(d.ints32[:0], p.ids...), c.Nulls+slack)[:c.Rows]
@@ -129,7 +132,9 @@ func spreadRuns[T any](v []T, c *batch.Column) {
 			left &^= 1 << last
 			if row := 8*at + last; row < end {
 				copy(v[row+1:end], v[row+1-nulls:])
-				v[row], end, nulls = zero, row, nulls-1
+				v[row] = zero
+				end = row
+				nulls--
 			}
 		}
 	}
@@ -137,7 +142,8 @@ func spreadRuns[T any](v []T, c *batch.Column) {
 
 // spreadBits is spreadValues for the bits of c.Values. It returns new ones.
 func spreadBits(c *batch.Column) []byte {
-	out, at := make([]byte, (c.Rows+7)/8), 0
+	out := make([]byte, (c.Rows+7)/8)
+	at := 0
 	for row := range c.NotNull() {
 		out[row>>3] |= bit(c.Values, at) << (row & 7)
 		at++

@@ -67,7 +67,9 @@ func (b *spillBuffer) spillIfFull() error {
 	if err != nil {
 		return fmt.Errorf("rowset: %s: %w", b.to.name, err)
 	}
-	b.spilled, b.size, b.data = append(b.spilled, s), b.size+len(b.data), b.data[:0]
+	b.spilled = append(b.spilled, s)
+	b.size += len(b.data)
+	b.data = b.data[:0]
 	return nil
 }
 

@@ -56,35 +56,42 @@ func (w *parquetWriter) stats() []ColumnStats {
 	})
 }
 
+// statsOf combines the statistics of each leaf's chunks. It skips the leaves inside lists and maps.
 func statsOf(leaves []*node, groups int, chunk func(group, column int) *format.ColumnMetaData) []ColumnStats {
 	out := make([]ColumnStats, 0, len(leaves))
-	for _, c := range leaves {
-		if c.rep > 0 {
+	for _, leaf := range leaves {
+		if leaf.rep > 0 {
 			continue
 		}
 		i := len(out)
-		out = append(out, ColumnStats{ID: c.ID, Type: c.Type})
+		out = append(out, ColumnStats{ID: leaf.ID, Type: leaf.Type})
+
+		// A chunk of only nulls does not affect the bounds. Any other chunk without usable bounds
+		// makes those of the file unknown.
 		var lower, upper []byte
-		kind, known := physicalOf(c.Type), true
+		kind := physicalOf(leaf.Type)
+		known := true
 		for g := range groups {
-			meta := chunk(g, c.first)
-			st := &meta.Statistics
-			out[i].Nulls += st.NullCount
+			meta := chunk(g, leaf.first)
+			stats := &meta.Statistics
+			out[i].Nulls += stats.NullCount
 			switch {
-			case st.NullCount == meta.NumValues:
-			case len(st.MaxValue) == 0 || c.legacyWidth > 0:
+			case stats.NullCount == meta.NumValues:
+			case len(stats.MaxValue) == 0 || leaf.legacyWidth > 0:
 				known = false
 			case upper == nil:
-				lower, upper = st.MinValue, st.MaxValue
+				lower, upper = stats.MinValue, stats.MaxValue
 			default:
-				if plainLess(kind, st.MinValue, lower) {
-					lower = st.MinValue
+				if plainLess(kind, stats.MinValue, lower) {
+					lower = stats.MinValue
 				}
-				if plainLess(kind, upper, st.MaxValue) {
-					upper = st.MaxValue
+				if plainLess(kind, upper, stats.MaxValue) {
+					upper = stats.MaxValue
 				}
 			}
 		}
+
+		// The bounds are copied, so that the result does not retain the footer.
 		if known {
 			out[i].Lower, out[i].Upper = bytes.Clone(lower), bytes.Clone(upper)
 		}

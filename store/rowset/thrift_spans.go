@@ -30,7 +30,8 @@ type encodedThrift []byte
 func (t encodedThrift) field(at, wanted int) int {
 	for id := 0; t[at] != 0; {
 		step, kind := int(t[at]>>4), t[at]&15
-		id, at = id+step, at+1
+		id += step
+		at++
 		if step == 0 {
 			id, at = t.uvarint(at)
 			id /= 2 // zigzag

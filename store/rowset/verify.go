@@ -48,13 +48,16 @@ func VerifyFile(fsys vfs.FS, name string) error {
 	return f.parquet.verify(nil)
 }
 
-// verify reads every page.
+// verify reads every page, and checks that no bytes lie between the pages.
 func (p *parquetFile) verify(step Step) error {
 	tools, err := newPageTools()
 	if err != nil {
 		return err
 	}
 	defer tools.close()
+
+	// Each part of a chunk must start where the previous one ends. A gap would be bytes that no
+	// checksum covers.
 	at := int64(len(parquetMagic))
 	for g := range p.groups {
 		for i := range p.leaves {
@@ -67,32 +70,39 @@ func (p *parquetFile) verify(step Step) error {
 				}
 				at += size
 			}
-			for k, l := range c.chunk.pages {
-				if l.Offset != at {
-					return corrupt("%s: got page %d at %d, want it at %d", c.chunkName(), k, l.Offset, at)
+			for k, location := range c.chunk.pages {
+				if location.Offset != at {
+					return corrupt("%s: got page %d at %d, want it at %d", c.chunkName(), k, location.Offset, at)
 				}
-				at += int64(l.CompressedPageSize)
+				at += int64(location.CompressedPageSize)
 			}
-			if m := c.chunk.meta; m.BloomFilterLength > 0 && m.BloomFilterOffset != at {
-				return corrupt("%s: got its Bloom filter at %d, want it at %d", c.chunkName(), m.BloomFilterOffset, at)
+			if meta := c.chunk.meta; meta.BloomFilterLength > 0 && meta.BloomFilterOffset != at {
+				return corrupt("%s: got its Bloom filter at %d, want it at %d", c.chunkName(), meta.BloomFilterOffset, at)
 			}
 			at += int64(c.chunk.meta.BloomFilterLength)
+
 			if err := c.verify(step); err != nil {
 				return err
 			}
 		}
 	}
+
+	// Only a key file records where the pages end.
 	if p.sums != nil && at != p.tail {
 		return corrupt("rowset: %s: got the end of the pages at %d, want it at %d", p.name, at, p.tail)
 	}
+
+	// Each leaf is valid on its own by now. The leaves of a nested column must also agree on the
+	// nulls and lengths around them, which assembling the cells checks.
 	var cell []byte
-	for _, n := range p.nested() { // the leaves must agree on the nulls and lengths around them
-		a, unpaced := p.assembleAll(&n, tools), 0
+	for _, column := range p.nested() {
+		cells := p.assembleAll(&column, tools)
+		unpaced := 0
 		for row := range p.rows {
-			if cell, _, err = a.appendCell(cell[:0], row, 0); err != nil {
+			if cell, _, err = cells.appendCell(cell[:0], row, 0); err != nil {
 				return err
 			}
-			unpaced += len(cell) + len(a.leaves)
+			unpaced += len(cell) + len(cells.leaves)
 			if unpaced >= pageBytes {
 				step.take()
 				unpaced = 0
@@ -119,26 +129,30 @@ func (c *cursor) verify(step Step) error {
 	if err != nil {
 		return err
 	}
+
 	for i := range c.chunk.pages {
 		step.take()
 		if err := c.verifyCRC(i); err != nil {
 			return err
 		}
-		p, err := c.sparsePage(i, rows)
+
+		// The checks visit only the values, so a sparse page need not be spread.
+		page, err := c.sparsePage(i, rows)
 		if err != nil {
 			return err
 		}
-		nulls += int64(p.nulls())
-		if err := c.verifyBloom(filter, p); err != nil {
+		nulls += int64(page.nulls())
+		if err := c.verifyBloom(filter, page); err != nil {
 			return fmt.Errorf("%s: %w", c.pageName(i), err)
 		}
 		if index == nil {
 			continue
 		}
-		if err := c.verifyBounds(index, i, p); err != nil {
+		if err := c.verifyBounds(index, i, page); err != nil {
 			return fmt.Errorf("%s: %w", c.pageName(i), err)
 		}
 	}
+
 	if nulls != c.chunk.meta.Statistics.NullCount {
 		return corrupt("%s: got %d nulls, want %d according to the footer", c.chunkName(), nulls, c.chunk.meta.Statistics.NullCount)
 	}
@@ -179,9 +193,11 @@ func (c *cursor) verifyBounds(x *format.ColumnIndex, i int, p *page) error {
 	if x.NullPages[i] {
 		return nil
 	}
-	values, checked := &p.col, []bool(nil)
+	values := &p.col
+	checked := []bool(nil)
 	if p.ids != nil {
-		values, checked = c.dict, make([]bool, c.dict.Rows)
+		values = c.dict
+		checked = make([]bool, c.dict.Rows)
 	}
 	inside := within(values, x.MinValues[i], x.MaxValues[i])
 	for r, at := range p.values() {
@@ -207,10 +223,11 @@ func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	case schema.Bytes:
 		return func(row int) bool { return between(c.Bytes(row)) }
 	case schema.Fixed16:
-		low, high, unsigned := keyPrefix(lo), keyPrefix(hi), c.Type.Kind == schema.UUID
+		low, high := keyPrefix(lo), keyPrefix(hi)
+		unsigned := c.Type.Kind == schema.UUID
 		return func(row int) bool {
 			v := c.Values[16*row : 16*row+16]
-			return unsigned && low < keyPrefix(v) && keyPrefix(v) < high || between(v)
+			return (unsigned && low < keyPrefix(v) && keyPrefix(v) < high) || between(v)
 		}
 	}
 	least, most := plainOrdinal(c.Type, lo), plainOrdinal(c.Type, hi)
@@ -221,7 +238,7 @@ func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	if c.Type.Kind == schema.Float64 {
 		values := view[float64](c.Values)
 		low, high := math.Float64frombits(binary.LittleEndian.Uint64(lo)), math.Float64frombits(binary.LittleEndian.Uint64(hi))
-		return func(row int) bool { return low < values[row] && values[row] < high || inside(row) }
+		return func(row int) bool { return (low < values[row] && values[row] < high) || inside(row) }
 	}
 	return inside
 }

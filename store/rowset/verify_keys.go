@@ -46,13 +46,19 @@ func (r *RowSet) verifyKeys(step Step, filterBytes int) error {
 	if err != nil {
 		return err
 	}
-	blocks, keys, hashes := r.blocks(streaming), keyList{}, []uint64(nil)
+
+	// A key may hash to any part of the filter, so each part needs a pass over all keys.
+	blocks := r.blocks(streaming)
+	var keys keyList
+	var hashes []uint64
 	part := make(bloom.SplitBlockFilter, min(filterBytes, filter.size)/bloom.BlockSize)
 	for at := 0; at < filter.size; at += filterBytes {
 		part = part[:min(filterBytes, filter.size-at)/bloom.BlockSize]
 		if err := filter.read(part.Bytes(), at); err != nil {
 			return err
 		}
+
+		// Only the first pass also compares the keys with the rows of the Parquet file.
 		for block := range r.footer.blockCount() {
 			step.take()
 			if err = blocks.decode(block, &keys); err == nil && at == 0 {
@@ -61,6 +67,9 @@ func (r *RowSet) verifyKeys(step Step, filterBytes int) error {
 			if err != nil {
 				return err
 			}
+
+			// The subtraction wraps around for a block before this part, so one comparison skips
+			// the keys of all other parts.
 			hashes = keys.appendHashes(hashes[:0])
 			for i, hash := range hashes {
 				if b := filterBlock(hash, filter.size) - uint64(at/bloom.BlockSize); b < uint64(len(part)) && !part[b].Check(uint32(hash)) {
@@ -69,6 +78,7 @@ func (r *RowSet) verifyKeys(step Step, filterBytes int) error {
 			}
 		}
 	}
+
 	if f, first := r.footer, blocks.index.first(0); !bytes.Equal(f.lo, first) || !bytes.Equal(f.hi, rows.last) {
 		return corrupt("footer: got keys from %x to %x, want %x to %x", f.lo, f.hi, first, rows.last)
 	}
@@ -121,7 +131,8 @@ func (k *rowKeys) nextBatch() error {
 
 // compare checks the keys of the next block.
 func (k *rowKeys) compare(x *keyIndex, block int, keys *keyList) error {
-	first, last := block*keyBlockRows, k.last
+	first := block * keyBlockRows
+	last := k.last
 	ids, err := k.times.idsOf(first, first+len(keys.ends))
 	if err != nil {
 		return err
@@ -133,10 +144,11 @@ func (k *rowKeys) compare(x *keyIndex, block int, keys *keyList) error {
 			}
 		}
 		key, want := keys.at(i), k.keys.At(k.at)
-		if c := bytes.Compare(last, key); !bytes.Equal(key, want) || c > 0 || c == 0 && k.lastID > id {
+		if c := bytes.Compare(last, key); !bytes.Equal(key, want) || c > 0 || (c == 0 && k.lastID > id) {
 			return corrupt("row %d: got key %x, want %x as in the Parquet file, and in order after %x", first+i, key, want, last)
 		}
-		last, k.lastID = key, id
+		last = key
+		k.lastID = id
 		k.at++
 	}
 	k.last = append(k.last[:0], last...)

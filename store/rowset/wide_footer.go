@@ -70,7 +70,8 @@ func (p *parquetFile) bindWide(footer encodedThrift) error {
 		if g.pages, err = p.pageRefsOf(&g); err != nil {
 			return g, err
 		}
-		g.refs, g.chunks = p.refsOf(&g, footer, at), nil
+		g.refs = p.refsOf(&g, footer, at)
+		g.chunks = nil
 		g.preparePatterns()
 		return g, nil
 	})
@@ -89,7 +90,8 @@ func (p *parquetFile) pageRefsOf(g *rowGroup) ([]pageRef, error) {
 			if l.Offset != at {
 				return nil, corrupt("column %s: got page %d at %d, want it at %d", p.leaves[i].fullName(), k, l.Offset, at)
 			}
-			refs, at = append(refs, pageRef{l.CompressedPageSize, uint32(l.FirstRowIndex)}), at+int64(l.CompressedPageSize)
+			refs = append(refs, pageRef{l.CompressedPageSize, uint32(l.FirstRowIndex)})
+			at += int64(l.CompressedPageSize)
 		}
 	}
 	return refs, nil
@@ -97,18 +99,27 @@ func (p *parquetFile) pageRefsOf(g *rowGroup) ([]pageRef, error) {
 
 // refsOf describes the chunks of g, whose metadata starts at this offset of the footer.
 func (p *parquetFile) refsOf(g *rowGroup, footer encodedThrift, at int) []chunkRef {
-	refs, footerAt, pages := make([]chunkRef, len(g.chunks)), len(p.tailBytes)-parquetEnd-len(footer), 0
+	refs := make([]chunkRef, len(g.chunks))
+	footerAt := len(p.tailBytes) - parquetEnd - len(footer)
+	pages := 0
 	_, at = footer.list(footer.field(at, groupColumnsField))
 	for i := range refs {
-		ref, c, end := &refs[i], &g.chunks[i], footer.skip(at, thriftStruct)
-		ref.chunkSize, ref.start, ref.codec = g.sizeOf(p.leaves[i]), g.startOf(i), c.codec
-		ref.sum, ref.firstPage = uint32(c.sum), uint32(pages)
+		ref := &refs[i]
+		c := &g.chunks[i]
+		end := footer.skip(at, thriftStruct)
+		ref.chunkSize = g.sizeOf(p.leaves[i])
+		ref.start = g.startOf(i)
+		ref.codec = c.codec
+		ref.sum = uint32(c.sum)
+		ref.firstPage = uint32(pages)
 		ref.sparse = p.leaves[i].parent == nil && (c.meta.NumValues-c.meta.Statistics.NullCount)*sparseShare <= c.meta.NumValues
-		ref.at, ref.length, ref.metaCRC = uint32(footerAt+at), uint32(end-at), crc32.Checksum(footer[at:end], castagnoli)
+		ref.at, ref.length = uint32(footerAt+at), uint32(end-at)
+		ref.metaCRC = crc32.Checksum(footer[at:end], castagnoli)
 		if c.deferred != nil {
 			ref.boundsCRC = c.deferred.crc
 		}
-		at, pages = end, pages+len(c.pages)
+		at = end
+		pages += len(c.pages)
 	}
 	return refs
 }
@@ -131,7 +142,8 @@ func (g *rowGroup) pagesOf(leaf int, buffer *columnChunk) *columnChunk {
 		return &g.chunks[leaf]
 	}
 	ref := &g.refs[leaf]
-	pages, at := slices.Grow(buffer.pages[:0], int(ref.pages)), ref.start+int64(ref.dictionary)
+	pages := slices.Grow(buffer.pages[:0], int(ref.pages))
+	at := ref.start + int64(ref.dictionary)
 	for _, p := range g.pages[ref.firstPage:][:ref.pages] {
 		pages = append(pages, format.PageLocation{Offset: at, CompressedPageSize: p.size, FirstRowIndex: int64(p.firstRow)})
 		at += int64(p.size)
@@ -166,7 +178,8 @@ func (p *parquetFile) chunk(g *rowGroup, leaf int, a access) (*columnChunk, erro
 
 // readMetadata checks only a checksum, because bindWide has checked the content of the same bytes.
 func (p *parquetFile) readMetadata(ref *chunkRef, c *columnChunk) error {
-	s, b := section{p.tail + int64(ref.at), int64(ref.length), ref.metaCRC}, make([]byte, ref.length)
+	s := section{off: p.tail + int64(ref.at), size: int64(ref.length), crc: ref.metaCRC}
+	b := make([]byte, ref.length)
 	if err := p.readChecked(b, s.off, s.check); err != nil {
 		return err
 	}
@@ -174,7 +187,8 @@ func (p *parquetFile) readMetadata(ref *chunkRef, c *columnChunk) error {
 	if err := unmarshal(b, &m); err != nil {
 		return err
 	}
-	c.meta, c.slot = &m.MetaData, &ref.slot
+	c.meta = &m.MetaData
+	c.slot = &ref.slot
 	if m.ColumnIndexOffset != 0 {
 		c.deferred = &deferredIndex{section: section{m.ColumnIndexOffset, int64(m.ColumnIndexLength), ref.boundsCRC}}
 	}

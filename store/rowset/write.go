@@ -95,7 +95,9 @@ func (w *Writer) SetSchema(s *schema.Schema) error {
 	if len(keyWidths(s)) > keyPartsMax {
 		return fmt.Errorf("rowset: primary key: got %d columns, want at most %d", len(keyWidths(s)), keyPartsMax)
 	}
-	w.keys.schema, w.keys.widths, w.keys.encoded = s, keyWidths(s), nil
+	w.keys.schema = s
+	w.keys.widths = keyWidths(s)
+	w.keys.encoded = nil
 	return w.parquet.setSchema(s, w.options.Footer)
 }
 
@@ -223,7 +225,8 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 		return nil, err
 	}
 	if o.Int32Decimals {
-		p.declared, s = s.Columns, retyped(s, isSmallDecimal, int32Type)
+		p.declared = s.Columns
+		s = retyped(s, isSmallDecimal, int32Type)
 	}
 	if err := p.setSchema(s, o.Footer); err != nil {
 		return nil, err
@@ -253,9 +256,11 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 	if n == 0 {
 		return nil
 	}
+
 	if s.options.Int32Decimals {
 		b = narrowDecimals(b)
 	}
+
 	s.batches = append(s.batches, b)
 	for i := range n {
 		row := uint32(i)
@@ -266,11 +271,16 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 			return fmt.Errorf("rowset: got row %d of a batch, want one below %d", row, b.Rows)
 		}
 		s.refs = append(s.refs, Ref{Batch: uint32(len(s.batches) - 1), Row: row})
+
+		// The size is tested after each row, so that a row group ends at the same row in any
+		// batching.
 		s.bytes += b.RowBytes(int(row)) + s.parquet.levelBytesOf(b, row)
 		if len(s.refs) >= s.options.GroupRows || s.bytes >= s.options.GroupBytes {
 			if err := s.flush(s.options.Spill != nil); err != nil {
 				return err
 			}
+
+			// The flush has dropped the batches, but later rows of b need it.
 			s.batches = append(s.batches, b)
 		}
 	}
@@ -291,7 +301,9 @@ func (s *Stream) flush(asPart bool) (err error) {
 	} else {
 		err = w.writeGroup(s.batches, s.refs)
 	}
-	s.batches, s.refs, s.bytes = nil, s.refs[:0], 0
+	s.batches = nil
+	s.refs = s.refs[:0]
+	s.bytes = 0
 	return err
 }
 
