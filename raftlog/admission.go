@@ -98,8 +98,8 @@ func decodeCredentials(b []byte) (*credentials, error) {
 		return nil, nil
 	}
 	d := &decoder{b: b}
-	c := &credentials{cluster: ClusterID{d.string(), int64(d.u64())}, used: d.bool(), history: d.history(), position: d.position(),
-		knows: d.bool(), seen: d.position(), connected: d.u64()}
+	c := &credentials{cluster: ClusterID{ID: d.string(), Created: int64(d.u64())}, used: d.bool(), history: d.history(),
+		position: d.position(), knows: d.bool(), seen: d.position(), connected: d.u64()}
 	if len(d.b) > 0 {
 		c.format = int(d.u32())
 	}
@@ -196,7 +196,7 @@ func (l *Log) admit(own *credentials, peer admitted) error {
 }
 
 func (l *Log) tooOld(c *credentials) bool {
-	return c == nil || l.o.FormatMin != nil && c.format < l.o.FormatMin()
+	return c == nil || (l.o.FormatMin != nil && c.format < l.o.FormatMin())
 }
 
 // wasTooOld reports whether the last handshake with a node was rejected for its release.
@@ -275,7 +275,7 @@ func (l *Log) ClusterID() ClusterID {
 		}
 	}
 	d := &decoder{b: l.wal.Group(identityGroup).Value(clusterKey)}
-	return ClusterID{d.string(), int64(d.u64())}
+	return ClusterID{ID: d.string(), Created: int64(d.u64())}
 }
 
 // Bind durably ties an empty node to a cluster before it requests to join. Otherwise it could join
@@ -297,7 +297,7 @@ func (l *Log) Bind(c ClusterID) error {
 func (l *Log) DisconnectStrangers() {
 	own := l.ClusterID()
 	for conn, peer := range l.connections() {
-		if peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) || l.tooOld(peer.shown) {
+		if (peer.shown.cluster.ID != own.ID && !l.knows(peer.Member)) || l.tooOld(peer.shown) {
 			conn.Close()
 		}
 	}

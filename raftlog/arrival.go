@@ -30,7 +30,8 @@ func (a *arrival) took(q *raft.AppendEntriesRequest) {
 		return
 	}
 	if time.Since(a.notified) > arrivalLag {
-		a.commit, a.notified = q.LeaderCommitIndex, time.Now()
+		a.commit = q.LeaderCommitIndex
+		a.notified = time.Now()
 	}
 	if q.PrevLogEntry+uint64(len(q.Entries)) >= a.commit {
 		a.caughtUp.Store(true)

@@ -28,32 +28,43 @@ func (e *election) startSearch() {
 func (e *election) search() {
 	defer e.searching.Store(false)
 	defer e.polling.Store(false)
-	g, l, heartbeat, begin := e.group, e.group.log, e.group.log.o.Timings.Heartbeat, time.Now()
-	lost, overdue := cmp.Or(e.newest.Load(), &claimedLeader{}), leaderlessMax
+	g, l := e.group, e.group.log
+	heartbeat := l.o.Timings.Heartbeat
+	begin := time.Now()
+
+	// Voters that campaign at the same time split the vote, so each waits for those before it.
+	lost := cmp.Or(e.newest.Load(), &claimedLeader{})
+	overdueAfter := leaderlessMax
 	turn := g.turn(l.o.Node, lost.node)
 	pause := time.Duration(turn) * l.turnTime()
 	switch {
-	case lost.node == "":
-		overdue = 2 * heartbeat // a new group does not wait long for a faster disk
+	case lost.node == "": // this replica has heard no leader since it started
+		overdueAfter = 2 * heartbeat // a new group does not wait long for a faster disk
 		// A replica that was restarted has failed, and may fail again. The others go first.
 		pause = max(pause, time.Until(e.stopped.Add(2*heartbeat)))
 	case turn == 0 && l.ended(lost.node):
+		// The pre-vote protects a healthy leader. This one has exited, so the first voter skips it.
 		e.campaign(event{cause: leaderEnded, term: lost.term + 1})
 		pause = heartbeat / 5
 	}
+
 	// The first voter skips the wait: a zero timer crashes Go's race detector in a synctest bubble.
 	for pause == 0 || g.pause(pause) {
 		e.polling.Store(true)
 		waited := time.Since(begin)
-		ev := event{cause: noLeader, term: g.running().CurrentTerm() + 1, overdue: waited > overdue}
+		ev := event{cause: noLeader, term: g.running().CurrentTerm() + 1, overdue: waited > overdueAfter}
 		switch decide(e.assess(ev)).does {
 		case givesUp:
 			return
 		case campaigns:
+			// A campaign raises the term. Without the pre-vote, it would depose a leader that only
+			// this replica does not hear.
 			if e.wouldWin(ev.term, min(heartbeat+waited/2, electTimeMax)) {
 				e.campaign(ev)
 			}
 		}
+
+		// The random part keeps the voters from polling in step.
 		pause = min(max(waited/4, heartbeat/5), 2*heartbeat)
 		pause -= rand.N(pause / 4)
 	}
@@ -61,23 +72,30 @@ func (e *election) search() {
 
 // wouldWin runs a pre-vote, and reports whether a quorum would vote for this replica.
 func (e *election) wouldWin(term uint64, limit time.Duration) bool {
-	g, voters, last := e.group, e.group.voters(), e.group.lastEntry()
-	q := &raft.RequestPreVoteRequest{Term: term, LastLogIndex: last.index, LastLogTerm: last.term}
+	g := e.group
+	voters := g.voters()
+	last := g.lastEntry()
+	request := &raft.RequestPreVoteRequest{Term: term, LastLogIndex: last.index, LastLogTerm: last.term}
+
+	// The channel holds all answers, so that the calls that outlast the quorum do not block.
 	answers := make(chan bool, len(voters))
-	for _, m := range voters {
-		if m.id() == g.log.self {
+	for _, voter := range voters {
+		if voter.id() == g.log.self {
 			answers <- true
 			continue
 		}
 		g.wg.Go(func() {
-			var a raft.RequestPreVoteResponse
-			err := g.tr.call(m.id(), encodePreVote(g.id, q), true, limit, &a)
-			if a.Term > term {
-				e.stepDown(a.Term, "a voter is in a later term")
+			var response raft.RequestPreVoteResponse
+			err := g.tr.call(voter.id(), encodePreVote(g.id, request), true, limit, &response)
+
+			// The voter would deny every later poll too, unless this replica adopts its term.
+			if response.Term > term {
+				e.stepDown(response.Term, "a voter is in a later term")
 			}
-			answers <- err == nil && a.Granted
+			answers <- err == nil && response.Granted
 		})
 	}
+
 	granted := 0
 	for range voters {
 		if <-answers {
@@ -97,7 +115,8 @@ func (e *election) campaign(ev event) {
 	if d.does != campaigns {
 		return
 	}
-	g, level := e.group, slog.LevelInfo
+	g := e.group
+	level := slog.LevelInfo
 	if e.newest.Load() == nil {
 		level = slog.LevelDebug // every group logs this after its start
 	}
@@ -127,7 +146,8 @@ func (e *election) probeDisk(r *received) {
 	}
 	g := e.group
 	started := g.spawn(func() {
-		begin, found := time.Now(), always
+		begin := time.Now()
+		found := always
 		err := g.log.wal.Group(identityGroup).Set(identityKey, []byte(g.log.self))
 		if time.Since(begin) > g.log.o.Timings.Heartbeat {
 			found = diskIsSlow
@@ -154,7 +174,8 @@ type candidacy struct {
 
 // passCampaign runs on the pump, and starts an election.
 func (t *transport) passCampaign(q *raft.TimeoutNowRequest, ev event) (any, error) {
-	e, r := &t.group.election, t.group.running()
+	e := &t.group.election
+	r := t.group.running()
 	if err := e.checkCampaign(ev, 0); err != nil {
 		return nil, err
 	}
@@ -162,14 +183,15 @@ func (t *transport) passCampaign(q *raft.TimeoutNowRequest, ev event) (any, erro
 	if r.State() == raft.Candidate {
 		t.passStepDown(&stepDown{term: r.CurrentTerm() + 1})
 	}
-	e.candidacy.Store(&candidacy{r.CurrentTerm() + 1, time.Now()})
+	e.candidacy.Store(&candidacy{term: r.CurrentTerm() + 1, at: time.Now()})
 	t.log.counters.elections.Add(1)
 	return t.pass(q, nil)
 }
 
 // campaigning reports whether this replica is waiting for votes.
 func (e *election) campaigning() bool {
-	c, leader := e.candidacy.Load(), e.newest.Load()
+	c := e.candidacy.Load()
+	leader := e.newest.Load()
 	return c != nil && e.group.running().State() == raft.Candidate && (leader == nil || leader.term < c.term) &&
 		time.Since(c.at) < e.group.log.electionTimeout()
 }
@@ -180,7 +202,7 @@ func (g *Group) lastEntry() entryID {
 		return e
 	}
 	d := g.sm.Durable()
-	return entryID{d.Index, d.Term}
+	return entryID{index: d.Index, term: d.Term}
 }
 
 // voters returns the group's voters in the order in which they campaign. The preferred leader
@@ -200,7 +222,8 @@ func (g *Group) voters() []Member {
 			first = i
 		}
 	}
-	rest, second := slices.Concat(voters[:first], voters[first+1:]), uint64(g.id)/n%(n-1)
+	rest := slices.Concat(voters[:first], voters[first+1:])
+	second := uint64(g.id) / n % (n - 1)
 	return slices.Concat(voters[first:first+1], rest[second:], rest[:second])
 }
 

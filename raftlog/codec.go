@@ -112,7 +112,8 @@ func encodeError(s status, err error) []byte {
 }
 
 func decodeError(d *decoder) error {
-	text, code := d.string(), d.string()
+	text := d.string()
+	code := d.string()
 	if code == "" {
 		return errors.New(text)
 	}
@@ -127,7 +128,7 @@ func decodeStatus(meta []byte) (*decoder, error) {
 		return nil, d.err
 	}
 	if s != statusOK {
-		return nil, &remoteError{s, decodeError(d)}
+		return nil, &remoteError{status: s, cause: decodeError(d)}
 	}
 	return d, nil
 }

@@ -77,41 +77,54 @@ type visit struct {
 
 // detect is the detector's goroutine. Log.Close waits for it.
 func (l *Log) detect() {
-	v, t := &visit{rosters: map[raft.ServerID]*roster{}, relied: map[*contact]bool{}}, l.o.Timings
-	beat := time.Now().Add(t.beat())
-	due, timer := beat, time.NewTimer(t.beat())
+	lastVisit := &visit{rosters: map[raft.ServerID]*roster{}, relied: map[*contact]bool{}}
+	timings := l.o.Timings
+	nextBeat := time.Now().Add(timings.beat())
+	due := nextBeat
+	timer := time.NewTimer(timings.beat())
 	defer timer.Stop()
+
 	for {
 		select {
 		case <-timer.C:
 		case <-l.detector.wake:
-			v.repeat = true
+			lastVisit.repeat = true
 		case <-l.ctx.Done():
 			return
 		}
+
+		// If this process was stalled, messages may be waiting unread. The stall is measured before
+		// any group is judged, so that it does not count as the silence of other nodes.
 		now := time.Now()
 		if late := now.Sub(due); late >= 0 {
 			cpuWait, _ := l.cpuWait()
 			l.detector.stall.Store(int64(late + waitsPerHeartbeat*cpuWait))
 		}
-		if v.repeat || v.version != l.detector.version.Load() || now.Sub(v.oldest(now)) >= l.silenceLimit() ||
-			now.Sub(v.at) >= backstopBeats*t.beat() {
-			l.visitGroups(v, now)
+
+		// A visit costs time for each group, so it is skipped while the last one still holds. It
+		// comes before the heartbeats, because it updates the rosters that they carry.
+		if lastVisit.repeat || lastVisit.version != l.detector.version.Load() || now.Sub(lastVisit.oldest(now)) >= l.silenceLimit() ||
+			now.Sub(lastVisit.at) >= backstopBeats*timings.beat() {
+			l.visitGroups(lastVisit, now)
 		}
-		if !now.Before(beat) {
-			beat = now.Add(l.sendHeartbeats(v.rosters))
+		if !now.Before(nextBeat) {
+			nextBeat = now.Add(l.sendHeartbeats(lastVisit.rosters))
 			l.probeCPU()
 		}
-		due = v.oldest(now).Add(l.silenceLimit())
-		if beat.Before(due) {
-			due = beat
+
+		// Waking only for heartbeats would notice a silent node up to one beat late.
+		due = lastVisit.oldest(now).Add(l.silenceLimit())
+		if nextBeat.Before(due) {
+			due = nextBeat
 		}
 		timer.Reset(max(time.Until(due), time.Millisecond))
 	}
 }
 
 func (l *Log) visitGroups(v *visit, now time.Time) {
-	v.at, v.version, v.repeat = now, l.detector.version.Load(), false
+	v.at = now
+	v.version = l.detector.version.Load()
+	v.repeat = false
 	clear(v.relied)
 	for _, r := range v.rosters {
 		r.next = r.next[:0]
@@ -157,7 +170,8 @@ func (p *peer) noteExit() {
 // check acts on the silence of a group's leader or followers, and adds a group that this node leads
 // to their rosters.
 func (g *Group) check(v *visit) {
-	l, r := g.log, g.running()
+	l := g.log
+	r := g.running()
 	if g.tr.isClosed() {
 		return
 	}
@@ -193,7 +207,7 @@ func (g *Group) checkFollower(v *visit, id raft.ServerID, term uint64) (alive bo
 	if v.rosters[id] == nil {
 		v.rosters[id] = &roster{}
 	}
-	v.rosters[id].next = append(v.rosters[id].next, leadership{g, term})
+	v.rosters[id].next = append(v.rosters[id].next, leadership{group: g, term: term})
 	g.tr.updateProgress(id, term, func(p *progress) {
 		if p.contact == nil { // it has not responded to a roster yet
 			alive = v.at.Sub(later(p.appended, p.since)) < g.log.silenceLimit()
@@ -246,7 +260,8 @@ func (e *election) hear(node string, term uint64) *claimedLeader {
 // liveLeader returns the leader of the current or a later term, if that is another node that was
 // heard within limit. Entries that it sent before its process exited do not make it alive.
 func (e *election) liveLeader(now time.Time, limit time.Duration) *claimedLeader {
-	c, l := e.newest.Load(), e.group.log
+	c := e.newest.Load()
+	l := e.group.log
 	if c == nil || c.term < e.group.running().CurrentTerm() || c.node == l.o.Node || now.Sub(c.contact.Load().last()) >= limit ||
 		l.ended(c.node) {
 		return nil
@@ -264,15 +279,16 @@ type stepDown struct {
 // stepDown queues that request for the pump, unless one is queued. Its callers repeat it.
 func (e *election) stepDown(term uint64, why string) {
 	if e.steppingDown.CompareAndSwap(false, true) {
-		e.group.tr.queue(&received{rpc: &stepDown{term, why}, reply: func([]byte) { e.steppingDown.Store(false) }})
+		e.group.tr.queue(&received{rpc: &stepDown{term: term, why: why}, reply: func([]byte) { e.steppingDown.Store(false) }})
 	}
 }
 
 // passStepDown runs on the pump.
 func (t *transport) passStepDown(q *stepDown) {
 	r := t.group.running()
-	term, leads := r.CurrentTerm(), r.State() == raft.Leader
-	if q.term < term || q.term == term && !leads {
+	term := r.CurrentTerm()
+	leads := r.State() == raft.Leader
+	if q.term < term || (q.term == term && !leads) {
 		return
 	}
 	if leads {

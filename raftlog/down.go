@@ -16,7 +16,7 @@ import (
 func (l *Log) Down(node string) error {
 	err := l.Peer(node).Err
 	timeout, ok := errors.AsType[net.Error](err)
-	silent := ok && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EHOSTUNREACH)
+	silent := (ok && timeout.Timeout()) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, syscall.EHOSTUNREACH)
 	if !silent || l.connectedFrom(node) {
 		return nil
 	}
@@ -32,7 +32,8 @@ var (
 // lostLeader returns why a node, which was taken for a group's leader, is not worth waiting for, or nil.
 // A former leader that is well is worth it, because only it can report the outcome of a proposal.
 func (l *Log) lostLeader(id GroupID, node string) error {
-	p, g := l.knownPeer(node), l.group(id)
+	p := l.knownPeer(node)
+	g := l.group(id)
 	switch {
 	case p == nil:
 		return nil

@@ -169,7 +169,7 @@ func decide(s situation) decision {
 			if r.does != handsOver {
 				to = Member{}
 			}
-			return decision{r.does, to, r.why}
+			return decision{does: r.does, to: to, why: r.why}
 		}
 	}
 	panic(fmt.Sprintf("raftlog: cause %d has no default row", s.cause))
@@ -183,7 +183,7 @@ func successor(followers []follower) (Member, bool) {
 		if !f.Voter || f.silent || f.slow {
 			continue
 		}
-		if best == nil || f.match > best.match || f.match == best.match && best.asked {
+		if best == nil || f.match > best.match || (f.match == best.match && best.asked) {
 			best = &followers[i]
 		}
 	}
@@ -203,7 +203,9 @@ type event struct {
 
 // assess gathers what this replica knows about an event.
 func (e *election) assess(ev event) situation {
-	g, l, r := e.group, e.group.log, e.group.running()
+	g := e.group
+	l := e.group.log
+	r := e.group.running()
 	s := situation{cause: ev.cause}
 	note := func(f fact, holds bool) {
 		if holds {

@@ -31,25 +31,33 @@ func (l *Log) Fetch(ctx context.Context, node string, group GroupID, name string
 	if err := l.Down(node); err != nil {
 		return nil, fmt.Errorf("raftlog: fetch %s of group %d from %s: %w: %w", name, group, node, ErrUnavailable, err)
 	}
-	var e encoder
-	e.u64(uint64(group))
-	e.u64(uint64(off))
-	e.string(name)
+
+	var request encoder
+	request.u64(uint64(group))
+	request.u64(uint64(off))
+	request.string(name)
+
 	open := func(conn net.Conn, limit time.Duration) (io.ReadCloser, error) {
-		s := &fileStream{log: l, conn: conn, r: bufio.NewReaderSize(conn, fileBuffer), node: node, name: name}
-		s.stopCaller = context.AfterFunc(ctx, func() { conn.Close() })
-		s.stopLog = context.AfterFunc(l.ctx, func() { conn.Close() })
-		if err := s.open(&message{kind: kindFetch, id: 1, meta: e.b}, limit); err != nil {
-			s.Close()
+		stream := &fileStream{log: l, conn: conn, r: bufio.NewReaderSize(conn, fileBuffer), node: node, name: name}
+
+		// Only closing the connection interrupts a read that is blocked on it.
+		stream.stopCaller = context.AfterFunc(ctx, func() { conn.Close() })
+		stream.stopLog = context.AfterFunc(l.ctx, func() { conn.Close() })
+		if err := stream.open(&message{kind: kindFetch, id: 1, meta: request.b}, limit); err != nil {
+			stream.Close()
 			return nil, fmt.Errorf("raftlog: fetch %s of group %d from %s: %w", name, group, node, err)
 		}
-		return s, nil
+		return stream, nil
 	}
-	if conn := l.idleFiles.take(node); conn != nil { // the sender may have closed it
-		if s, err := open(conn, dialLimit); err == nil || errors.As(err, new(*remoteError)) {
-			return s, err
+
+	// An idle connection saves a dial and a handshake, but the sender may have closed it. So only
+	// the sender's own answer is final, and any other failure is retried on a new connection.
+	if conn := l.idleFiles.take(node); conn != nil {
+		if stream, err := open(conn, dialLimit); err == nil || errors.As(err, new(*remoteError)) {
+			return stream, err
 		}
 	}
+
 	dialCtx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
 	conn, _, err := l.dial(dialCtx, node, purposeFile)
@@ -107,34 +115,36 @@ func (s *fileStream) next() error {
 	if err := s.conn.SetReadDeadline(time.Now().Add(s.log.o.Timings.Stall)); err != nil {
 		return err
 	}
-	h, err := readHeader(s.r, &s.buf)
+	header, err := readHeader(s.r, &s.buf)
 	if err != nil {
 		return fmt.Errorf("raftlog: fetch %s: %w", s.name, noEOF(err))
 	}
-	if h.length > chunkBytes {
-		return fmt.Errorf("raftlog: fetch %s: frame of %d bytes, want at most %d", s.name, h.length, chunkBytes)
+	if header.length > chunkBytes {
+		return fmt.Errorf("raftlog: fetch %s: frame of %d bytes, want at most %d", s.name, header.length, chunkBytes)
 	}
-	if cap(s.chunk) < h.length {
-		s.chunk = make([]byte, h.length) // the first frame is the largest
+
+	if cap(s.chunk) < header.length {
+		s.chunk = make([]byte, header.length) // the first frame is the largest
 	}
-	b := s.chunk[:h.length]
-	if _, err := io.ReadFull(s.r, b); err != nil {
+	payload := s.chunk[:header.length]
+	if _, err := io.ReadFull(s.r, payload); err != nil {
 		return fmt.Errorf("raftlog: fetch %s: %w", s.name, noEOF(err))
 	}
-	if got := crc32.Checksum(b, castagnoli); got != h.crc {
-		return fmt.Errorf("raftlog: fetch %s: crc %08x, want %08x", s.name, got, h.crc)
+	if got := crc32.Checksum(payload, castagnoli); got != header.crc {
+		return fmt.Errorf("raftlog: fetch %s: crc %08x, want %08x", s.name, got, header.crc)
 	}
-	switch h.kind {
+
+	switch header.kind {
 	case kindData:
-		s.rest = b
+		s.rest = payload
 		return nil
 	case kindFileEnd:
-		if len(b) > 0 {
-			return fmt.Errorf("raftlog: fetch %s: the sender failed: %s", s.name, b)
+		if len(payload) > 0 {
+			return fmt.Errorf("raftlog: fetch %s: the sender failed: %s", s.name, payload)
 		}
 		return io.EOF
 	default:
-		return fmt.Errorf("raftlog: fetch %s: frame of kind %d, want %d or %d", s.name, h.kind, kindData, kindFileEnd)
+		return fmt.Errorf("raftlog: fetch %s: frame of kind %d, want %d or %d", s.name, header.kind, kindData, kindFileEnd)
 	}
 }
 
@@ -142,7 +152,9 @@ func (s *fileStream) Close() error {
 	if s.conn == nil {
 		return nil
 	}
-	conn, callerWaits, logRuns := s.conn, s.stopCaller(), s.stopLog()
+	conn := s.conn
+	callerWaits := s.stopCaller()
+	logRuns := s.stopLog()
 	if s.err == io.EOF && callerWaits && logRuns {
 		s.conn = nil
 		s.log.idleFiles.put(s.log.ctx, s.node, conn)
@@ -177,7 +189,9 @@ func (l *Log) sendFiles(conn net.Conn) error {
 
 func (l *Log) sendFile(conn net.Conn, m *message) error {
 	d := &decoder{b: m.meta}
-	group, off, name := GroupID(d.u64()), int64(d.u64()), d.string()
+	group := GroupID(d.u64())
+	off := int64(d.u64())
+	name := d.string()
 	if err := d.finish(); err != nil || m.kind != kindFetch {
 		return errors.Join(fmt.Errorf("raftlog: invalid file request of kind %d", m.kind), err)
 	}
@@ -217,32 +231,41 @@ func (l *Log) streamFile(conn net.Conn, f io.Reader) error {
 	kept := fileFrames.Get().(*fileFrame)
 	defer fileFrames.Put(kept)
 	buf := kept[:]
+
 	for {
-		n, err := 0, error(nil)
-		for n < chunkBytes && err == nil {
-			var k int
-			k, err = f.Read(buf[frameHeaderBytes+n:])
-			n += k
+		// A reader may return few bytes at a time. Frames are filled, so that the first is the
+		// largest, and the receiver allocates one buffer.
+		filled := 0
+		var readErr error
+		for filled < chunkBytes && readErr == nil {
+			var n int
+			n, readErr = f.Read(buf[frameHeaderBytes+filled:])
+			filled += n
 		}
+
+		// The deadline starts after the read, so that a slow disk does not count as a stalled
+		// receiver. Bytes that came with an error are still sent.
 		if err := conn.SetWriteDeadline(time.Now().Add(l.o.Timings.Stall)); err != nil {
 			return err
 		}
-		if n > 0 {
-			b := buf[:frameHeaderBytes+n]
-			appendHeader(b[:0], kindData, 0, 1, n, crc32.Checksum(b[frameHeaderBytes:], castagnoli))
-			if _, err := conn.Write(b); err != nil {
+		if filled > 0 {
+			frame := buf[:frameHeaderBytes+filled]
+			appendHeader(frame[:0], kindData, 0, 1, filled, crc32.Checksum(frame[frameHeaderBytes:], castagnoli))
+			if _, err := conn.Write(frame); err != nil {
 				return err
 			}
 		}
-		if err == nil {
+		if readErr == nil {
 			continue
 		}
+
+		// The receiver takes the file for complete only after a last frame without a text.
 		text := ""
-		if err != io.EOF {
-			text = err.Error()
+		if readErr != io.EOF {
+			text = readErr.Error()
 		}
 		end := append(appendHeader(nil, kindFileEnd, 0, 1, len(text), crc32.Checksum([]byte(text), castagnoli)), text...)
-		_, err = conn.Write(end)
+		_, err := conn.Write(end)
 		return err
 	}
 }

@@ -107,7 +107,8 @@ type chunker struct {
 func (c *chunker) next(bufs [][]byte) ([][]byte, int) {
 	header := len(bufs)
 	bufs = append(bufs, nil)
-	size, crc := 0, uint32(0)
+	size := 0
+	crc := uint32(0)
 	for c.part < len(c.m.parts) && size < chunkBytes {
 		b := c.m.parts[c.part][c.off:]
 		if len(b) > chunkBytes-size {
@@ -195,6 +196,7 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 		return nil, fmt.Errorf("raftlog: frame of kind %d: length %d with %d parts, want at most %d with %d",
 			h.kind, h.length, h.parts, metaBytesMax, partsMax)
 	}
+
 	payload := make([]byte, h.length)
 	if _, err := io.ReadFull(f.r, payload); err != nil {
 		return nil, noEOF(err)
@@ -202,6 +204,9 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 	if got := crc32.Checksum(payload, castagnoli); got != h.crc {
 		return nil, fmt.Errorf("raftlog: frame of kind %d: crc %08x, want %08x", h.kind, got, h.crc)
 	}
+
+	// Only a message without parts may overtake another, because the reader keeps the state of one
+	// incomplete message.
 	m := &message{kind: h.kind, id: h.id, meta: payload[4*h.parts:]}
 	if h.parts == 0 {
 		return m, nil
@@ -209,6 +214,8 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 	if f.cur != nil {
 		return nil, fmt.Errorf("raftlog: message %d starts inside message %d", h.id, f.cur.id)
 	}
+
+	// The announced lengths are bounded here, before any data frame allocates a buffer for them.
 	total := 0
 	f.left = f.left[:0]
 	for i := range h.parts {
@@ -219,8 +226,12 @@ func (f *frameReader) start(h frameHeader) (*message, error) {
 	if total > messageBytesMax {
 		return nil, fmt.Errorf("raftlog: message of kind %d: %d bytes, want at most %d", h.kind, total, messageBytesMax)
 	}
+
+	// Empty parts have no data frame, so the message may already be complete.
 	m.parts = make([][]byte, 0, h.parts)
-	f.cur, f.part, f.off = m, 0, 0
+	f.cur = m
+	f.part = 0
+	f.off = 0
 	f.skipEmpty()
 	return f.finished(), nil
 }

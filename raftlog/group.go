@@ -76,7 +76,7 @@ func membersOf(c raft.Configuration) []Member {
 	var members []Member
 	for _, s := range c.Servers {
 		node, incarnation := splitServerID(s.ID)
-		members = append(members, Member{node, incarnation, s.Suffrage == raft.Voter})
+		members = append(members, Member{Node: node, Incarnation: incarnation, Voter: s.Suffrage == raft.Voter})
 	}
 	return members
 }
@@ -153,6 +153,7 @@ func newGroup(l *Log, id GroupID, sm StateMachine) *Group {
 
 // start reconciles the log with the manifest and starts raft. alone is nil unless quorum was lost.
 func (g *Group) start(bootstrap []Member, alone *Recovery) error {
+	// raft reads the log and its members as it starts, so every change to them comes first.
 	if err := g.store.recover(); err != nil {
 		return err
 	}
@@ -166,20 +167,26 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 			return err
 		}
 	}
+
+	// The replay is measured on the repaired log, and before raft can apply any of it.
 	g.beginReplay()
 	g.machine.beginAt(g.sm.Durable())
 	g.store.beginScan()
-	r, err := raft.NewRaft(g.config(), g.machine, g.store, g.store, g.snaps, g.tr)
+	instance, err := raft.NewRaft(g.config(), g.machine, g.store, g.store, g.snaps, g.tr)
 	g.store.endScan()
 	if err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", g.id, err)
 	}
-	r.RegisterObserver(raft.NewObserver(nil, false, g.log.observe))
+	instance.RegisterObserver(raft.NewObserver(nil, false, g.log.observe))
+
+	// The log may have failed while raft started, in which case halt leaves the cleanup to this
+	// function. The lock makes sure that either halt sees a running group, or its error is seen
+	// here.
 	g.mu.Lock()
 	failed := g.mu.err
 	if failed == nil {
 		g.mu.running = true
-		g.raft.Store(r)
+		g.raft.Store(instance)
 		g.wg.Go(g.tr.pump)
 		g.wg.Go(g.propose)
 		g.wg.Go(g.complete)
@@ -189,7 +196,7 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 	}
 	g.mu.Unlock()
 	if failed != nil { // halt has closed the transport
-		return errors.Join(failed, r.Shutdown().Error())
+		return errors.Join(failed, instance.Shutdown().Error())
 	}
 	return nil
 }
@@ -379,36 +386,44 @@ type PeerStatus struct {
 
 // Status describes the replica.
 func (g *Group) Status() GroupStatus {
-	s := GroupStatus{Group: g.id, State: "Shutdown", Durable: g.sm.Durable().Index, Applied: g.Applied()}
+	status := GroupStatus{Group: g.id, State: "Shutdown", Durable: g.sm.Durable().Index, Applied: g.Applied()}
 	r := g.running()
 	if r == nil {
-		return s
+		return status
 	}
-	s.State, s.Term, s.Commit, s.Handled = r.State().String(), r.CurrentTerm(), r.CommitIndex(), r.AppliedIndex()
-	s.First, s.Last = g.store.wal.First(), g.store.wal.Last()
-	s.Leader, _ = g.Leader()
-	if s.Leader != "" && r.State() == raft.Candidate { // see passCampaign
-		s.State = raft.Follower.String()
+
+	status.State = r.State().String()
+	status.Term = r.CurrentTerm()
+	status.Commit = r.CommitIndex()
+	status.Handled = r.AppliedIndex()
+	status.First, status.Last = g.store.wal.First(), g.store.wal.Last()
+	status.Leader, _ = g.Leader()
+	if status.Leader != "" && r.State() == raft.Candidate { // see passCampaign
+		status.State = raft.Follower.String()
 	}
+
+	// Only a leader knows how far the other members are.
 	if r.State() != raft.Leader {
-		return s
+		return status
 	}
 	now := time.Now()
-	for _, m := range g.Members() {
-		if m.id() == g.log.self {
+	for _, member := range g.Members() {
+		if member.id() == g.log.self {
 			continue
 		}
-		p := g.tr.progressOf(m.id(), s.Term)
-		status := PeerStatus{Member: m, Match: p.match, Unheard: p.heard().IsZero(), Installing: p.installing > 0}
-		if contact := later(p.heard(), p.since); !contact.IsZero() {
-			status.Contact = now.Sub(contact)
+		progress := g.tr.progressOf(member.id(), status.Term)
+		peer := PeerStatus{Member: member, Match: progress.match, Unheard: progress.heard().IsZero(), Installing: progress.installing > 0}
+		if contact := later(progress.heard(), progress.since); !contact.IsZero() {
+			peer.Contact = now.Sub(contact)
 		}
-		if last := r.LastIndex(); p.match < last {
-			status.Lag, status.Stalled = last-p.match, now.Sub(later(p.appended, p.since))
+
+		if last := r.LastIndex(); progress.match < last {
+			peer.Lag = last - progress.match
+			peer.Stalled = now.Sub(later(progress.appended, progress.since))
 		}
-		s.Peers = append(s.Peers, status)
+		status.Peers = append(status.Peers, peer)
 	}
-	return s
+	return status
 }
 
 func later(a, b time.Time) time.Time {

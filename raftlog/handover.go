@@ -79,7 +79,9 @@ func (e *election) likelyLeader() (node string, known bool) {
 
 // findSuccessor adds to s what a leader needs to know to decide on a transfer.
 func (e *election) findSuccessor(s *situation, r *raft.Raft, ev event) {
-	g, term, t := e.group, r.CurrentTerm(), e.group.log.o.Timings
+	g := e.group
+	term := r.CurrentTerm()
+	t := e.group.log.o.Timings
 	if e.newerLeader(r) != nil {
 		s.facts |= newLeader
 	}
@@ -99,7 +101,7 @@ func (e *election) findSuccessor(s *situation, r *raft.Raft, ev event) {
 		p := g.tr.progressOf(m.id(), term)
 		s.followers = append(s.followers, follower{
 			Member: m, match: p.match, silent: time.Since(p.heard()) > 2*t.Heartbeat,
-			slow:  g.log.peerSlow(m.Node) || ev.cause == diskHangs && g.log.peerStarved(m.Node),
+			slow:  g.log.peerSlow(m.Node) || (ev.cause == diskHangs && g.log.peerStarved(m.Node)),
 			asked: offered != nil && offered.to == m,
 		})
 	}
@@ -139,7 +141,8 @@ func (l *Log) handOverWhileSlow() {
 
 // handOver transfers leadership if this replica leads and its disk is slow.
 func (e *election) handOver() {
-	g, r := e.group, e.group.running()
+	g := e.group
+	r := e.group.running()
 	d := decide(e.assess(event{cause: diskHangs}))
 	switch d.does {
 	case keepsLeading:
@@ -153,7 +156,7 @@ func (e *election) handOver() {
 		}
 		g.failProposals()
 	case handsOver:
-		h := &handover{r.CurrentTerm(), d.to, time.Now()}
+		h := &handover{term: r.CurrentTerm(), to: d.to, at: time.Now()}
 		e.offered.Store(h)
 		g.spawn(func() { e.offer(h) })
 	}
@@ -253,32 +256,43 @@ func (g *Group) TransferLeadership(ctx context.Context, node string) error {
 // target that has just stopped or started lags only slightly, but may accept no entries for
 // seconds.
 func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error {
-	term, before, leader := r.CurrentTerm(), r.LastIndex(), raft.ServerID("")
+	term := r.CurrentTerm()
+	lastAtCall := r.LastIndex()
+
 	// With a slow disk the election would take long, and writes would be blocked meanwhile.
 	unfit := func() bool {
 		return (g.log.peerSlow(target.Node) || !g.log.Connected(target.Node)) && !g.log.o.test.without(10)
 	}
-	over := func(index uint64) bool {
+	waitIsOver := func(index uint64) bool {
 		return g.tr.progressOf(target.id(), r.CurrentTerm()).match >= index || r.State() != raft.Leader || unfit()
 	}
-	if err := g.waitUntil(ctx, func() bool { return over(before) || g.log.o.test.without(10) }); err != nil {
+
+	if err := g.waitUntil(ctx, func() bool { return waitIsOver(lastAtCall) || g.log.o.test.without(10) }); err != nil {
 		return err
 	}
+
+	// The target can only win with the complete log, so the log must stop growing until the target
+	// has caught up and campaigned.
 	if !g.transferring.CompareAndSwap(false, true) {
 		return fmt.Errorf("another transfer is in progress: %w", ErrUnavailable)
 	}
 	defer g.transferring.Store(false)
 	g.awaitProposals(ctx)
-	err := g.waitUntil(ctx, func() bool { return over(r.LastIndex()) })
+	err := g.waitUntil(ctx, func() bool { return waitIsOver(r.LastIndex()) })
 	if err == nil && r.State() == raft.Leader && !unfit() {
 		err = g.tr.TimeoutNow(target.id(), raft.ServerAddress(target.id()), nil, &raft.TimeoutNowResponse{})
 	}
+
+	// Writes stay rejected until the outcome is known. An entry that was appended now would make
+	// this log longer than the target's, and cost it this node's vote.
+	var leader raft.ServerID
 	if err == nil {
 		err = g.waitUntil(ctx, func() bool {
 			_, leader = r.LeaderWithID()
-			return leader == target.id() || leader != "" && r.CurrentTerm() > term || unfit()
+			return leader == target.id() || (leader != "" && r.CurrentTerm() > term) || unfit()
 		})
 	}
+
 	switch {
 	case err != nil || leader == target.id():
 	case leader != "" && r.CurrentTerm() > term:

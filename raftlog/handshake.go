@@ -97,7 +97,9 @@ func greet(conn net.Conn, h hello) (peer admitted, err error) {
 	if err != nil {
 		return peer, err
 	}
-	ok, incarnation, text := d.bool(), d.string(), d.bytes()
+	ok := d.bool()
+	incarnation := d.string()
+	text := d.bytes()
 	if err := d.finish(); err != nil {
 		return peer, err
 	}
@@ -112,7 +114,7 @@ func greet(conn net.Conn, h hello) (peer admitted, err error) {
 // introduce performs the dialler's side of a handshake. It sends its credentials only to a peer
 // that has sent its own, because an older release would parse them as a frame.
 func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error) {
-	peer, err := greet(conn, hello{p, l.o.Cluster, l.o.Node, l.o.Incarnation, node})
+	peer, err := greet(conn, hello{purpose: p, cluster: l.o.Cluster, node: l.o.Node, incarnation: l.o.Incarnation, to: node})
 	if err != nil {
 		return peer, err
 	}
@@ -175,32 +177,40 @@ func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) 
 	if err := d.finish(); err != nil {
 		return h, nil, err
 	}
+
+	// Authorization comes first, so that a stranger does not learn this node's cluster, name or
+	// incarnation from a rejection.
 	if l.o.Authorize != nil {
 		err = l.o.Authorize(conn, h.node)
 	}
-	cluster, node, incarnation := l.o.Cluster, l.o.Node, l.o.Incarnation
-	var text string
+	cluster := l.o.Cluster
+	node := l.o.Node
+	incarnation := l.o.Incarnation
+	var rejection string
 	switch {
 	case err != nil:
-		text, incarnation = err.Error(), ""
+		rejection = err.Error()
+		incarnation = ""
 	case h.cluster != cluster:
-		text = fmt.Sprintf("%s belongs to cluster %q, want %q, the cluster of %s", h.node, h.cluster, cluster, node)
+		rejection = fmt.Sprintf("%s belongs to cluster %q, want %q, the cluster of %s", h.node, h.cluster, cluster, node)
 	case h.to != node:
-		text = fmt.Sprintf("%s wants node %q, but this is %q: the addresses of two nodes may be swapped", h.node, h.to, node)
+		rejection = fmt.Sprintf("%s wants node %q, but this is %q: the addresses of two nodes may be swapped", h.node, h.to, node)
 	case h.purpose < purposeMessages || h.purpose > purposeHTTP:
-		text = fmt.Sprintf("unknown connection purpose %d: the other node may be newer", h.purpose)
+		rejection = fmt.Sprintf("unknown connection purpose %d: the other node may be newer", h.purpose)
 	case h.purpose == purposeHTTP && l.wasTooOld(h.node):
 		// After a welcome, it would see only a reset. Now it gets this node's status from the http address.
-		text = fmt.Sprintf("the nyala on %s is too old for %s", h.node, node)
+		rejection = fmt.Sprintf("the nyala on %s is too old for %s", h.node, node)
 	}
-	var e encoder
-	e.bool(text == "")
-	e.string(incarnation)
-	if text != "" {
-		e.string(text)
-		return h, nil, errors.Join(fmt.Errorf("raftlog: handshake: %s", text), writeBlock(conn, e.b))
+
+	// A rejection is sent too, so that the dialler can report more than a closed connection.
+	var answer encoder
+	answer.bool(rejection == "")
+	answer.string(incarnation)
+	if rejection != "" {
+		answer.string(rejection)
+		return h, nil, errors.Join(fmt.Errorf("raftlog: handshake: %s", rejection), writeBlock(conn, answer.b))
 	}
 	own = l.credentialsFor(Member{Node: h.node, Incarnation: h.incarnation})
-	e.bytes(own.encode())
-	return h, own, writeBlock(conn, e.b)
+	answer.bytes(own.encode())
+	return h, own, writeBlock(conn, answer.b)
 }

@@ -61,7 +61,8 @@ func (w *repeatedWarnings) admit(message string) (ok bool, heldBack int) {
 }
 
 func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
-	to, heldBack := slogLevel(level), 0
+	to := slogLevel(level)
+	heldBack := 0
 	if to == slog.LevelWarn {
 		var ok bool
 		ok, heldBack = h.warnings.admit(msg)

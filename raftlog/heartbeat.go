@@ -93,7 +93,8 @@ func (l *Log) sendRoster(r *sentRoster) (early bool) {
 func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 	d := &decoder{b: m.meta}
 	for range d.u32() {
-		i, body := d.u64()-heartbeatIDs, d.take(int(d.u16()))
+		i := d.u64() - heartbeatIDs
+		body := d.take(int(d.u16()))
 		if d.err != nil || i > uint64(len(r.groups)) {
 			return false
 		}
@@ -123,12 +124,16 @@ func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 
 // heartbeats responds to a frame of heartbeats, without waiting for raft or the disk.
 func (c *inbound) heartbeats(m *message) error {
-	d, version, heard := &decoder{b: m.meta}, c.log.detector.version.Load(), newContact()
+	d := &decoder{b: m.meta}
+	version := c.log.detector.version.Load()
+	heard := newContact()
 	count := d.u32()
 	var e encoder
 	e.u32(count)
 	for range count {
-		id, group, term := d.u64(), GroupID(d.u64()), d.u64()
+		id := d.u64()
+		group := GroupID(d.u64())
+		term := d.u64()
 		if d.err != nil {
 			return d.err
 		}
@@ -137,7 +142,8 @@ func (c *inbound) heartbeats(m *message) error {
 		case group == identityGroup:
 			if term == rosterFollows {
 				defer c.contact.expire() // of the groups that are no longer listed
-				c.contact, c.version = heard, version
+				c.contact = heard
+				c.version = version
 			}
 			meta = encodeAnswer(&raft.AppendEntriesResponse{Success: c.contact != nil && c.version == version}, nil)
 		case g == nil || g.tr.isClosed():

@@ -90,31 +90,38 @@ func (g *Group) retained(now time.Time, index uint64) uint64 {
 	if r == nil || r.State() != raft.Leader {
 		return index
 	}
-	low, installed := index, time.Time{}
-	for _, m := range g.Members() {
-		if m.id() == g.log.self {
+
+	// A follower that is silent, or that would hold too much of the log, gets a manifest instead.
+	keepFrom, installed := index, time.Time{}
+	for _, member := range g.Members() {
+		if member.id() == g.log.self {
 			continue
 		}
-		p := g.tr.progressOf(m.id(), r.CurrentTerm())
-		if p.match < low && now.Sub(p.heard()) < 4*g.log.o.Timings.Heartbeat && g.mayHold(p.match, index) {
-			low, installed = p.match, p.installed
+		progress := g.tr.progressOf(member.id(), r.CurrentTerm())
+		if progress.match < keepFrom && now.Sub(progress.heard()) < 4*g.log.o.Timings.Heartbeat && g.mayHold(progress.match, index) {
+			keepFrom, installed = progress.match, progress.installed
 		}
 	}
-	if low == index {
+	if keepFrom == index {
 		return index
 	}
-	w, lag := &g.watch, max(r.LastIndex(), low)-low
-	switch expired := now.Sub(w.held) > g.log.o.Timings.Retain; {
-	case w.held.IsZero(), installed.After(w.held), expired && lag < w.lag:
-		w.held, w.lag = now, lag
+
+	// A new period begins with the first hold, after the follower has installed a manifest, and if
+	// its lag has shrunk during the last period. Otherwise, it loses its hold when the period ends.
+	watch := &g.watch
+	lag := max(r.LastIndex(), keepFrom) - keepFrom
+	switch expired := now.Sub(watch.held) > g.log.o.Timings.Retain; {
+	case watch.held.IsZero(), installed.After(watch.held), expired && lag < watch.lag:
+		watch.held, watch.lag = now, lag
 	case expired:
 		return index
 	}
+
 	if full := uint64(g.log.appendMax()); lag >= full {
 		// After endIfIdle, raft sends the requests again whose responses it has not read.
-		low -= min(low, (pipelineDepth+1)*full)
+		keepFrom -= min(keepFrom, (pipelineDepth+1)*full)
 	}
-	return low
+	return keepFrom
 }
 
 // watchFollowers is a watchdog for unknown replication bugs. This node gives up leadership if a
@@ -129,7 +136,9 @@ func (g *Group) watchFollowers(now time.Time) {
 	if g.watch.behind == nil {
 		g.watch.behind = map[raft.ServerID]behind{}
 	}
-	limit, last, term := g.log.o.Timings.Watchdog, r.LastIndex(), r.CurrentTerm()
+	limit := g.log.o.Timings.Watchdog
+	last := r.LastIndex()
+	term := r.CurrentTerm()
 	for _, m := range g.Members() {
 		id := m.id()
 		if id == g.log.self {
@@ -138,7 +147,7 @@ func (g *Group) watchFollowers(now time.Time) {
 		p := g.tr.progressOf(id, term)
 		b, known := g.watch.behind[id]
 		if !known || p.match >= last || p.match != b.match || p.installing > 0 || now.Sub(p.heard()) > 2*g.log.o.Timings.Heartbeat {
-			g.watch.behind[id] = behind{p.match, now}
+			g.watch.behind[id] = behind{match: p.match, since: now}
 			continue
 		}
 		idle := now.Sub(later(later(p.attempted, p.since), b.since))

@@ -62,7 +62,9 @@ func (l *link) next(bulk bool) (m *message) {
 		q = &l.mu.bulk
 	}
 	if len(*q) > 0 {
-		m, (*q)[0], *q = (*q)[0], nil, (*q)[1:]
+		m = (*q)[0]
+		(*q)[0] = nil
+		*q = (*q)[1:]
 	}
 	return m
 }
@@ -130,7 +132,8 @@ func (w *writer) flush() error {
 	}
 	err := writeBuffers(w.conn, w.bufs)
 	clear(w.bufs[:cap(w.bufs)])
-	w.bufs, w.size = w.bufs[:0], 0
+	w.bufs = w.bufs[:0]
+	w.size = 0
 	return err
 }
 

@@ -105,28 +105,50 @@ func Open(o Options) (*Log, error) {
 	if o.Yield == nil {
 		o.Yield = runtime.Gosched
 	}
-	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}),
-		truncateWanted: make(chan struct{}, 1), diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
-		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
-		replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+
+	l := &Log{
+		o:              o,
+		self:           serverID(o.Node, o.Incarnation),
+		logger:         o.Logger,
+		done:           make(chan struct{}),
+		truncateWanted: make(chan struct{}, 1),
+		diskHangs:      make(chan struct{}, 1),
+		detector:       detector{wake: make(chan struct{}, 1)},
+		inbounds:       make(chan struct{}, inboundMax),
+		calls:          make(chan struct{}, callsMax),
+		sending:        make(chan struct{}, filesMax),
+		replays:        make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
-	l.mu.groups, l.mu.starting, l.mu.peers = map[GroupID]*Group{}, map[GroupID]bool{}, map[string]*peer{}
-	l.mu.connections, l.mu.rejected, l.mu.stopped = map[net.Conn]admitted{}, map[string]*RejectedError{}, map[GroupID]time.Time{}
+	l.mu.groups = map[GroupID]*Group{}
+	l.mu.starting = map[GroupID]bool{}
+	l.mu.peers = map[string]*peer{}
+	l.mu.connections = map[net.Conn]admitted{}
+	l.mu.rejected = map[string]*RejectedError{}
+	l.mu.stopped = map[GroupID]time.Time{}
+
+	// The WAL calls back into the log as soon as it writes, so the log is built first.
 	w, err := wal.Open(o.FS, o.Dir, wal.Options{SegmentBytes: o.SegmentBytes, CacheBytes: o.CacheBytes, WriteTimeout: o.WriteTimeout,
 		PageCache: o.PageCache, OnSync: l.noteWrite, SlowWrite: o.SlowWrite, OnSlow: l.noteHangingWrite, OnFailed: l.stopAll,
 		Reached: o.walReached()})
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: open %s: %w", o.Dir, err)
 	}
-	l.wal, l.opened = w, time.Now()
+	l.wal = w
+	l.opened = time.Now()
+
+	// Handshakes present this node's identity and runs, so those are read before any connection is
+	// accepted.
 	if err := errors.Join(l.checkIdentity(), l.openRuns()); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftlog: open %s: %w", o.Dir, err), w.Close())
 	}
+
 	l.logger.Info("log opened", "member", string(l.self), "cluster", o.Cluster, "dir", o.Dir, "listen", o.Listener.Addr(),
 		"page_cache", o.PageCache,
 		"segment_bytes", o.SegmentBytes, "cache_bytes", o.CacheBytes, "write_timeout", o.WriteTimeout, "timings", o.Timings)
+
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.wg.Go(l.accept)
 	l.wg.Go(l.housekeep)
@@ -200,7 +222,8 @@ func (l *Log) startGroup(id GroupID, sm StateMachine, bootstrap []Member, alone 
 	delete(l.mu.starting, id)
 	closed := l.mu.closed || l.mu.err != nil
 	if err == nil {
-		l.mu.groups[id], l.mu.sorted = g, nil
+		l.mu.groups[id] = g
+		l.mu.sorted = nil
 	}
 	l.mu.Unlock()
 	if err != nil {
@@ -242,7 +265,8 @@ func (l *Log) StopGroup(id GroupID) error {
 	defer l.mu.Unlock()
 	if l.mu.groups[id] == g {
 		delete(l.mu.groups, id)
-		l.mu.sorted, l.mu.stopped[id] = nil, time.Now()
+		l.mu.sorted = nil
+		l.mu.stopped[id] = time.Now()
 	}
 	return nil
 }
@@ -374,7 +398,8 @@ type Stats struct {
 func (l *Log) Stats() Stats {
 	s := Stats{WAL: l.wal.Stats(), Sent: l.counters.sent.Load(), Installed: l.counters.installed.Load(),
 		Shifted: l.counters.shifted.Load(), Transfers: l.counters.transfers.Load(), OverMemory: l.counters.overMemory.Load()}
-	s.Squeezed, s.Elections = s.OverMemory, l.counters.elections.Load()
+	s.Squeezed = s.OverMemory
+	s.Elections = l.counters.elections.Load()
 	for _, g := range l.Groups() {
 		s.Groups++
 		if g.IsLeader() {

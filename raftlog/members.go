@@ -61,7 +61,8 @@ func (g *Group) awaitEntries(ctx context.Context, m Member) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, g.log.o.Timings.Transfer)
 	defer cancel()
-	term, last := r.CurrentTerm(), r.LastIndex()
+	term := r.CurrentTerm()
+	last := r.LastIndex()
 	if err := g.waitUntil(ctx, func() bool { return g.tr.progressOf(m.id(), term).match >= last }); err != nil {
 		return fmt.Errorf("raftlog: group %d: %s lacks entry %d: %w: %w", g.id, m.Node, last, ErrLagging, err)
 	}
@@ -132,7 +133,8 @@ func (g *Group) checkLag(id raft.ServerID, lagMax uint64) error {
 		return nil
 	}
 	t := g.log.o.Timings
-	p, last := g.tr.progressOf(id, r.CurrentTerm()), r.LastIndex()
+	p := g.tr.progressOf(id, r.CurrentTerm())
+	last := r.LastIndex()
 	if node, _ := splitServerID(id); g.log.peerSlow(node) {
 		return fmt.Errorf("raftlog: group %d: the disk of %s is slow: %w", g.id, node, ErrLagging)
 	}

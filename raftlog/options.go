@@ -165,7 +165,7 @@ func (o Options) validate() error {
 	if strings.Contains(o.Node+o.Incarnation, "#") {
 		errs = append(errs, fmt.Errorf("raftlog: options: node %q, incarnation %q: want no #", o.Node, o.Incarnation))
 	}
-	if o.Timings.Heartbeat < 0 || o.Timings.Heartbeat > 0 && o.Timings.Heartbeat < 50*time.Millisecond {
+	if o.Timings.Heartbeat < 0 || (o.Timings.Heartbeat > 0 && o.Timings.Heartbeat < 50*time.Millisecond) {
 		errs = append(errs, fmt.Errorf("raftlog: options: Timings.Heartbeat is %v, want at least 50ms", o.Timings.Heartbeat))
 	}
 	return errors.Join(errs...)

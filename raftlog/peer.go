@@ -123,7 +123,8 @@ func (p *peer) reserve(abort <-chan struct{}, limit time.Duration) bool {
 	var timer *time.Timer
 	for {
 		p.mu.Lock()
-		free, shrunk := p.mu.queued < queuedBytesMax, p.mu.shrunk
+		free := p.mu.queued < queuedBytesMax
+		shrunk := p.mu.shrunk
 		p.mu.Unlock()
 		if free {
 			return true
@@ -198,7 +199,7 @@ func (p *peer) take(m *message) bool {
 
 // run is the peer's goroutine. Log.Close waits for it.
 func (p *peer) run() {
-	pause := wait.Jittered(p.log.o.Timings.Heartbeat/10, 2*p.log.o.Timings.Heartbeat)
+	backoff := wait.Jittered(p.log.o.Timings.Heartbeat/10, 2*p.log.o.Timings.Heartbeat)
 	var redialUntil time.Time // until then, run redials without a request to detect whether the peer has exited
 	for {
 		select {
@@ -207,13 +208,19 @@ func (p *peer) run() {
 			p.drop(errUnsent)
 			return
 		}
-		since := time.Now()
+
+		// From drop until the end of the pause, the peer is down, and requests fail without
+		// queueing.
+		dialled := time.Now()
 		established, err := p.connect()
 		stopped := p.log.ctx.Err() != nil
 		p.drop(err)
 		if stopped {
 			return
 		}
+
+		// A broken connection does not show whether the process has exited. Only the next dial
+		// does.
 		switch {
 		case established:
 			redialUntil = time.Now().Add(2 * p.log.o.Timings.Heartbeat)
@@ -223,24 +230,30 @@ func (p *peer) run() {
 			redialUntil = time.Time{}
 			p.noteExit()
 		}
-		if time.Since(since) > 2*p.log.o.Timings.Heartbeat {
-			pause.Reset()
+
+		// Only an attempt that lasted resets the backoff. Otherwise a peer that accepts connections
+		// and drops them would be dialled at the highest rate.
+		if time.Since(dialled) > 2*p.log.o.Timings.Heartbeat {
+			backoff.Reset()
 		}
-		wait := pause.NextBackOff()
+		pause := backoff.NextBackOff()
 		level := slog.LevelInfo
 		if errors.Is(err, errHandshakeRejected) {
 			level = slog.LevelError
 		}
-		p.log.logger.Log(p.log.ctx, level, "peer connection ended", "peer", p.node, "err", err, "pause", wait)
+		p.log.logger.Log(p.log.ctx, level, "peer connection ended", "peer", p.node, "err", err, "pause", pause)
+
+		// A peer that connects to this node has returned, so there is no need to wait any longer.
 		back := p.back
 		if established {
 			back = nil // otherwise two nodes whose connections keep breaking would cancel each other's backoff
 		}
 		select {
 		case <-back:
-		case <-time.After(wait):
+		case <-time.After(pause):
 		case <-p.log.ctx.Done():
 		}
+
 		p.mu.Lock()
 		p.mu.down = false
 		if time.Now().Before(redialUntil) {
@@ -294,7 +307,10 @@ func (p *peer) drop(cause error) {
 	if p.mu.incarnation != "" {
 		p.mu.losses++
 	}
-	p.mu.link, p.mu.down, p.mu.incarnation, p.mu.err = nil, true, "", cause
+	p.mu.link = nil
+	p.mu.down = true
+	p.mu.incarnation = ""
+	p.mu.err = cause
 	p.mu.conn = nil
 	p.contact.Store(nil)
 	p.mu.queued = 0
@@ -320,30 +336,36 @@ func (p *peer) connect() (established bool, err error) {
 	}
 	defer conn.Close()
 	defer p.log.track(conn, other)()
+
 	p.ended.Store(false)
 	p.responded.renew()
 	p.roundTrip.Store(0)
 	p.mu.Lock()
-	p.mu.incarnation, p.mu.conn = other.Incarnation, conn
-	l := p.mu.link
+	p.mu.incarnation = other.Incarnation
+	p.mu.conn = conn
+	link := p.mu.link
 	p.mu.Unlock()
 
+	// The reader and the writer each close the connection when they end, which ends the other.
 	var reader sync.WaitGroup
 	var readErr error
 	reader.Go(func() {
 		readErr = p.log.readMessages(conn, p.dispatch)
-		close(l.broken)
+		close(link.broken)
 		conn.Close() // ends a write
 	})
 	stop := context.AfterFunc(p.log.ctx, func() { conn.Close() })
 	defer stop()
 	var pings sync.WaitGroup
-	pings.Go(func() { p.ping(l) })
-	w := &writer{l: l, conn: conn, take: p.take}
+	pings.Go(func() { p.ping(link) })
+
+	w := &writer{l: link, conn: conn, take: p.take}
 	err = w.run()
 	conn.Close()
 	reader.Wait()
 	pings.Wait()
+
+	// If the reader ended first, the writer's error is only a consequence.
 	if errors.Is(err, net.ErrClosed) && readErr != nil {
 		return true, readErr
 	}

@@ -78,7 +78,8 @@ func (l *Log) pingAll() {
 	l.mu.RUnlock()
 	for _, p := range peers {
 		p.mu.Lock()
-		link, connected := p.mu.link, p.mu.incarnation != ""
+		link := p.mu.link
+		connected := p.mu.incarnation != ""
 		p.mu.Unlock()
 		if connected {
 			_ = link.put(l.pingMessage(), true) // if the queue is full, the next ping carries it
@@ -102,7 +103,8 @@ func (p *peer) ping(l *link) {
 // ping responds to a ping. The response has a report too, because this node may be unable to dial
 // the sender. A sender without a report may be an older release, which expects only the condition.
 func (c *inbound) ping(m *message) {
-	l, d := c.log, &decoder{b: m.meta}
+	l := c.log
+	d := &decoder{b: m.meta}
 	l.runs.note(c.peer.id(), d.position())
 	var condition byte
 	if l.Slow() {

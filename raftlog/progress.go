@@ -101,7 +101,8 @@ func (p *pipeline) park(q *raft.AppendEntriesRequest) bool {
 func (p *progress) unpark() {
 	if p.parked != nil {
 		wait.Signal(p.parked)
-		p.parked, p.appended = nil, p.heard()
+		p.parked = nil
+		p.appended = p.heard()
 	}
 }
 

@@ -84,7 +84,8 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 		err    error
 	}
 	ch := make(chan outcome, 1)
-	p := &proposal{data: data, stamped: make(chan struct{}), done: func(result []byte, err error) { ch <- outcome{result, err} }}
+	p := &proposal{data: data, stamped: make(chan struct{})}
+	p.done = func(result []byte, err error) { ch <- outcome{result: result, err: err} }
 	if wait.MayDelay(ctx) {
 		p.gathered = g.log.gathering.join()
 	}
@@ -117,7 +118,8 @@ func (g *Group) enqueue(p *proposal) {
 	}
 	_, elsewhere := g.election.otherLeader()
 	g.mu.Lock()
-	stopping, full := g.mu.stopping, false
+	stopping := g.mu.stopping
+	full := false
 	if !stopping && !elsewhere {
 		select {
 		case g.proposals <- p:
@@ -170,6 +172,8 @@ func (g *Group) propose() {
 }
 
 func (g *Group) proposeOne(p *proposal) {
+	// All waiting comes before the proposal is taken. Until then its caller can withdraw it, and
+	// knows for certain that it was not applied.
 	if p.gathered != nil {
 		<-p.gathered
 	}
@@ -182,6 +186,8 @@ func (g *Group) proposeOne(p *proposal) {
 	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
 		return
 	}
+
+	// Those who failed to withdraw the proposal wait for stamped, so every path below closes it.
 	r := g.running()
 	if r.State() != raft.Leader {
 		close(p.stamped)
@@ -193,12 +199,15 @@ func (g *Group) proposeOne(p *proposal) {
 		g.finish(p, nil, fmt.Errorf("raftlog: group %d: leadership is being transferred: %w", g.id, ErrUnavailable))
 		return
 	}
+
+	// Stamp writes in place, and an earlier attempt with this buffer may still be stored or sent.
 	if g.log.uncertain.has(p.data) {
 		p.data = bytes.Clone(p.data)
 	}
 	g.stamped.Add(1) // first, so that a read either waits for this entry or has raised its timestamp
 	g.sm.Stamp(p.data)
 	close(p.stamped)
+
 	p.future = r.Apply(p.data, 0)
 	g.futures <- p
 }
@@ -259,21 +268,25 @@ func (g *Group) forward(ctx context.Context, node string, data []byte) ([]byte, 
 
 // ProposeAt is Propose for a node without a replica of the group. node must be the group's leader.
 func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byte) ([]byte, error) {
+	// A leader that has lost power never responds, and its connection takes long to time out. So
+	// the wait ends as soon as the node counts as lost.
 	if err := l.lostLeader(id, node); err != nil {
 		return nil, fmt.Errorf("raftlog: group %d: forward to %s: %w: %w", id, node, ErrUnavailable, err)
 	}
 	watched, cancel := wait.Unless(ctx, l.o.Timings.recheck(), func() error { return l.lostLeader(id, node) })
 	defer cancel()
-	var e encoder
-	e.u64(uint64(id))
-	q := &message{kind: kindPropose, meta: e.b, parts: [][]byte{data}}
+
+	var meta encoder
+	meta.u64(uint64(id))
+	request := &message{kind: kindPropose, meta: meta.b, parts: [][]byte{data}}
 	if wait.MayDelay(ctx) {
-		q.kind = kindGather
+		request.kind = kindGather
 	}
-	m, err := l.request(watched, node, q)
+	response, err := l.request(watched, node, request)
 	if err != nil {
 		if ctx.Err() == nil && errors.Is(err, context.Canceled) { // the caller must not take it for its own cancellation
 			outcome := ErrUnavailable
+
 			if errors.Is(err, ErrUnknown) {
 				outcome = ErrUnknown
 			}
@@ -284,10 +297,11 @@ func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byt
 		}
 		return nil, fmt.Errorf("raftlog: group %d: forward to %s: %w", id, node, err)
 	}
+
 	if l.LastLeader(id) != node {
 		l.leaders.Store(id, node)
 	}
-	return m.rest, nil
+	return response.rest, nil
 }
 
 // LastLeader returns the node that last accepted a proposal from this one, or "". It is the best guess
@@ -319,7 +333,7 @@ func (l *Log) request(ctx context.Context, node string, m *message) (*answer, er
 		return nil, fmt.Errorf("%w: queue to %s is full", ErrUnavailable, node)
 	}
 	ch := make(chan outcome, 1)
-	number := p.send(m, false, func(m *message, err error) { ch <- outcome{m, err} })
+	number := p.send(m, false, func(m *message, err error) { ch <- outcome{m: m, err: err} })
 	select {
 	case o := <-ch:
 		return parseAnswer(o)
@@ -336,7 +350,7 @@ func parseAnswer(o outcome) (*answer, error) {
 	if o.err == nil {
 		var d *decoder
 		if d, o.err = decodeStatus(o.m.meta); o.err == nil {
-			return &answer{d.b, o.m.parts}, nil
+			return &answer{rest: d.b, parts: o.m.parts}, nil
 		}
 	}
 	switch {

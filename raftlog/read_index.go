@@ -94,7 +94,8 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 			g.serveRead(at, reader{id: l.self}, done)
 			return
 		}
-		term, applied = g.votingTerm(), g.Applied()
+		term = g.votingTerm()
+		applied = g.Applied()
 	}
 	//nyala:allow conditions lostLeader only reports a state
 	if read.Leader == "" || read.Leader == l.o.Node || l.lostLeader(read.Group, read.Leader) != nil {
@@ -102,7 +103,7 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 		return
 	}
 	if read.Parallel && term != 0 {
-		if voters := g.voterIDs(); len(voters) > 3 || len(voters) > 1 && !slices.Contains(voters, l.self) {
+		if voters := g.voterIDs(); len(voters) > 3 || (len(voters) > 1 && !slices.Contains(voters, l.self)) {
 			g.readInParallel(read.Leader, at, term, voters, done)
 			return
 		}
@@ -161,7 +162,7 @@ func (l *Log) query(node string, m *message, done func(uint64), fields ...uint64
 	e.u64s(fields...)
 	m.meta = e.b
 	p.send(m, true, func(m *message, err error) {
-		if a, err := parseAnswer(outcome{m, err}); err == nil {
+		if a, err := parseAnswer(outcome{m: m, err: err}); err == nil {
 			done((&decoder{b: a.rest}).u64())
 		} else {
 			done(0)
@@ -171,20 +172,25 @@ func (l *Log) query(node string, m *message, done func(uint64), fields ...uint64
 
 // read serves another node's startRead or confirm.
 func (c *inbound) read(m *message) error {
-	reply := func(v uint64) {
+	reply := func(value uint64) {
 		e := encoder{b: encodeStatus(statusOK, "")}
-		e.u64(v)
+		e.u64(value)
 		c.reply(m.id, e.b)
 	}
+
 	d := &decoder{b: m.meta}
 	g := c.group(GroupID(d.u64()))
 	var at, term, applied, voters uint64
 	if m.kind != kindTerm {
-		at, term, applied = d.u64(), d.u64(), d.u64()
+		at = d.u64()
+		term = d.u64()
+		applied = d.u64()
 	}
 	if m.kind == kindParallelRead {
 		voters = d.u64()
 	}
+
+	// A reply of 0 means that this node confirms nothing.
 	switch err := d.finish(); {
 	case err != nil:
 		return err
@@ -194,7 +200,9 @@ func (c *inbound) read(m *message) error {
 		reply(g.votingTerm())
 	default:
 		from := serverID(c.from.node, c.from.incarnation)
-		g.serveRead(int64(at), reader{from, term, voters}, func(position int64) {
+		g.serveRead(int64(at), reader{id: from, term: term, voters: voters}, func(position int64) {
+			// The reader will wait until its own replica reaches the position. raft would tell it
+			// of the commit only with the next entry, or after Timings.Commit.
 			if index := g.Applied(); position > 0 && applied < index {
 				g.tr.notifyOnceCommitted(from, index)
 			}
@@ -265,9 +273,12 @@ func (g *Group) confirm(term uint64, voters []raft.ServerID, witness raft.Server
 		yes()
 		return
 	}
+
+	// Each counter reaches its threshold at most once, and there are too few voters for both to
+	// reach theirs. So yes and no are never both called, and neither is called twice.
 	var agreed, failed atomic.Int32
 	var hedge atomic.Pointer[time.Timer]
-	ask := func(ids ...raft.ServerID) {
+	query := func(ids ...raft.ServerID) {
 		for _, id := range ids {
 			node, incarnation := splitServerID(id)
 			g.log.query(node, &message{kind: kindTerm, to: incarnation}, func(theirs uint64) {
@@ -276,8 +287,8 @@ func (g *Group) confirm(term uint64, voters []raft.ServerID, witness raft.Server
 						no()
 					}
 				} else if agreed.Add(1) == missing {
-					if t := hedge.Load(); t != nil {
-						t.Stop()
+					if timer := hedge.Load(); timer != nil {
+						timer.Stop()
 					}
 					g.fastest.Store(&id)
 					yes()
@@ -285,12 +296,14 @@ func (g *Group) confirm(term uint64, voters []raft.ServerID, witness raft.Server
 			}, uint64(g.id))
 		}
 	}
+
+	// If one answer is enough, querying every voter would multiply the messages of each read.
 	if id := g.fastest.Load(); missing == 1 && id != nil && slices.Contains(others, *id) {
 		rest := slices.DeleteFunc(others, func(other raft.ServerID) bool { return other == *id })
 		others = []raft.ServerID{*id}
-		hedge.Store(time.AfterFunc(hedgeAfter, func() { ask(rest...) }))
+		hedge.Store(time.AfterFunc(hedgeAfter, func() { query(rest...) }))
 	}
-	ask(others...)
+	query(others...)
 }
 
 // waitingRead is a read that waits until a number of stamped proposals have completed.
@@ -309,7 +322,7 @@ func (g *Group) afterStamped(done func(error)) {
 	}
 	waits := err == nil && g.mu.completed < stamped
 	if waits {
-		g.mu.reads = append(g.mu.reads, waitingRead{stamped, done})
+		g.mu.reads = append(g.mu.reads, waitingRead{after: stamped, done: done})
 	}
 	g.mu.Unlock()
 	if !waits {

@@ -116,7 +116,8 @@ func (t *transport) deliver(r *received) {
 
 // pass sends a request to raft and waits for the response.
 func (t *transport) pass(q any, data io.Reader) (any, error) {
-	answer, r := make(chan raft.RPCResponse, 1), t.group.running()
+	answer := make(chan raft.RPCResponse, 1)
+	r := t.group.running()
 	term := r.CurrentTerm()
 	select {
 	case t.consumer <- raft.RPC{Command: q, Reader: data, RespChan: answer}:
@@ -170,7 +171,9 @@ func (t *transport) shiftAppend(q *raft.AppendEntriesRequest) {
 		for k < len(q.Entries) && q.Entries[k].Index <= d.Index {
 			k++
 		}
-		q.Entries, q.PrevLogEntry, q.PrevLogTerm = q.Entries[k:], d.Index, d.Term
+		q.Entries = q.Entries[k:]
+		q.PrevLogEntry = d.Index
+		q.PrevLogTerm = d.Term
 		t.log.counters.shifted.Add(1)
 	}
 	if d := t.group.sm.Durable(); q.PrevLogEntry == d.Index && q.PrevLogTerm == d.Term {

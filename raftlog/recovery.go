@@ -59,31 +59,40 @@ func (s *logStore) forceSingleMember(r *Recovery) error {
 	if s.g.log.Recovered(s.g.id) == r.Number {
 		return nil
 	}
-	d := s.g.sm.Durable()
-	next := max(s.wal.Next(), d.Index+1)
+
+	durable := s.g.sm.Durable()
+	next := max(s.wal.Next(), durable.Index+1)
 	if next == 1 {
 		return fmt.Errorf("raftlog: group %d: no state is left on node %s", s.g.id, s.g.log.o.Node)
 	}
+
+	// The new entries get a term of their own, so that they differ from any that this replica's
+	// last leader wrote at the same indexes. The term is stored first, because no entry may be
+	// newer than it.
 	term, err := s.GetUint64([]byte(keyTerm))
 	if err != nil && err != errNotFound {
 		return err
 	}
-	term = max(term, d.Term) + 1
+	term = max(term, durable.Term) + 1
 	if err := s.wal.Set(keyTerm, binary.LittleEndian.AppendUint64(nil, term)); err != nil {
 		return fmt.Errorf("raftlog: group %d: recovery: %w", s.g.id, err)
 	}
+
 	var records []wal.Record
 	add := func(kind raft.LogType, data []byte) {
 		records = append(records, wal.Record{Index: next + uint64(len(records)), Term: term, Kind: uint8(kind), Data: data})
 	}
-	for _, e := range r.Entries {
-		add(raft.LogCommand, e)
+	for _, entry := range r.Entries {
+		add(raft.LogCommand, entry)
 	}
 	self := Member{Node: s.g.log.o.Node, Incarnation: s.g.log.o.Incarnation, Voter: true}
 	add(raft.LogConfiguration, raft.EncodeConfiguration(configuration([]Member{self})))
 	if err := s.wal.Append(records); err != nil {
 		return fmt.Errorf("raftlog: group %d: recovery: %w", s.g.id, err)
 	}
+
+	// The number comes last. Otherwise a crash could leave a recovery that counts as executed, but
+	// whose entries are missing.
 	if err := s.wal.Set(keyRecovered, binary.LittleEndian.AppendUint64(nil, r.Number)); err != nil {
 		return fmt.Errorf("raftlog: group %d: recovery: %w", s.g.id, err)
 	}

@@ -96,7 +96,9 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 	}
 	a := *q
 	if n := len(q.Entries); n > 0 {
-		a.PrevLogEntry, a.PrevLogTerm, a.Entries = q.Entries[n-1].Index, q.Entries[n-1].Term, nil
+		a.PrevLogEntry = q.Entries[n-1].Index
+		a.PrevLogTerm = q.Entries[n-1].Term
+		a.Entries = nil
 	}
 	p.newest.Store(&a)
 	q.LeaderCommitIndex = min(q.LeaderCommitIndex, p.revealed.Load())
@@ -109,11 +111,16 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 func (g *Group) catchUp() {
 	defer g.log.detector.version.Add(1) // the leader then repeats its commit index
 	defer g.replay.all.Store(true)
+
+	// Steps are revealed by repeating an append of the leader, so nothing can happen before the
+	// first.
 	select {
 	case <-g.replay.appended:
 	case <-g.stopping:
 		return
 	}
+
+	// Clients wait for leaders, so those get the CPUs first. Followers then take turns.
 	for g.log.leadsReplaying() {
 		if !g.pause(leadersPoll) {
 			return
@@ -125,9 +132,13 @@ func (g *Group) catchUp() {
 	case <-g.stopping:
 		return
 	}
+
+	// Each step is applied before the next is revealed, so that raft's main loop stays responsive.
 	for g.Replaying() && !g.IsLeader() {
 		next := g.store.wal.Reach(max(g.replay.revealed.Load(), g.Applied())+1, replayStepBytes())
 		g.replay.revealed.Store(next)
+
+		// If the repeated append does not advance raft that far, the leader's next one may.
 		if accepted := g.reveal(next); !accepted {
 			if !g.awaitAppend() {
 				return

@@ -33,7 +33,9 @@ type position struct {
 }
 
 func (e *encoder) position(p position) { e.u64(p.run); e.u64(p.token); e.u64(p.sequence) }
-func (d *decoder) position() position  { return position{d.u64(), d.u64(), d.u64()} }
+func (d *decoder) position() position {
+	return position{run: d.u64(), token: d.u64(), sequence: d.u64()}
+}
 
 // history lists the last runs of a directory, oldest first, each with the position where it ended.
 type history []position
@@ -85,8 +87,10 @@ func (r *runs) current() position { return r.history[len(r.history)-1] }
 
 // openRuns reads the stored runs, ends the last one, and adds this one in memory.
 func (l *Log) openRuns() error {
-	r, values := &l.runs, l.wal.Group(identityGroup)
-	r.changed, r.mu.seen = make(chan struct{}, 1), map[raft.ServerID]position{}
+	r := &l.runs
+	values := l.wal.Group(identityGroup)
+	r.changed = make(chan struct{}, 1)
+	r.mu.seen = map[raft.ServerID]position{}
 	var token [8]byte
 	rand.Read(token[:]) // never fails
 	this := position{run: 1, token: binary.LittleEndian.Uint64(token[:]) | 1, sequence: math.MaxUint64}
@@ -149,8 +153,9 @@ func (l *Log) position() position {
 func (r *runs) note(id raft.ServerID, p position) {
 	r.mu.Lock()
 	old := r.mu.seen[id]
-	if p.run > old.run || p.run == old.run && p.token == old.token && p.sequence > old.sequence {
-		r.mu.seen[id], r.mu.unsaved = p, true
+	if p.run > old.run || (p.run == old.run && p.token == old.token && p.sequence > old.sequence) {
+		r.mu.seen[id] = p
+		r.mu.unsaved = true
 	}
 	r.mu.Unlock()
 	if p.run > old.run {
@@ -191,7 +196,8 @@ func (l *Log) saveSeenLoop() {
 func (l *Log) saveSeen() error {
 	r := &l.runs
 	r.mu.Lock()
-	seen, unsaved := maps.Clone(r.mu.seen), r.mu.unsaved
+	seen := maps.Clone(r.mu.seen)
+	unsaved := r.mu.unsaved
 	r.mu.unsaved = false
 	r.mu.Unlock()
 	if !unsaved {

@@ -57,6 +57,8 @@ func (l *Log) accept() {
 			continue
 		}
 		pauses.Reset()
+
+		// A connection beyond the limit is closed, so that its dialler fails at once and backs off.
 		select {
 		case l.inbounds <- struct{}{}:
 		default:
@@ -73,41 +75,48 @@ func (l *Log) accept() {
 
 // serve owns one connection that another node opened.
 func (l *Log) serve(conn net.Conn) {
-	given := false // passed to Options.HTTP, which closes it
+	handedOver := false // passed to Options.HTTP, which closes it
 	defer func() {
-		if !given {
+		if !handedOver {
 			conn.Close()
 		}
 	}()
 	stop := context.AfterFunc(l.ctx, func() { conn.Close() })
 	defer stop()
+
 	limitWriteBuffer(conn)
-	h, peer, err := l.acceptHandshake(conn)
+	greeting, peer, err := l.acceptHandshake(conn)
 	if err != nil {
 		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
 			l.logger.Warn("peer rejected", "remote", conn.RemoteAddr(), "err", err)
 		}
 		return
 	}
-	if h.purpose == purposeHTTP && l.o.HTTP != nil {
-		given = true
+
+	if greeting.purpose == purposeHTTP && l.o.HTTP != nil {
+		handedOver = true
 		l.o.HTTP(conn)
 		return
 	}
-	if h.purpose == purposeFile {
+	if greeting.purpose == purposeFile {
 		if err := l.sendFiles(conn); err != nil {
-			l.logger.Info("file not sent", "peer", h.node, "err", err)
+			l.logger.Info("file not sent", "peer", greeting.node, "err", err)
 		}
 		return
 	}
-	if p := l.knownPeer(h.node); p != nil {
+
+	// The node is evidently running, so this node's own connection to it need not back off.
+	if p := l.knownPeer(greeting.node); p != nil {
 		p.ended.Store(false)
 		wait.Signal(p.back)
 	}
-	c := &inbound{log: l, conn: conn, from: h, peer: peer, link: newLink()}
+
+	// Responses have a goroutine of their own, so that neither the reader nor a group waits for a
+	// peer that reads slowly.
+	c := &inbound{log: l, conn: conn, from: greeting, peer: peer, link: newLink()}
 	untrack := l.track(conn, peer)
-	var w sync.WaitGroup
-	w.Go(func() {
+	var writing sync.WaitGroup
+	writing.Go(func() {
 		out := &writer{l: c.link, conn: conn}
 		if err := out.run(); err != nil {
 			c.close()
@@ -116,9 +125,10 @@ func (l *Log) serve(conn net.Conn) {
 	err = l.readMessages(conn, c.dispatch)
 	untrack()
 	c.close()
-	w.Wait()
-	l.logger.Info("peer left", "peer", h.node, "err", err)
-	l.Connect(h.node) // detects whether its process has exited, so that its groups can elect new leaders
+	writing.Wait()
+
+	l.logger.Info("peer left", "peer", greeting.node, "err", err)
+	l.Connect(greeting.node) // detects whether its process has exited, so that its groups can elect new leaders
 }
 
 func (c *inbound) close() {
@@ -215,13 +225,18 @@ func (c *inbound) propose(m *message) error {
 	if len(m.parts) != 1 {
 		return fmt.Errorf("raftlog: proposal from %s: %d parts, want 1", c.from.node, len(m.parts))
 	}
+
 	g := c.group(id)
 	if g == nil {
 		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", id, c.log.o.Node)))
 		return nil
 	}
+
+	// If the sender waits for the entry in its own replica, it is told of the commit at once. The
+	// entry is examined now, because it belongs to the proposer once it is queued.
 	sm, selective := g.sm.(interface{ Awaited(entry []byte) bool })
-	awaited := !selective || sm.Awaited(m.parts[0]) // by the proposer's replica
+	awaited := !selective || sm.Awaited(m.parts[0])
+
 	p := &proposal{data: m.parts[0], stamped: make(chan struct{})}
 	if m.kind == kindGather {
 		p.gathered = c.log.gathering.join()
@@ -239,6 +254,7 @@ func (c *inbound) propose(m *message) error {
 			c.reply(m.id, encodeError(statusUnavailable, err))
 		}
 	}
+
 	if l := c.log; l.hasMemory(len(p.data)) {
 		g.enqueue(p)
 	} else {
@@ -262,17 +278,22 @@ func (c *inbound) call(m *message) error {
 	if len(m.parts) > 0 {
 		body = m.parts[0]
 	}
+
 	l := c.log
 	if l.o.Requests == nil {
 		c.reply(m.id, encodeStatus(statusUnavailable, "node "+l.o.Node+" serves no calls"))
 		return nil
 	}
+
+	// Waiting for a free slot would block the reader, and with it the heartbeats on this
+	// connection.
 	select {
 	case l.calls <- struct{}{}:
 	default:
 		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("node %s is already serving %d calls", l.o.Node, callsMax)))
 		return nil
 	}
+
 	l.wg.Go(func() {
 		defer func() { <-l.calls }()
 		ctx, cancel := context.WithTimeout(l.ctx, limit)

@@ -63,7 +63,8 @@ type pin struct {
 
 func newSnapshotStore(g *Group) *snapshotStore {
 	s := &snapshotStore{g: g}
-	s.mu.staged, s.mu.pins = map[string]*sink{}, map[*pin]bool{}
+	s.mu.staged = map[string]*sink{}
+	s.mu.pins = map[*pin]bool{}
 	return s
 }
 

@@ -66,35 +66,43 @@ func newLogStore(g *Group, w *wal.GroupLog) *logStore { return &logStore{g: g, w
 // recover reconciles the log with the manifest at startup. A crash may have interrupted an install
 // between its two steps, or undone a truncation of the log.
 func (s *logStore) recover() error {
-	d := s.g.sm.Durable()
+	durable := s.g.sm.Durable()
 	first, last := s.wal.First(), s.wal.Last()
+
+	// An empty log still records which index comes next, and that must follow the manifest.
 	if last == 0 {
 		next := s.wal.Next()
-		if next > d.Index+1 { // this replica would vote as if it had less than it acknowledged
-			return s.manifestTooOld(next, d)
+		if next > durable.Index+1 { // this replica would vote as if it had less than it acknowledged
+			return s.manifestTooOld(next, durable)
 		}
-		if next != 0 && next != d.Index+1 {
-			return s.wal.Reset(d.Index + 1)
+		if next != 0 && next != durable.Index+1 {
+			return s.wal.Reset(durable.Index + 1)
 		}
 		return nil
 	}
-	if first > d.Index+1 { // rule 7: NewRaft would panic
-		return s.manifestTooOld(first, d)
+
+	if first > durable.Index+1 { // rule 7: NewRaft would panic
+		return s.manifestTooOld(first, durable)
 	}
-	if d.Index == 0 {
+	if durable.Index == 0 {
 		return nil
 	}
-	if last < d.Index {
-		return s.wal.Reset(d.Index + 1)
+
+	// The manifest replaces the entire log, which an interrupted install did not get to drop.
+	if last < durable.Index {
+		return s.wal.Reset(durable.Index + 1)
 	}
-	r, err := s.wal.Get(d.Index)
+
+	// An entry at F from another term shows that the entries up to it belong to a history that an
+	// installed manifest has replaced.
+	record, err := s.wal.Get(durable.Index)
 	switch {
 	case err == wal.ErrNotFound:
 		return nil // the log starts at d.Index+1
 	case err != nil:
-		return fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, d.Index, err)
-	case r.Term != d.Term:
-		return s.wal.CutBelow(d.Index + 1)
+		return fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, durable.Index, err)
+	case record.Term != durable.Term:
+		return s.wal.CutBelow(durable.Index + 1)
 	}
 	return nil
 }
@@ -162,14 +170,20 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	if s.scan.Load() != 0 && s.scanned(index, l) {
 		return nil
 	}
-	r, err := s.wal.Get(index)
-	d := s.g.sm.Durable()
-	lacksDurable := index == d.Index && index != 0 && (err == wal.ErrNotFound || err == nil && r.Term != d.Term)
+
+	// The durable index is read after the log. If the entry was truncated just now, the index that
+	// allowed this is then seen too.
+	record, err := s.wal.Get(index)
+	durable := s.g.sm.Durable()
+	lacksDurable := index == durable.Index && index != 0 && (err == wal.ErrNotFound || (err == nil && record.Term != durable.Term))
 	if lacksDurable && !s.g.log.o.test.without(1) {
-		*l = raft.Log{Index: d.Index, Term: d.Term, Type: raft.LogNoop, Extensions: sentinelMark}
+		*l = raft.Log{Index: durable.Index, Term: durable.Term, Type: raft.LogNoop, Extensions: sentinelMark}
 		return nil
 	}
+
 	if err == wal.ErrNotFound {
+		// A follower that installs an older manifest resumes after its index, so raft needs the
+		// term at that index too (rule 5).
 		if term := s.g.snaps.pinnedTerm(index); term != 0 && !s.g.log.o.test.without(1) && !s.g.log.o.test.without(5) {
 			*l = raft.Log{Index: index, Term: term, Type: raft.LogNoop, Extensions: sentinelMark}
 			return nil
@@ -179,6 +193,7 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		}
 		return raft.ErrLogNotFound
 	}
+
 	if err != nil {
 		s.g.halt(fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, index, err))
 		// raft may be about to apply the entry, and panics without one. The group has stopped, so
@@ -186,15 +201,16 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		*l = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
-	*l = raft.Log{Index: r.Index, Term: r.Term, Type: raft.LogType(r.Kind), Data: r.Data, Extensions: r.Extensions,
-		AppendedAt: fromUnixNano(r.AppendedAt)}
+
+	*l = raft.Log{Index: record.Index, Term: record.Term, Type: raft.LogType(record.Kind), Data: record.Data, Extensions: record.Extensions,
+		AppendedAt: fromUnixNano(record.AppendedAt)}
 	return nil
 }
 
 // lastEntry identifies the last entry of the log. It returns false if the log is empty.
 func (s *logStore) lastEntry() (entryID, bool) {
 	r, err := s.wal.Get(s.wal.Last())
-	return entryID{r.Index, r.Term}, err == nil
+	return entryID{index: r.Index, term: r.Term}, err == nil
 }
 
 // StoreLog appends an entry.
@@ -292,7 +308,7 @@ func (s *logStore) dropInstalled(d Durable) error {
 	last := s.wal.Last()
 	if last == d.Index {
 		if r, err := s.wal.Get(last); err == nil && r.Term != d.Term {
-			s.setStale(entryID{last, r.Term})
+			s.setStale(entryID{index: last, term: r.Term})
 		}
 	}
 	var err error

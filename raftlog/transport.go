@@ -85,7 +85,7 @@ func (t *transport) call(id raft.ServerID, m *message, urgent bool, limit time.D
 		return err
 	}
 	ch := make(chan outcome, 1)
-	number := p.send(m, urgent, func(m *message, err error) { ch <- outcome{m, err} })
+	number := p.send(m, urgent, func(m *message, err error) { ch <- outcome{m: m, err: err} })
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
@@ -219,33 +219,42 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	if slices.ContainsFunc(q.Entries, isSentinel) && !t.log.o.test.without(14) {
 		return nil, errSentinel
 	}
+
 	var m message
-	p, err := t.peer(id, &m)
+	peer, err := t.peer(id, &m)
 	if err != nil {
 		return nil, err
 	}
+
+	// Waiting for space applies backpressure to raft. It happens once for the entire request,
+	// so the queue may exceed its bound by that much.
 	if abort == nil {
 		abort = t.closed
 	}
-	if !p.reserve(abort, t.log.o.Timings.Append) {
+	if !peer.reserve(abort, t.log.o.Timings.Append) {
 		return nil, fmt.Errorf("%w: queue to %s stays full", errUnsent, id)
 	}
-	t.updateProgress(id, q.Term, func(p *progress) { p.attempted = time.Now() })
+	t.updateProgress(id, q.Term, func(peer *progress) { peer.attempted = time.Now() })
+
 	parts := splitAppend(q)
-	a := &appendCall{t: t, id: id, peer: p, q: q, resp: resp, done: done, limit: t.log.o.Timings.Append + transmission(p.backlog())}
-	for _, l := range q.Entries {
-		a.limit += transmission(len(l.Data))
+	call := &appendCall{t: t, id: id, peer: peer, q: q, resp: resp, done: done}
+	call.limit = t.log.o.Timings.Append + transmission(peer.backlog())
+	for _, entry := range q.Entries {
+		call.limit += transmission(len(entry.Data))
 	}
-	a.mu.left = len(parts)
+
+	// The count is set before the first message is sent, because its response may arrive at once.
+	// That is also why the lock is not held during send, which may call answered itself.
+	call.mu.left = len(parts)
 	for _, part := range parts {
 		m := encodeAppend(t.group.id, t.commitOnArrival(id, part))
 		_, m.to = splitServerID(id)
-		number := p.send(m, false, a.answered)
-		a.mu.Lock()
-		a.mu.numbers = append(a.mu.numbers, number)
-		a.mu.Unlock()
+		number := peer.send(m, false, call.answered)
+		call.mu.Lock()
+		call.mu.numbers = append(call.mu.numbers, number)
+		call.mu.Unlock()
 	}
-	return a, nil
+	return call, nil
 }
 
 // slowestBytesPerSecond is the slowest link over which large entries arrive in time.
@@ -267,7 +276,10 @@ func splitAppend(q *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
 			done := part
 			parts = append(parts, &done)
 			last := part.Entries[len(part.Entries)-1]
-			part.PrevLogEntry, part.PrevLogTerm, part.Entries, size = last.Index, last.Term, nil, 0
+			part.PrevLogEntry = last.Index
+			part.PrevLogTerm = last.Term
+			part.Entries = nil
+			size = 0
 		}
 		part.Entries = append(part.Entries, l)
 		size += len(l.Data)

@@ -41,7 +41,7 @@ func (e *election) answerVote(q any, candidate string) (answer any, err error) {
 func (e *election) deniesPreVote(candidate string) bool {
 	l := e.group.log
 	c := e.liveLeader(time.Now(), l.silenceLimit()-l.o.Timings.beat())
-	return c != nil && c.node != candidate || e.group.running().State() == raft.Leader || e.campaigning()
+	return (c != nil && c.node != candidate) || e.group.running().State() == raft.Leader || e.campaigning()
 }
 
 // mayVote enforces rule 15. A replica that was removed and deleted may rejoin with the same server
@@ -69,9 +69,11 @@ func (e *election) admitUnknown(q any) {
 	var candidate entryID
 	switch q := q.(type) {
 	case *raft.RequestVoteRequest:
-		from, candidate = &q.RPCHeader, entryID{q.LastLogIndex, q.LastLogTerm}
+		from = &q.RPCHeader
+		candidate = entryID{index: q.LastLogIndex, term: q.LastLogTerm}
 	case *raft.RequestPreVoteRequest:
-		from, candidate = &q.RPCHeader, entryID{q.LastLogIndex, q.LastLogTerm}
+		from = &q.RPCHeader
+		candidate = entryID{index: q.LastLogIndex, term: q.LastLogTerm}
 	}
 	g := e.group
 	voters := slices.DeleteFunc(g.Members(), func(m Member) bool { return !m.Voter })
@@ -83,7 +85,7 @@ func (e *election) admitUnknown(q any) {
 
 // after reports whether a log that ends with e is more up to date than one that ends with other.
 func (e entryID) after(other entryID) bool {
-	return e.term > other.term || e.term == other.term && e.index > other.index
+	return e.term > other.term || (e.term == other.term && e.index > other.index)
 }
 
 // campaignInstead makes this replica a candidate if it has just denied its vote to one with a
@@ -95,12 +97,12 @@ func (e *election) campaignInstead(q, answer any) {
 		if a, ok := answer.(*raft.RequestVoteResponse); !ok || a.Granted || a.Term != q.Term {
 			return
 		}
-		candidate = entryID{q.LastLogIndex, q.LastLogTerm}
+		candidate = entryID{index: q.LastLogIndex, term: q.LastLogTerm}
 	case *raft.RequestPreVoteRequest:
 		if a, ok := answer.(*raft.RequestPreVoteResponse); !ok || a.Granted || a.Term != q.Term {
 			return
 		}
-		candidate = entryID{q.LastLogIndex, q.LastLogTerm}
+		candidate = entryID{index: q.LastLogIndex, term: q.LastLogTerm}
 	}
 	if e.group.lastEntry().after(candidate) {
 		e.campaign(event{cause: candidateBehind, term: e.group.running().CurrentTerm() + 1})
@@ -118,7 +120,8 @@ type promise struct {
 // replica that is itself polling makes no promise to those after it in the order. Nor does any
 // to its last leader, which may have stepped down because it receives nothing.
 func (e *election) recordPromise(q, answer any, candidate string) {
-	g, term := e.group, uint64(0)
+	g := e.group
+	term := uint64(0)
 	switch a := answer.(type) {
 	case *raft.RequestVoteResponse:
 		if a.Granted {
@@ -126,20 +129,21 @@ func (e *election) recordPromise(q, answer any, candidate string) {
 		}
 	case *raft.RequestPreVoteResponse:
 		lost := e.newest.Load()
-		precedes := lost != nil && lost.node == candidate || e.polling.Load() && g.turn(candidate, "") > g.turn(g.log.o.Node, "")
+		precedes := (lost != nil && lost.node == candidate) || (e.polling.Load() && g.turn(candidate, "") > g.turn(g.log.o.Node, ""))
 		if a.Granted && !precedes {
 			term = q.(*raft.RequestPreVoteRequest).Term
 		}
 	}
 	if p := e.openPromise(); p == nil || p.term < term {
-		e.promised.Store(&promise{term, time.Now()})
+		e.promised.Store(&promise{term: term, at: time.Now()})
 	}
 }
 
 // openPromise returns the last promise, unless a leader has been elected since.
 func (e *election) openPromise() *promise {
-	p, leader := e.promised.Load(), e.newest.Load()
-	if p == nil || leader != nil && leader.since.After(p.at) {
+	p := e.promised.Load()
+	leader := e.newest.Load()
+	if p == nil || (leader != nil && leader.since.After(p.at)) {
 		return nil
 	}
 	return p
@@ -148,6 +152,7 @@ func (e *election) openPromise() *promise {
 // keepsPromise reports whether this replica promised its vote for this or a later term so recently
 // that the election may still be running.
 func (e *election) keepsPromise(term uint64) bool {
-	p, l := e.openPromise(), e.group.log
+	p := e.openPromise()
+	l := e.group.log
 	return p != nil && p.term >= term && time.Since(p.at) < 2*l.o.Timings.Heartbeat+l.turnTime()
 }

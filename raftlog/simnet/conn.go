@@ -181,16 +181,21 @@ func (p *pipe) read(b []byte) (int, error) {
 		case expired(p.mu.readBy):
 			return 0, os.ErrDeadlineExceeded
 		case len(p.mu.segments) > 0 && !p.mu.held:
-			s := &p.mu.segments[0]
-			if !expired(s.at) {
-				arrival = s.at
+			segment := &p.mu.segments[0]
+
+			// Data arrives in order, so later segments wait for one that is still under way.
+			if !expired(segment.at) {
+				arrival = segment.at
 				break
 			}
-			n := copy(b, s.data)
-			s.data = s.data[n:]
-			if len(s.data) == 0 {
+
+			n := copy(b, segment.data)
+			segment.data = segment.data[n:]
+			if len(segment.data) == 0 {
 				p.mu.segments = p.mu.segments[1:]
 			}
+
+			// A writer may be waiting for space in the window.
 			p.mu.size -= n
 			p.cond.Broadcast()
 			return n, nil
@@ -238,7 +243,7 @@ func (p *pipe) push(b []byte, latency, transmission time.Duration) error {
 			if k := len(p.mu.segments); k > 0 && p.mu.segments[k-1].at.After(at) {
 				at = p.mu.segments[k-1].at
 			}
-			p.mu.segments = append(p.mu.segments, segment{append([]byte(nil), b...), at.Add(transmission)})
+			p.mu.segments = append(p.mu.segments, segment{data: append([]byte(nil), b...), at: at.Add(transmission)})
 			p.mu.size += len(b)
 			if first := p.mu.segments[0].at; expired(first) {
 				p.cond.Broadcast()

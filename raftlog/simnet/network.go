@@ -142,7 +142,7 @@ func (n *Network) Rejoin(name string) {
 
 // Reset breaks the connections between a and b; both ends see a reset.
 func (n *Network) Reset(a, b string) {
-	n.reset(func(c *conn) bool { return c.local == a && c.remote == b || c.local == b && c.remote == a })
+	n.reset(func(c *conn) bool { return (c.local == a && c.remote == b) || (c.local == b && c.remote == a) })
 }
 
 func (n *Network) reset(match func(*conn) bool) {

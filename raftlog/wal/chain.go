@@ -95,42 +95,53 @@ func readLog(images []*image, x *index) (*chain, *ending, *replay, error) {
 
 // walk reads the drains of the log in order, up to the first invalid one. There always is one: in
 // an intact log, it is at the end of the newest segment.
-func (c *chain) walk(visit func(l link, d *drainImage) error) (*ending, error) {
-	e := &ending{}
-	for _, l := range c.live {
-		e.broken, e.number, e.scan = l.sealed, l.number, nil
-		if l.img == nil {
-			e.missing = true
-			e.number-- // the end must be in an earlier segment
+func (c *chain) walk(visit func(segment link, drain *drainImage) error) (*ending, error) {
+	end := &ending{}
+	for _, segment := range c.live {
+		// Until a segment has been read to its end, the log may end in it. That breaks the chain,
+		// unless the segment is the newest.
+		end.broken = segment.sealed
+		end.number = segment.number
+		end.scan = nil
+		if segment.img == nil {
+			end.missing = true
+			end.number-- // the end must be in an earlier segment
 			var err error
-			e.problem, err = c.missing(l.number)
-			return e, err
+			end.problem, err = c.missing(segment.number)
+			return end, err
 		}
-		e.scan = newScanner(l.img)
-		if err := c.index.skip(l, e.scan, visit); err != nil {
+
+		end.scan = newScanner(segment.img)
+		if err := c.index.skip(segment, end.scan, visit); err != nil {
 			return nil, err
 		}
-		e.last = e.scan.next - 1
-		for !l.sealed || e.scan.at < l.end {
-			d, problem, err := e.scan.read()
+		end.last = end.scan.next - 1
+
+		// A sealed segment is read only up to the end that the newest header lists, because the
+		// bytes after it are not part of the log.
+		for !segment.sealed || end.scan.at < segment.end {
+			drain, problem, err := end.scan.read()
 			if err != nil {
 				return nil, err
 			}
 			if problem != nil {
-				e.problem = problem
-				return e, nil
+				end.problem = problem
+				return end, nil
 			}
-			e.last = d.sequence
-			if err := visit(l, d); err != nil {
+			end.last = drain.sequence
+			if err := visit(segment, drain); err != nil {
 				return nil, err
 			}
 		}
-		if e.last != l.last || e.scan.at != l.end {
-			e.problem = l.img.problem(e.scan.at, "ends with drain %d at %d, want %d at %d", e.last, e.scan.at, l.last, l.end)
-			return e, nil
+
+		// Valid drains are not enough: they must also be the ones that the newest header lists.
+		if end.last != segment.last || end.scan.at != segment.end {
+			end.problem = segment.img.problem(end.scan.at, "ends with drain %d at %d, want %d at %d",
+				end.last, end.scan.at, segment.last, segment.end)
+			return end, nil
 		}
 	}
-	return e, nil
+	return end, nil
 }
 
 // missing reports a missing segment. If a file with a corrupt header contains its drains, the
@@ -159,35 +170,38 @@ func (c *chain) missing(number uint64) (*Problem, error) {
 //
 // For an intact log, checkEnd reads only the rest of the newest segment, and the files without a
 // header. Headers in other files are from earlier uses of the slot, or were already verified.
-func (c *chain) checkEnd(e *ending, first *Problem) error {
-	thorough := e.broken || c.detached
+func (c *chain) checkEnd(end *ending, first *Problem) error {
+	thorough := end.broken || c.detached
 	for _, img := range c.images {
 		from, to := int64(0), img.size
 		switch {
-		case img == c.newest && !e.broken:
-			from = e.scan.at
-			if !thorough && c.index.closes(e) {
+		case img == c.newest && !end.broken:
+			from = end.scan.at
+			if !thorough && c.index.closes(end) {
 				to = min(to, from+closedTailBytes)
 			}
 		case img.header != nil && !thorough:
 			continue
-		case img.header != nil && img.header.durable > e.last:
+		case img.header != nil && img.header.durable > end.last:
 			return c.damage(first, img, 0)
 		}
-		proof := int64(-1)
-		err := img.headersIn(from, to, func(at int64, h drainHeader) {
-			if h.durable > e.last && proof < 0 {
-				proof = at
+
+		// Valid drains after the end are not corruption unless they claim a sync. They are still
+		// noted, so that new drains are not appended in front of them.
+		proofAt := int64(-1)
+		err := img.headersIn(from, to, func(at int64, header drainHeader) {
+			if header.durable > end.last && proofAt < 0 {
+				proofAt = at
 			}
-			if img == c.newest && !e.broken && h.identity == img.header.identity && h.sequence > e.last && at > from {
-				e.leftover = true
+			if img == c.newest && !end.broken && header.identity == img.header.identity && header.sequence > end.last && at > from {
+				end.leftover = true
 			}
 		})
 		if err != nil {
 			return err
 		}
-		if proof >= 0 {
-			return c.damage(first, img, proof)
+		if proofAt >= 0 {
+			return c.damage(first, img, proofAt)
 		}
 	}
 	return nil

@@ -124,7 +124,7 @@ func parseSegmentHeader(b []byte) (*segmentHeader, error) {
 	}
 	for i := range int(order.Uint32(b[56:])) {
 		e := b[segmentHeaderSize+i*liveSize:]
-		h.live = append(h.live, liveSegment{order.Uint64(e[0:]), int64(order.Uint64(e[8:])), order.Uint64(e[16:])})
+		h.live = append(h.live, liveSegment{number: order.Uint64(e[0:]), end: int64(order.Uint64(e[8:])), last: order.Uint64(e[16:])})
 	}
 	return h, nil
 }
@@ -285,34 +285,37 @@ func sortedKeys(values map[string][]byte) []string { return slices.Sorted(maps.K
 
 // parseState is the inverse of record. The result does not alias r.
 func parseState(r *rawRecord) (groupState, error) {
-	s := groupState{first: r.Index, next: r.Term, dropped: r.typ == dropRecord, values: map[string][]byte{}}
-	if s.first > s.next {
-		return s, fmt.Errorf("group state: first index %d, want at most the next index %d", s.first, s.next)
+	state := groupState{first: r.Index, next: r.Term, dropped: r.typ == dropRecord, values: map[string][]byte{}}
+	if state.first > state.next {
+		return state, fmt.Errorf("group state: first index %d, want at most the next index %d", state.first, state.next)
 	}
-	b := r.Data
+
+	rest := r.Data
 	take := func() ([]byte, bool) {
-		if len(b) < 4 || uint64(order.Uint32(b)) > uint64(len(b)-4) {
+		if len(rest) < 4 || uint64(order.Uint32(rest)) > uint64(len(rest)-4) {
 			return nil, false
 		}
-		part := b[4 : 4+order.Uint32(b)]
-		b = b[4+len(part):]
+		part := rest[4 : 4+order.Uint32(rest)]
+		rest = rest[4+len(part):]
 		return part, true
 	}
-	if len(b) < 4 {
-		return s, fmt.Errorf("group state: %d bytes, want at least 4", len(b))
+
+	if len(rest) < 4 {
+		return state, fmt.Errorf("group state: %d bytes, want at least 4", len(rest))
 	}
-	count := order.Uint32(b)
-	b = b[4:]
+	count := order.Uint32(rest)
+	rest = rest[4:]
 	for range count {
-		key, ok := take()
-		value, ok2 := take()
-		if !ok || !ok2 {
-			return s, fmt.Errorf("group state: %d bytes left, want more for %d values", len(b), count)
+		key, hasKey := take()
+		value, hasValue := take()
+		if !hasKey || !hasValue {
+			return state, fmt.Errorf("group state: %d bytes left, want more for %d values", len(rest), count)
 		}
-		s.values[string(key)] = slices.Clone(value)
+		state.values[string(key)] = slices.Clone(value)
 	}
-	if len(b) != 0 {
-		return s, fmt.Errorf("group state: %d bytes after the last value", len(b))
+
+	if len(rest) != 0 {
+		return state, fmt.Errorf("group state: %d bytes after the last value", len(rest))
 	}
-	return s, nil
+	return state, nil
 }

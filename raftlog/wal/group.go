@@ -201,7 +201,8 @@ func (g *GroupLog) Occupied(first, end uint64) (segments int, bytes int64) {
 	for first < end {
 		rest := g.entries[first-g.base : end-g.base]
 		in := rest[0].segment
-		segments, bytes = segments+1, bytes+in.end
+		segments++
+		bytes += in.end
 		first += uint64(sort.Search(len(rest), func(i int) bool { return rest[i].segment != in }))
 	}
 	return segments, bytes
@@ -302,7 +303,9 @@ func (g *GroupLog) forgetLocked(p *position) {
 func (g *GroupLog) setStateLocked(s groupState, seg *segment, reset bool) {
 	if reset || s.dropped {
 		g.truncateLocked(0)
-		g.entries, g.first, g.next = nil, s.first, s.next
+		g.entries = nil
+		g.first = s.first
+		g.next = s.next
 	} else {
 		g.truncateLocked(min(g.next, s.next))
 		g.first = min(max(g.first, s.first), s.next)

@@ -86,7 +86,7 @@ func (w *WAL) newIndex(closed bool) *index {
 	x := &index{sequence: newest.last, offset: newest.lastOffset, closed: closed, segments: make([]indexedSegment, len(w.mu.segments))}
 	of := map[*segment]*indexedSegment{}
 	for i, s := range w.mu.segments {
-		x.segments[i] = indexedSegment{s.identity, make([]extent, 0, s.refs)}
+		x.segments[i] = indexedSegment{identity: s.identity, records: make([]extent, 0, s.refs)}
 		of[s] = &x.segments[i]
 	}
 	add := func(s *segment, e extent) {
@@ -100,7 +100,7 @@ func (w *WAL) newIndex(closed bool) *index {
 			add(g.state, g.stateAt)
 		}
 		for _, p := range g.entries { // including those whose CutBelow is not durable
-			add(p.segment, extent{uint32(p.offset), uint32(p.size)})
+			add(p.segment, extent{offset: uint32(p.offset), size: uint32(p.size)})
 		}
 	}
 	return x
@@ -176,30 +176,34 @@ func (x *index) skip(l link, s *scanner, visit func(link, *drainImage) error) er
 	if x == nil {
 		return nil
 	}
+
 	i, _ := slices.BinarySearchFunc(x.segments, l.number, func(s indexedSegment, n uint64) int { return cmp.Compare(s.number, n) })
 	switch {
-	case i == len(x.segments):
+	case i == len(x.segments): // the segment is newer than the index, and is read in full
 		return nil
 	case x.segments[i].identity != l.img.header.identity:
 		return errIndex
-	case i == len(x.segments)-1:
+	case i == len(x.segments)-1: // it holds the anchor
 		s.at, s.next = x.offset, x.sequence
-	case !l.sealed:
+	case !l.sealed: // the log ends before the anchor's segment
 		return errIndex
 	default:
 		s.at, s.next = l.end, l.last+1
 	}
-	d := &drainImage{drainHeader: drainHeader{sequence: s.next - 1}, offset: s.at}
-	if err := visit(l, d); err != nil { // the segment is live even if it has no listed record
+
+	// The drains have no length, so that the replay takes the scanner's position for the end of the
+	// segment.
+	drain := &drainImage{drainHeader: drainHeader{sequence: s.next - 1}, offset: s.at}
+	if err := visit(l, drain); err != nil { // the segment is live even if it has no listed record
 		return err
 	}
-	for _, e := range x.segments[i].records {
-		r, err := s.readRecord(e)
+	for _, at := range x.segments[i].records {
+		record, err := s.readRecord(at)
 		if err != nil {
 			return err
 		}
-		d.records = append(d.records[:0], r)
-		if err := visit(l, d); err != nil {
+		drain.records = append(drain.records[:0], record)
+		if err := visit(l, drain); err != nil {
 			return err
 		}
 	}
@@ -255,10 +259,12 @@ func parseIndex(b []byte) *index {
 		if len(b) < indexSegmentSize || int64(order.Uint32(b[16:]))*extentSize > int64(len(b)-indexSegmentSize) {
 			return nil
 		}
-		s := indexedSegment{identity{order.Uint64(b), order.Uint64(b[8:])}, make([]extent, order.Uint32(b[16:]))}
+		id := identity{number: order.Uint64(b), salt: order.Uint64(b[8:])}
+		s := indexedSegment{identity: id, records: make([]extent, order.Uint32(b[16:]))}
 		b = b[indexSegmentSize:]
 		for i := range s.records {
-			s.records[i], b = extent{order.Uint32(b), order.Uint32(b[4:])}, b[extentSize:]
+			s.records[i] = extent{offset: order.Uint32(b), size: order.Uint32(b[4:])}
+			b = b[extentSize:]
 		}
 		x.segments = append(x.segments, s)
 	}

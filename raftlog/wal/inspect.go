@@ -49,7 +49,9 @@ func (c *chain) dumpImage(img *image, out io.Writer) error {
 		fmt.Fprintf(out, "%s: %d bytes, free: never used\n", img.name, img.size)
 		return nil
 	}
-	h, use := img.header, "free"
+
+	header := img.header
+	use := "free"
 	switch {
 	case img == c.newest:
 		use = "current"
@@ -57,13 +59,16 @@ func (c *chain) dumpImage(img *image, out io.Writer) error {
 		use = "live"
 	}
 	fmt.Fprintf(out, "%s: %d bytes, segment %d, %s, salt %016x, created %s, first drain %d, synced %d\n",
-		img.name, img.size, h.number, use, h.salt, instant(h.created), h.first, h.durable)
-	for _, l := range h.live {
-		fmt.Fprintf(out, "  needs segment %d to %d, drain %d\n", l.number, l.end, l.last)
+		img.name, img.size, header.number, use, header.salt, instant(header.created), header.first, header.durable)
+	for _, needed := range header.live {
+		fmt.Fprintf(out, "  needs segment %d to %d, drain %d\n", needed.number, needed.end, needed.last)
 	}
-	s := newScanner(img)
+
+	// A segment has no end marker. It ends at the first invalid drain, so that is printed as its
+	// end.
+	scan := newScanner(img)
 	for {
-		d, problem, err := s.read()
+		drain, problem, err := scan.read()
 		if err != nil {
 			return err
 		}
@@ -72,13 +77,13 @@ func (c *chain) dumpImage(img *image, out io.Writer) error {
 			return nil
 		}
 		closes := ""
-		if d.flags&flagClose != 0 {
+		if drain.flags&flagClose != 0 {
 			closes = ", closes the log"
 		}
 		fmt.Fprintf(out, "  %10d drain %d, %d bytes, synced %d, written %s%s\n",
-			d.offset, d.sequence, d.length, d.durable, instant(d.written), closes)
-		for i := range d.records {
-			dumpRecord(&d.records[i], out)
+			drain.offset, drain.sequence, drain.length, drain.durable, instant(drain.written), closes)
+		for i := range drain.records {
+			dumpRecord(&drain.records[i], out)
 		}
 	}
 }
@@ -124,17 +129,20 @@ func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 	if problem != nil {
 		return []Problem{*problem}, nil
 	}
+
+	// Open stops at the first problem. Each segment is checked separately here, to list them all.
 	var problems []Problem
-	for _, l := range c.live {
-		if l.img == nil {
+	for _, segment := range c.live {
+		if segment.img == nil {
 			continue
 		}
-		more, err := l.check()
+		more, err := segment.check()
 		if err != nil {
 			return nil, err
 		}
 		problems = append(problems, more...)
 	}
+
 	// Add the problem for which Open would reject the log, if it is not listed yet.
 	var first Problem
 	if _, _, _, err := readLog(images, nil); errors.As(err, &first) {
@@ -212,7 +220,7 @@ func Spans(fsys vfs.FS, dir string) (map[uint64]Span, error) {
 	spans := map[uint64]Span{}
 	for id, g := range r.groups {
 		if !g.dropped {
-			spans[id] = Span{g.first, g.next, g.values}
+			spans[id] = Span{First: g.first, Next: g.next, Values: g.values}
 		}
 	}
 	return spans, nil

@@ -21,7 +21,10 @@ func (w *WAL) recover() error {
 	}
 	if err := w.load(images); err != nil {
 		closeImages(images)
-		w.mu.segments, w.mu.spares, w.mu.freed, w.writer.quarantine = nil, nil, nil, nil
+		w.mu.segments = nil
+		w.mu.spares = nil
+		w.mu.freed = nil
+		w.writer.quarantine = nil
 		return err
 	}
 	return nil
@@ -40,8 +43,11 @@ func (w *WAL) load(images []*image) error {
 		r.segmentOf(c.live[len(c.live)-1]) // it may have no drain yet
 	}
 	w.adopt(r)
-	w.writer.number, w.writer.sequence, w.mu.durable = c.maxNumber(), e.last, e.last
-	w.writer.switchNow, w.writer.proved = e.leftover || c.detached, r.proved
+	w.writer.number = c.maxNumber()
+	w.writer.sequence = e.last
+	w.mu.durable = e.last
+	w.writer.switchNow = e.leftover || c.detached
+	w.writer.proved = r.proved
 	if err := w.syncRecovered(c, e); err != nil {
 		return err
 	}
@@ -55,8 +61,11 @@ func (w *WAL) adopt(r *replay) {
 	w.mu.unindexed += r.cost
 	for id, from := range r.groups {
 		g := w.groupLocked(id)
-		g.first, g.next, g.values = from.first, from.next, from.values
-		g.dropped, g.dropSegment = from.dropped, from.dropSegment
+		g.first = from.first
+		g.next = from.next
+		g.values = from.values
+		g.dropped = from.dropped
+		g.dropSegment = from.dropSegment
 		g.moveStateLocked(from.stateSegment)
 		g.stateAt = from.stateAt
 		if g.state != nil {

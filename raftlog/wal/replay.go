@@ -45,7 +45,8 @@ func (r *replay) drain(l link, d *drainImage) error {
 			return *l.img.problem(d.records[i].offset, "drain %d: %v", d.sequence, err)
 		}
 	}
-	seg.end, seg.last = d.offset+padded(d.length), d.sequence
+	seg.end = d.offset + padded(d.length)
+	seg.last = d.sequence
 	seg.lastOffset = d.offset
 	r.proved = d.flags&flagClose != 0
 	return nil
@@ -84,7 +85,9 @@ func (r *replay) record(seg *segment, raw *rawRecord) error {
 		if s.dropped && !g.dropped {
 			g.dropSegment = seg.number
 		}
-		g.groupState, g.stateSegment, g.stateAt = s, seg, extent{uint32(raw.offset), uint32(raw.size)}
+		g.groupState = s
+		g.stateSegment = seg
+		g.stateAt = extent{offset: uint32(raw.offset), size: uint32(raw.size)}
 	default:
 		return fmt.Errorf("record of type %d, want %d to %d", raw.typ, entryRecord, dropRecord)
 	}
@@ -102,7 +105,8 @@ func (g *replayed) entry(index uint64, p position) {
 	if g.next == 0 {
 		g.first = index
 	}
-	g.next, g.dropped = index+1, false
+	g.next = index + 1
+	g.dropped = false
 }
 
 // truncate removes the entries at and above next.

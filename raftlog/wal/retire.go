@@ -34,7 +34,8 @@ func (w *WAL) RetireBytes() int64 { return w.opts.SegmentBytes }
 func (w *WAL) RetiredEntries() map[uint64]uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	newest, last := uint64(0), map[uint64]uint64{}
+	newest := uint64(0)
+	last := map[uint64]uint64{}
 	for _, s := range w.mu.segments {
 		if w.isRetiredLocked(s.slot.name) {
 			newest = s.number
@@ -86,7 +87,7 @@ func (w *WAL) isRetiredLocked(name string) bool {
 func (w *WAL) leavesRetiredLocked() bool {
 	retired := slices.DeleteFunc(slices.Clone(w.mu.segments), func(s *segment) bool { return !w.isRetiredLocked(s.slot.name) })
 	return slices.Contains(retired, w.writer.segment) ||
-		len(retired) > 0 && !slices.ContainsFunc(retired, func(s *segment) bool { return s.refs > s.states })
+		(len(retired) > 0 && !slices.ContainsFunc(retired, func(s *segment) bool { return s.refs > s.states }))
 }
 
 // remove deletes the file of a closed slot. If that fails, RemoveRetired tries again.

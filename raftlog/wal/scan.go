@@ -132,31 +132,39 @@ func (s *scanner) read() (*drainImage, *Problem, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("wal: read %s at %d: %w", s.img.name, s.at, err)
 	}
-	h, why := parseDrainHeader(head[:n])
+
+	// A recycled file still holds intact drains of its earlier segments, so a valid checksum is not
+	// enough. The length is checked before a buffer is allocated for it.
+	header, why := parseDrainHeader(head[:n])
 	switch {
 	case why != nil:
 		return nil, s.img.problem(s.at, "%v", why), nil
-	case h.identity != s.img.header.identity:
+	case header.identity != s.img.header.identity:
 		return nil, s.img.problem(s.at, "drain of segment %d, salt %016x, want %d, %016x",
-			h.number, h.salt, s.img.header.number, s.img.header.salt), nil
-	case h.sequence != s.next:
-		return nil, s.img.problem(s.at, "drain %d, want %d", h.sequence, s.next), nil
-	case s.at+h.length > s.img.size:
-		return nil, s.img.problem(s.at, "drain %d of %d bytes, the file has %d more", h.sequence, h.length, s.img.size-s.at), nil
+			header.number, header.salt, s.img.header.number, s.img.header.salt), nil
+	case header.sequence != s.next:
+		return nil, s.img.problem(s.at, "drain %d, want %d", header.sequence, s.next), nil
+	case s.at+header.length > s.img.size:
+		return nil, s.img.problem(s.at, "drain %d of %d bytes, the file has %d more", header.sequence, header.length, s.img.size-s.at), nil
 	}
-	if int64(cap(s.buf)) < h.length {
-		s.buf = make([]byte, h.length+h.length/4)
+
+	if int64(cap(s.buf)) < header.length {
+		s.buf = make([]byte, header.length+header.length/4)
 	}
-	body := s.buf[:h.length]
+	body := s.buf[:header.length]
 	if n, err = readFull(s.img.file, body, s.at); err != nil {
 		return nil, nil, fmt.Errorf("wal: read %s at %d: %w", s.img.name, s.at, err)
 	}
-	d := &drainImage{drainHeader: h, offset: s.at}
-	if p := s.records(d, body[:n]); p != nil {
-		return nil, p, nil
+	drain := &drainImage{drainHeader: header, offset: s.at}
+	if problem := s.records(drain, body[:n]); problem != nil {
+		return nil, problem, nil
 	}
-	s.begin, s.at, s.next = s.at, s.at+padded(h.length), s.next+1
-	return d, nil, nil
+
+	// The scanner advances only past a valid drain, so that it stays at the end of the log.
+	s.begin = s.at
+	s.at += padded(header.length)
+	s.next++
+	return drain, nil, nil
 }
 
 func (s *scanner) records(d *drainImage, body []byte) *Problem {

@@ -95,7 +95,8 @@ func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 	total, used := 0, 0
 	flush := func() error {
 		n, err := s.direct.WriteAt((*gather)[:used], off+int64(total))
-		total, used = total+n, 0
+		total += n
+		used = 0
 		return err
 	}
 	for _, b := range bufs {
@@ -106,7 +107,8 @@ func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 				}
 			}
 			n := copy((*gather)[used:], b)
-			used, b = used+n, b[n:]
+			used += n
+			b = b[n:]
 		}
 	}
 	return total, flush()
@@ -155,7 +157,9 @@ const usageWindow = 10 * time.Minute
 func (w *WAL) noteUsageLocked() {
 	u := &w.mu.usage
 	if now := time.Now(); now.Sub(u.since) >= usageWindow {
-		u.since, u.before, u.most = now, u.most, 0
+		u.since = now
+		u.before = u.most
+		u.most = 0
 	}
 	u.most = max(u.most, len(w.mu.segments))
 }
@@ -200,21 +204,24 @@ func (w *WAL) runRecycler() {
 
 // recycleOnce performs one pending task, and reports whether there was one.
 func (w *WAL) recycleOnce() (more bool, err error) {
-	var s *slot
+	// The task is chosen under the lock, and performed without it, because each one does I/O.
+	var file *slot
 	var sync, reindex, keep, create bool
 	w.mu.Lock()
-	spares, most := len(w.mu.spares), w.sparesMaxLocked()
+	spares := len(w.mu.spares)
+	sparesMax := w.sparesMaxLocked()
 	switch {
 	case w.mu.err != nil || w.mu.closed:
 	case w.mu.syncFirst:
+		// A freed file may be reused only when the header that no longer lists it is durable.
 		sync = true
 	case len(w.mu.freed) > 0:
-		s = w.mu.freed[0]
+		file = w.mu.freed[0]
 		w.mu.freed = slices.Delete(w.mu.freed, 0, 1)
 		// Do not keep a file that a huge record has enlarged.
-		keep = spares < most && s.size <= w.opts.SegmentBytes && !w.isRetiredLocked(s.name)
-	case spares > most:
-		s = w.mu.spares[spares-1]
+		keep = spares < sparesMax && file.size <= w.opts.SegmentBytes && !w.isRetiredLocked(file.name)
+	case spares > sparesMax:
+		file = w.mu.spares[spares-1]
 		w.mu.spares = w.mu.spares[:spares-1]
 	default:
 		quarantined := len(w.writer.quarantine) // free as soon as the current drain is synced
@@ -222,6 +229,7 @@ func (w *WAL) recycleOnce() (more bool, err error) {
 		reindex = w.indexDueLocked()
 	}
 	w.mu.Unlock()
+
 	switch {
 	case sync:
 		return true, w.syncAll()
@@ -234,15 +242,15 @@ func (w *WAL) recycleOnce() (more bool, err error) {
 	case create:
 		keep = true
 		if err = w.checkSpace(); err == nil {
-			s, err = w.createSlot()
+			file, err = w.createSlot()
 		}
 		if err != nil {
 			return true, err
 		}
-	case s == nil:
+	case file == nil:
 		return false, nil
 	}
-	return true, w.recycle(s, keep)
+	return true, w.recycle(file, keep)
 }
 
 func (w *WAL) recycle(s *slot, keep bool) error {
@@ -277,6 +285,7 @@ func (w *WAL) fill(s *slot) error {
 	if s.size >= w.opts.SegmentBytes {
 		return nil
 	}
+
 	w.openDirect(s)
 	zeros := vfs.AlignedBytes(int(min(chunk, w.opts.SegmentBytes)))
 	if n := padded(s.size) - s.size; n > 0 {
@@ -286,6 +295,9 @@ func (w *WAL) fill(s *slot) error {
 		}
 		s.size += n
 	}
+
+	// A header with the number 0 tells Open that the file was never used, and has not lost its
+	// header. It borrows the aligned buffer, which must hold zeros again afterwards.
 	if s.size == 0 {
 		blank := segmentHeader{}
 		header := zeros[:copy(zeros, blank.encode())]
@@ -294,8 +306,10 @@ func (w *WAL) fill(s *slot) error {
 		}
 		clear(header)
 	}
+
 	for s.size < w.opts.SegmentBytes {
-		before, began := s.size, time.Now()
+		before := s.size
+		began := time.Now()
 		if err := s.append(zeros[:min(int64(len(zeros)), w.opts.SegmentBytes-s.size)]); err != nil {
 			return err
 		}
@@ -308,6 +322,8 @@ func (w *WAL) fill(s *slot) error {
 			return ErrClosed
 		}
 	}
+
+	// The writer does not sync the directory for a spare, so its name must be durable too.
 	if err := s.direct.Sync(); err != nil {
 		return err
 	}

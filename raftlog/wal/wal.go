@@ -294,7 +294,8 @@ func (w *WAL) Stats() Stats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.mu.stats
-	s.Segments, s.Spares = len(w.mu.segments), len(w.mu.spares)+len(w.mu.freed)
+	s.Segments = len(w.mu.segments)
+	s.Spares = len(w.mu.spares) + len(w.mu.freed)
 	s.FreeBytes = int64(s.Spares) * w.opts.SegmentBytes
 	for _, seg := range w.mu.segments {
 		s.LogBytes += seg.end

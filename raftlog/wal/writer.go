@@ -133,26 +133,36 @@ func (w *WAL) takeDrain() bool {
 	clear(d.steps) // do not keep the previous drain's entries alive once the cache evicts them
 	clear(d.iov)
 	*d = drain{steps: d.steps[:0], scratch: d.scratch[:0], iov: d.iov[:0]}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.err != nil {
 		w.failLocked(w.mu.err)
 		return false
 	}
+
+	// A request that fits only in part stays at the head of the queue, and continues in the next
+	// drain.
 	w.mu.inflight = w.mu.inflight[:0]
 	for len(w.mu.queue) > 0 && d.size < w.opts.DrainBytes {
-		r := w.mu.queue[0]
-		if !d.take(r, w.opts.DrainBytes) {
+		request := w.mu.queue[0]
+		if !d.take(request, w.opts.DrainBytes) {
 			break
 		}
 		w.mu.queue = slices.Delete(w.mu.queue, 0, 1)
-		if r.kind == retireRequest && w.leavesRetiredLocked() {
+		if request.kind == retireRequest && w.leavesRetiredLocked() {
 			w.writer.switchNow = true
 		}
-		if len(d.requests) > 0 && d.requests[len(d.requests)-1] == r {
-			w.mu.inflight = append(w.mu.inflight, r)
+
+		// If the write hangs, another goroutine fails the waiting requests, and must find those
+		// that have left the queue. One that take has rejected already has its answer.
+		if len(d.requests) > 0 && d.requests[len(d.requests)-1] == request {
+			w.mu.inflight = append(w.mu.inflight, request)
 		}
 	}
+
+	// Truncations by CutBelow usually ride along with other writes. They get a drain of their own
+	// only once they have freed enough of the log.
 	if len(d.steps) == 0 && len(d.requests) == 0 && w.mu.unrecorded < w.opts.indexBytes {
 		return false
 	}
@@ -163,11 +173,15 @@ func (w *WAL) takeDrain() bool {
 
 // take adds a request's records, and reports whether all of them fit.
 func (d *drain) take(r *request, limit int64) bool {
+	// Requests are checked against the planned state, which includes the earlier requests of this
+	// drain. Readers see none of them until finish.
 	g := r.group
 	switch r.kind {
 	case appendRequest:
 		for ; r.taken < len(r.records); r.taken++ {
 			record := &r.records[r.taken]
+
+			// An empty drain takes a record of any size, or a large one would never be written.
 			if d.size > 0 && d.size+recordSize(record) > limit {
 				return false
 			}
@@ -190,6 +204,7 @@ func (d *drain) take(r *request, limit int64) bool {
 		g.planned.dropped = false
 		d.addState(g, false)
 	case retireRequest:
+		// The state changes nothing, but the writer starts a new segment only with a record.
 		d.addState(g, false)
 	case dropRequest:
 		if g.planned.next != 0 || g.planned.values != nil {
@@ -227,7 +242,8 @@ func (d *drain) addState(g *GroupLog, reset bool) {
 	}
 	typ, record := g.planned.record()
 	d.add(step{group: g, typ: typ, record: record, sum: payloadCRC(&record), state: g.planned, reset: reset})
-	g.dirty, g.statePlanned = false, true
+	g.dirty = false
+	g.statePlanned = true
 }
 
 // takeDirtyLocked adds the states of dirty groups to this drain. A group whose state is already in
@@ -243,7 +259,8 @@ func (w *WAL) takeDirtyLocked() {
 			w.writer.drain.addState(g, false)
 		}
 	}
-	w.mu.dirty, w.mu.unrecorded = later, 0
+	w.mu.dirty = later
+	w.mu.unrecorded = 0
 }
 
 // writeDrain writes and syncs the drain and acknowledges its requests, or poisons the log. It
@@ -294,8 +311,10 @@ func (w *WAL) storeInTime() (int64, error) {
 // store writes the drain to the current segment, or to a new one if it does not fit, and syncs it.
 // It returns the number of bytes written.
 func (w *WAL) store() (int64, error) {
-	d, seg := &w.writer.drain, w.writer.segment
-	begin := w.writer.switchNow || seg == nil || w.writer.starved && w.spareAllowed()
+	// A segment without a drain takes one of any size, because a new segment would be no larger.
+	d := &w.writer.drain
+	seg := w.writer.segment
+	begin := w.writer.switchNow || seg == nil || (w.writer.starved && w.spareAllowed())
 	if !begin {
 		fits := seg.end+padded(drainHeaderSize+d.size) <= w.opts.SegmentBytes
 		begin = !fits && seg.last >= seg.first
@@ -307,6 +326,8 @@ func (w *WAL) store() (int64, error) {
 		seg = w.writer.segment
 		w.opts.reached(SegmentBegun)
 	}
+
+	// The header of a new segment is written with its first drain, so that one sync serves both.
 	prefix := w.writer.header
 	start := seg.end - int64(len(prefix))
 	iov := d.encode(seg, &drainHeader{
@@ -316,6 +337,8 @@ func (w *WAL) store() (int64, error) {
 	if prefix != nil {
 		iov = slices.Insert(iov, 0, prefix)
 	}
+
+	// A new file survives a power failure only once its directory is synced too.
 	want := int64(len(prefix)) + padded(drainHeaderSize+d.size)
 	w.openDirect(seg.slot)
 	n, err := seg.slot.write(iov, start, &w.writer.gather)
@@ -334,10 +357,16 @@ func (w *WAL) store() (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("wal: write %s at %d: %w", seg.slot.name, start, err)
 	}
+
+	// The writer's state advances only after success, because a drain that met a full disk is
+	// retried.
 	seg.slot.size = max(seg.slot.size, start+want)
 	w.opts.reached(Synced)
 	w.writer.sequence++
-	w.writer.wrote, w.writer.starved, w.writer.header, w.writer.created = true, false, nil, false
+	w.writer.wrote = true
+	w.writer.starved = false
+	w.writer.header = nil
+	w.writer.created = false
 	if prefix != nil {
 		wait.Signal(w.recycleWanted) // not earlier: preallocation would compete with this write
 	}
@@ -349,42 +378,51 @@ func (w *WAL) store() (int64, error) {
 func (d *drain) encode(seg *segment, h *drainHeader) [][]byte {
 	const copyBelow = 4096
 	var zeros [pageSize]byte
+
+	// The buffer is sized first, and must never move. iov refers to parts of it, and the drain's
+	// header is filled in last.
 	scratchBytes := drainHeaderSize + pageSize
 	for i := range d.steps {
 		scratchBytes += recordHeaderSize + 16
-		if r := &d.steps[i].record; len(r.Data)+len(r.Extensions) < copyBelow {
-			scratchBytes += len(r.Data) + len(r.Extensions)
+		if record := &d.steps[i].record; len(record.Data)+len(record.Extensions) < copyBelow {
+			scratchBytes += len(record.Data) + len(record.Extensions)
 		}
 	}
-	b := slices.Grow(d.scratch[:0], scratchBytes)[:drainHeaderSize]
-	iov, from := d.iov[:0], 0
+
+	scratch := slices.Grow(d.scratch[:0], scratchBytes)[:drainHeaderSize]
+	iov := d.iov[:0]
+	pending := 0
 	put := func(p []byte) {
 		if len(p) >= copyBelow {
-			iov = append(iov, b[from:len(b):len(b)], p)
-			from = len(b)
+			iov = append(iov, scratch[pending:len(scratch):len(scratch)], p)
+			pending = len(scratch)
 		} else {
-			b = append(b, p...)
+			scratch = append(scratch, p...)
 		}
-		b = append(b, zeros[:aligned(len(p))-len(p)]...)
+		scratch = append(scratch, zeros[:aligned(len(p))-len(p)]...)
 	}
+
 	at := seg.end + drainHeaderSize
 	for i := range d.steps {
-		s := &d.steps[i]
-		s.offset = at
-		at += recordSize(&s.record)
-		head := len(b)
-		b = b[:head+recordHeaderSize]
-		crc := encodeRecordHeader(b[head:], s.typ, s.group.id, &s.record, s.sum, seg.seed)
+		step := &d.steps[i]
+		step.offset = at
+		at += recordSize(&step.record)
+		head := len(scratch)
+		scratch = scratch[:head+recordHeaderSize]
+		crc := encodeRecordHeader(scratch[head:], step.typ, step.group.id, &step.record, step.sum, seg.seed)
 		h.records = crc32.Update(h.records, castagnoli, order.AppendUint32(nil, crc))
-		put(s.record.Data)
-		put(s.record.Extensions)
+		put(step.record.Data)
+		put(step.record.Extensions)
 	}
-	h.count, h.length = len(d.steps), at-seg.end
-	h.encode(b, seg.seed)
-	b = append(b, zeros[:padded(h.length)-h.length]...)
-	assert.That(cap(b) >= scratchBytes, "wal: a drain outgrew its scratch buffer")
-	d.scratch = b
-	d.iov = append(iov, b[from:])
+
+	// The header covers the checksums of all records, so it is encoded after them.
+	h.count = len(d.steps)
+	h.length = at - seg.end
+	h.encode(scratch, seg.seed)
+	scratch = append(scratch, zeros[:padded(h.length)-h.length]...)
+	assert.That(cap(scratch) >= scratchBytes, "wal: a drain outgrew its scratch buffer")
+	d.scratch = scratch
+	d.iov = append(iov, scratch[pending:])
 	return d.iov
 }
 
@@ -410,14 +448,16 @@ func (w *WAL) begin() error {
 			continue
 		}
 		live = append(live, old)
-		h.live = append(h.live, liveSegment{old.number, old.end, old.last})
+		h.live = append(h.live, liveSegment{number: old.number, end: old.end, last: old.last})
 	}
 	w.moveStatesLocked()
 	seg.end = h.size()
 	w.mu.segments = append(live, seg)
 	w.noteUsageLocked()
-	w.writer.segment, w.writer.switchNow = seg, false
-	w.writer.header, w.writer.created = h.encode(), created
+	w.writer.segment = seg
+	w.writer.switchNow = false
+	w.writer.header = h.encode()
+	w.writer.created = created
 	return nil
 }
 
@@ -449,7 +489,8 @@ func (w *WAL) dropTombstonesLocked() {
 	for _, g := range w.mu.groups {
 		if g.dropped && g.planned.dropped && g.dropSegment <= oldest {
 			g.moveStateLocked(nil)
-			g.dropped, g.planned = false, groupState{}
+			g.dropped = false
+			g.planned = groupState{}
 		}
 	}
 }
@@ -465,12 +506,15 @@ func (w *WAL) takeSlot() (*slot, bool, error) {
 
 // finish makes a durable drain visible, and acknowledges its requests.
 func (w *WAL) finish(bytes int64) {
-	d, seg := &w.writer.drain, w.writer.segment
+	d := &w.writer.drain
+	seg := w.writer.segment
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.err != nil {
 		return // the deadline has already failed the requests
 	}
+
+	// A drain without records was not written, but its requests still need their answers.
 	if bytes > 0 {
 		w.mu.stats.Full = nil
 		w.mu.stats.Syncs++
@@ -483,6 +527,9 @@ func (w *WAL) finish(bytes int64) {
 			w.mu.durable = seg.last
 		}
 		w.writer.proved = d.flags&flagClose != 0
+
+		// The new header no longer lists these files. With PageCache it is not durable yet, so the
+		// recycler must sync before it touches them.
 		if len(w.writer.quarantine) > 0 {
 			w.mu.freed = append(w.mu.freed, w.writer.quarantine...)
 			w.writer.quarantine = nil
@@ -490,14 +537,16 @@ func (w *WAL) finish(bytes int64) {
 			defer wait.Signal(w.recycleWanted)
 		}
 	}
+
+	// The records become visible before the answers, so that a caller can read what it has written.
 	for i := range d.steps {
 		w.applyLocked(&d.steps[i], seg)
 	}
 	if w.indexDueLocked() {
 		wait.Signal(w.recycleWanted)
 	}
-	for _, r := range d.requests {
-		r.answer(nil)
+	for _, request := range d.requests {
+		request.answer(nil)
 	}
 	w.mu.inflight = w.mu.inflight[:0]
 }
@@ -507,7 +556,7 @@ func (w *WAL) applyLocked(s *step, seg *segment) {
 	if s.typ != entryRecord {
 		g.statePlanned = false
 		g.setStateLocked(s.state, seg, s.reset)
-		g.stateAt = extent{uint32(s.offset), uint32(recordSize(&s.record))}
+		g.stateAt = extent{offset: uint32(s.offset), size: uint32(recordSize(&s.record))}
 		return
 	}
 	g.appendLocked(s.record, position{segment: seg, offset: s.offset, size: int32(recordSize(&s.record)), kind: s.record.Kind})
@@ -548,7 +597,8 @@ func (w *WAL) syncAll() error {
 	w.mu.syncFirst = false
 	last := uint64(0)
 	for _, s := range w.mu.segments {
-		slots, last = append(slots, s.slot), s.last
+		slots = append(slots, s.slot)
+		last = s.last
 	}
 	w.mu.Unlock()
 	for _, s := range slots {
