@@ -45,7 +45,8 @@ func (c *change) run(index uint64, data []byte) Result {
 	if err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	c.index, c.now = index, max(c.now, now)
+	c.index = index
+	c.now = max(c.now, now)
 	return c.execute(command)
 }
 
@@ -150,9 +151,12 @@ func (cmd SetConnector) apply(c *change) Result {
 		return reject(Malformed, "connector %q: got desired state %q, want %q or %q, and a name of 1 to %d bytes",
 			cmd.Name, cmd.Desired, Running, Paused, nameMax)
 	}
+
 	next := &Connector{Name: cmd.Name, Table: cmd.Table}
-	t, hasTable := c.view().Table(cmd.Table)
+	table, hasTable := c.view().Table(cmd.Table)
 	if old, ok := c.view().Connector(cmd.Name); ok {
+		// An existing connector changes only its desired state here. Other settings need a new
+		// version, against which the tablets are fenced first (ChangeSettings).
 		*next = *old
 		switch {
 		case old.InForce().Settings != cmd.Settings || old.Table != cmd.Table:
@@ -160,18 +164,23 @@ func (cmd SetConnector) apply(c *change) Result {
 		case old.Desired == cmd.Desired:
 			return c.unchanged()
 		}
-	} else if hasTable && t.Change != nil {
+	} else if hasTable && table.Change != nil {
+		// The change is activated together with a pending version of each connector, and a new
+		// connector would have none.
 		return reject(Conflict, "connector %s: the columns of table %s are being changed to schema version %d",
-			cmd.Name, t.Name, t.Change.Schema.Version)
+			cmd.Name, table.Name, table.Change.Schema.Version)
 	} else if c.view().clearing(func(d DroppedConnector) bool { return d.Connector == cmd.Name }) {
 		return reject(Conflict, "connector %s: a dropped connector of this name is still being cleaned up", cmd.Name)
 	} else if hasTable {
-		last := c.view().lastVersion(cmd.Name)
-		if last > 0 {
-			next.Life = last + 1
+		// The owners of a dropped connector of this name may still send rows and checkpoints.
+		// Higher numbers distinguish the new connector from it.
+		droppedVersion := c.view().lastVersion(cmd.Name)
+		if droppedVersion > 0 {
+			next.Life = droppedVersion + 1
 		}
-		next.Versions = []SettingsVersion{{Version: last + 1, Settings: cmd.Settings, Schema: t.Schema.Version, Since: c.now}}
+		next.Versions = []SettingsVersion{{Version: droppedVersion + 1, Settings: cmd.Settings, Schema: table.Schema.Version, Since: c.now}}
 	}
+
 	next.Desired, next.Since = cmd.Desired, c.now
 	if !hasTable {
 		return reject(TableNotFound, "connector %s: there is no table %s", cmd.Name, cmd.Table)

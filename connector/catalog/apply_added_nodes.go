@@ -45,7 +45,9 @@ func (cmd AddNode) apply(c *change) Result {
 		return c.done()
 	}
 	next := *old
-	next.Peer, next.HTTP, next.Rack = cmd.Peer, cmd.HTTP, cmp.Or(cmd.Rack, old.Rack)
+	next.Peer = cmd.Peer
+	next.HTTP = cmd.HTTP
+	next.Rack = cmp.Or(cmd.Rack, old.Rack)
 	return c.withNode(&next)
 }
 

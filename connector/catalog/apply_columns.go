@@ -51,7 +51,8 @@ func (s *Snapshot) ConnectorsOf(table string) (list []*Connector) {
 func aligned(spec TableSpec, t *Table) (_, is TableSpec) {
 	t = t.Altered(spec)
 	is = t.TableSpec
-	is.Schema, spec.Schema = t.Newest(), t.Completed(spec.Schema)
+	is.Schema = t.Newest()
+	spec.Schema = t.Completed(spec.Schema)
 	// Values that have no effect may be corrected, as `config check` recommends.
 	if _, timed := is.timeOf(0); is.Schema.Range != nil && !timed {
 		spec.Ahead = is.Ahead
@@ -77,7 +78,8 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 		return nil, nil
 	}
 	next := *is.Schema
-	next.Version, next.Columns = t.Newest().Version+1, slices.Clone(next.Columns)
+	next.Version = t.Newest().Version + 1
+	next.Columns = slices.Clone(next.Columns)
 	fresh, _ = schema.Numbered(fresh, next.LastID())
 	for _, c := range fresh {
 		c.Since = next.Version
@@ -94,102 +96,131 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 }
 
 func (cmd ChangeTable) apply(c *change) Result {
-	t, ok := c.view().Table(cmd.Table)
+	table, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
-	case cmd.Schema == nil || strings.HasPrefix(t.Name, systemPrefix):
-		return reject(Malformed, "table %s: it is a system table, or the new schema is missing", t.Name)
-	case t.Change != nil && t.Change.Schema.Equal(cmd.Schema) && cmd.begun(c.view().ConnectorsOf(t.Name)):
+	case cmd.Schema == nil || strings.HasPrefix(table.Name, systemPrefix):
+		return reject(Malformed, "table %s: it is a system table, or the new schema is missing", table.Name)
+	case table.Change != nil && table.Change.Schema.Equal(cmd.Schema) && cmd.begun(c.view().ConnectorsOf(table.Name)):
 		return c.unchanged()
-	case t.Change != nil:
-		return reject(Conflict, "table %s: its columns are being changed to schema version %d", t.Name, t.Change.Schema.Version)
-	case cmd.Schema.Version != t.Schema.Version+1:
-		return reject(Stale, "table %s: got schema version %d, want %d", t.Name, cmd.Schema.Version, t.Schema.Version+1)
+	case table.Change != nil:
+		return reject(Conflict, "table %s: its columns are being changed to schema version %d", table.Name, table.Change.Schema.Version)
+	case cmd.Schema.Version != table.Schema.Version+1:
+		return reject(Stale, "table %s: got schema version %d, want %d", table.Name, cmd.Schema.Version, table.Schema.Version+1)
 	}
-	if s := cmd.Schema; !c.view().Supports(featureAlteredColumns) && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
-		return needsFeature("the schema of table "+t.Name, featureAlteredColumns)
+	if rejected := cmd.checkFeatures(c.view()); rejected.Err() != nil {
+		return rejected
 	}
-	if !c.view().Supports(FeatureMergeRules) && cmd.Schema.Combines() {
-		return needsFeature("a column with merge", FeatureMergeRules)
-	}
-	if !c.view().Supports(FeatureColumnRules) && cmd.Schema.HasColumnRules() {
-		return needsFeature(ruledColumns, FeatureColumnRules)
-	}
-	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
-		return needsFeature(richColumns, featureRichColumns)
-	}
-	spec := t.TableSpec
+
+	// If the change drops the column by which rows expire, the expiry ends with it. That comes
+	// before the validation, which would reject an expiry without its column.
+	spec := table.TableSpec
 	spec.Schema = cmd.Schema
-	if spec.ExpiryColumn() == nil { // it ends with its column
+	if spec.ExpiryColumn() == nil {
 		spec.Expire = Expiry{}
 	}
 	if err := spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	if err := cmd.Schema.Follows(t.Schema); err != nil {
-		return reject(Malformed, "table %s: %v", t.Name, err)
+	if err := cmd.Schema.Follows(table.Schema); err != nil {
+		return reject(Malformed, "table %s: %v", table.Name, err)
 	}
-	writers := c.view().ConnectorsOf(t.Name)
-	if len(writers) != len(cmd.Connectors) {
-		return reject(Stale, "table %s: got %d connectors, want the %d that write it", t.Name, len(cmd.Connectors), len(writers))
+
+	connectors := c.view().ConnectorsOf(table.Name)
+	if rejected := cmd.checkConnectors(connectors); rejected.Err() != nil {
+		return rejected
 	}
-	for i, k := range writers {
-		switch got := cmd.Connectors[i]; {
-		case got.Connector != k.Name || got.Version != k.InForce().Version+1:
-			return reject(Stale, "table %s: got connector %s with settings version %d, want %s with %d", t.Name, got.Connector, got.Version,
-				k.Name, k.InForce().Version+1)
-		case k.Coming != nil:
-			return reject(Conflict, "connector %s: its settings are being changed to version %d", k.Name, k.Coming.Version)
-		case got.Settings == "":
-			return reject(Malformed, "connector %s: settings version %d has no settings", k.Name, got.Version)
-		}
-	}
-	next := *t
-	next.Change, next.Expire = &TableChange{cmd.Schema, c.now}, spec.Expire
-	if next.Expire != t.Expire {
-		next.Expired = c.view().ExpiredBy(t, c.now)
+
+	// Nothing can reject the command from here on. An expiry that ends must leave its cutoff
+	// behind, because the table may lack the rows below it.
+	next := *table
+	next.Change = &TableChange{Schema: cmd.Schema, Since: c.now}
+	next.Expire = spec.Expire
+	if next.Expire != table.Expire {
+		next.Expired = c.view().ExpiredBy(table, c.now)
 	}
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
-	for i, k := range writers {
-		changed := *k
-		changed.Coming = &ComingSettings{cmd.Connectors[i].Version, cmd.Connectors[i].Settings, cmd.Schema.Version, c.now}
+
+	// A settings version names the schema with which records are decoded, so each connector needs a
+	// new one. SettleTable activates them together with the columns.
+	for i, connector := range connectors {
+		changed := *connector
+		pending := cmd.Connectors[i]
+		changed.Coming = &ComingSettings{Version: pending.Version, Settings: pending.Settings, Schema: cmd.Schema.Version, Since: c.now}
 		s.Connectors = put(s.Connectors, &changed, connectorName)
 	}
 	return c.done()
 }
 
+// checkFeatures rejects a schema that needs a newer data format than the cluster has.
+func (cmd ChangeTable) checkFeatures(view *Snapshot) Result {
+	if s := cmd.Schema; !view.Supports(featureAlteredColumns) && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
+		return needsFeature("the schema of table "+cmd.Table, featureAlteredColumns)
+	}
+	if !view.Supports(FeatureMergeRules) && cmd.Schema.Combines() {
+		return needsFeature("a column with merge", FeatureMergeRules)
+	}
+	if !view.Supports(FeatureColumnRules) && cmd.Schema.HasColumnRules() {
+		return needsFeature(ruledColumns, FeatureColumnRules)
+	}
+	if !view.Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
+		return needsFeature(richColumns, featureRichColumns)
+	}
+	return Result{}
+}
+
+// checkConnectors rejects the command unless it has the next settings version of exactly the
+// connectors that write the table. They may have changed since it was planned.
+func (cmd ChangeTable) checkConnectors(connectors []*Connector) Result {
+	if len(connectors) != len(cmd.Connectors) {
+		return reject(Stale, "table %s: got %d connectors, want the %d that write it", cmd.Table, len(cmd.Connectors), len(connectors))
+	}
+	for i, connector := range connectors {
+		switch got := cmd.Connectors[i]; {
+		case got.Connector != connector.Name || got.Version != connector.InForce().Version+1:
+			return reject(Stale, "table %s: got connector %s with settings version %d, want %s with %d",
+				cmd.Table, got.Connector, got.Version, connector.Name, connector.InForce().Version+1)
+		case connector.Coming != nil:
+			return reject(Conflict, "connector %s: its settings are being changed to version %d", connector.Name, connector.Coming.Version)
+		case got.Settings == "":
+			return reject(Malformed, "connector %s: settings version %d has no settings", connector.Name, got.Version)
+		}
+	}
+	return Result{}
+}
+
 // begun reports whether the connectors' pending settings match the command.
-func (cmd ChangeTable) begun(writers []*Connector) bool {
-	return slices.EqualFunc(cmd.Connectors, writers, func(want ChangeSettings, k *Connector) bool {
+func (cmd ChangeTable) begun(connectors []*Connector) bool {
+	return slices.EqualFunc(cmd.Connectors, connectors, func(want ChangeSettings, k *Connector) bool {
 		return k.Coming != nil && want == ChangeSettings{k.Name, k.Coming.Version, k.Coming.Settings}
 	})
 }
 
 func (cmd SettleTable) apply(c *change) Result {
-	t, ok := c.view().Table(cmd.Table)
+	table, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
-	case t.Change == nil && t.Schema.Version == cmd.Version:
+	case table.Change == nil && table.Schema.Version == cmd.Version:
 		return c.unchanged()
-	case t.Change == nil || t.Change.Schema.Version != cmd.Version:
-		return reject(Stale, "table %s: schema version %d is not pending", t.Name, cmd.Version)
+	case table.Change == nil || table.Change.Schema.Version != cmd.Version:
+		return reject(Stale, "table %s: schema version %d is not pending", table.Name, cmd.Version)
 	}
-	writers := c.view().ConnectorsOf(t.Name)
-	same := slices.EqualFunc(cmd.Connectors, writers, func(got SettleSettings, k *Connector) bool {
+	connectors := c.view().ConnectorsOf(table.Name)
+	same := slices.EqualFunc(cmd.Connectors, connectors, func(got SettleSettings, k *Connector) bool {
 		return got.Connector == k.Name && k.Coming != nil && got.Version == k.Coming.Version
 	})
 	if !same {
 		return reject(Stale, "table %s: the %d connectors do not match the pending versions of its %d",
-			t.Name, len(cmd.Connectors), len(writers))
+			table.Name, len(cmd.Connectors), len(connectors))
 	}
-	next := *t
-	next.Schema, next.Change = t.Change.Schema, nil
+	next := *table
+	next.Schema, next.Change = table.Change.Schema, nil
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
-	for i, k := range writers {
+	for i, k := range connectors {
 		s.Connectors = put(s.Connectors, c.activated(k, cmd.Connectors[i].From), connectorName)
 	}
 	return c.done()
@@ -207,7 +238,7 @@ func (s *Snapshot) checkChange(t *Table, fault func(string, ...any)) {
 			continue
 		}
 		pending := k.Coming != nil && k.Coming.Schema != k.InForce().Schema
-		if pending != (t.Change != nil) || pending && k.Coming.Schema != t.Change.Schema.Version {
+		if pending != (t.Change != nil) || (pending && k.Coming.Schema != t.Change.Schema.Version) {
 			fault("table %s: connector %s does not match the table's pending schema", t.Name, k.Name)
 		}
 	}

@@ -69,8 +69,12 @@ func (Revise) Kind() Kind     { return KindRevise }
 func (MatchFiles) Kind() Kind { return KindMatchFiles }
 
 func (cmd Revise) apply(c *change) Result {
-	d, next := c.view().Definition, cmd.Revision
-	newest := d.Newest()
+	definition := c.view().Definition
+	newest := definition.Newest()
+
+	// The catalog sets a revision's time, so a duplicate differs from the stored revision only in
+	// that. It is recognized before the check of the number, which would reject it.
+	next := cmd.Revision
 	next.Time = newest.Time
 	switch {
 	case next.Text == "":
@@ -82,20 +86,24 @@ func (cmd Revise) apply(c *change) Result {
 	case next.Number != newest.Number+1:
 		return reject(Stale, "the definition has changed in the meantime, to revision %d: run the command again", newest.Number)
 	}
+
+	// The drop or the renames may still be rejected, so the revision is stored after them.
 	if cmd.Drop != "" {
-		if r := (DropTable{Table: cmd.Drop}).apply(c); r.Err() != nil {
-			return r
+		if dropped := (DropTable{Table: cmd.Drop}).apply(c); dropped.Err() != nil {
+			return dropped
 		}
-	} else if r := c.renameAll(cmd.Renames); r.Err() != nil {
-		return r
+	} else if renamed := c.renameAll(cmd.Renames); renamed.Err() != nil {
+		return renamed
 	}
+
 	next.Time = c.now
-	d.Revisions = append(trimmed(d.Revisions), next)
-	d.Online, d.Ahead = d.Online || cmd.Online, cmd.Online
+	definition.Revisions = append(trimmed(definition.Revisions), next)
+	definition.Online = definition.Online || cmd.Online
+	definition.Ahead = cmd.Online
 	if cmd.Files != "" {
-		d.Files = cmd.Files
+		definition.Files = cmd.Files
 	}
-	return c.withDefinition(d)
+	return c.withDefinition(definition)
 }
 
 // withDefinition completes a command that changed the definition.
@@ -110,7 +118,8 @@ func (c *change) withDefinition(d Definition) Result {
 
 // trimmed returns a copy of the revisions that are kept when another is added.
 func trimmed(revisions []Revision) []Revision {
-	kept, bytes := slices.Clone(revisions[max(0, len(revisions)-revisionsKept+1):]), 0
+	kept := slices.Clone(revisions[max(0, len(revisions)-revisionsKept+1):])
+	bytes := 0
 	for i, r := range slices.Backward(kept) {
 		bytes += len(r.Text)
 		if bytes > olderTextsBytes {

@@ -42,8 +42,10 @@ func (cmd NoteDeletes) apply(c *change) Result {
 		return c.done()
 	}
 	w := t.Writer(deleteWriter)
-	w.Deleted, w.Written = w.Deleted+cmd.Rows+cmd.Others, w.Written+cmd.Others
-	next, p := t.withWriter(w), t.Provenance
+	w.Deleted += cmd.Rows + cmd.Others
+	w.Written += cmd.Others
+	next := t.withWriter(w)
+	p := t.Provenance
 	p.Deleted = max(p.Deleted, c.now)
 	c.setProvenance(next, p)
 	return c.withTable(next)

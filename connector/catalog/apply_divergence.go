@@ -92,7 +92,9 @@ func forgetLost(runs []EndedRun, d Position) []EndedRun {
 		for j, s := range run.Read {
 			if s.sameSource(d) && s.Limit > d.Next {
 				run.Lost = append(slices.Clip(run.Lost), Span{s.Position, max(s.First, d.Next), s.Limit})
-				run.Read[j].First, run.Read[j].Next, run.Read[j].Limit = min(s.First, d.Next), min(s.Next, d.Next), d.Next
+				run.Read[j].First = min(s.First, d.Next)
+				run.Read[j].Next = min(s.Next, d.Next)
+				run.Read[j].Limit = d.Next
 			}
 		}
 		for j, s := range run.Skipped {

@@ -36,39 +36,48 @@ func (cmd DropTable) apply(c *change) Result {
 	if cmd.Cleared {
 		return cmd.applyCleared(c)
 	}
-	t, ok := c.view().Table(cmd.Table)
+
+	table, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
-	case strings.HasPrefix(t.Name, systemPrefix):
-		return reject(TableInUse, "table %s is a system table", t.Name)
+	case strings.HasPrefix(table.Name, systemPrefix):
+		return reject(TableInUse, "table %s is a system table", table.Name)
 	}
+
 	c.noteFreedName()
 	s := c.edit()
-	for _, p := range t.Partitions {
-		c.dropTablets(t, p.Tablets)
+
+	// The tombstone of the table's directory in cold storage comes after those of its tablets, and
+	// replaces them.
+	for _, partition := range table.Partitions {
+		c.dropTablets(table, partition.Tablets)
 	}
-	for _, r := range t.Dropped {
-		c.dropTablets(t, r.Tablets)
+	for _, dropped := range table.Dropped {
+		c.dropTablets(table, dropped.Tablets)
 	}
-	c.buryDirectory(t)
-	i, _ := search(s.Tables, t.ID, tableID)
+	c.buryDirectory(table)
+	i, _ := search(s.Tables, table.ID, tableID)
 	s.Tables = slices.Delete(s.Tables, i, i+1)
+
+	// Each connector leaves a record of its last settings version, even a pending one, by which its
+	// late rows and checkpoints are rejected. The list is copied, because older views share it.
 	s.DroppedConnectors = slices.Clone(s.DroppedConnectors)
-	for _, k := range s.ConnectorsOf(t.Name) {
-		i, _ := search(s.Connectors, k.Name, connectorName)
+	for _, connector := range s.ConnectorsOf(table.Name) {
+		i, _ := search(s.Connectors, connector.Name, connectorName)
 		s.Connectors = slices.Delete(s.Connectors, i, i+1)
-		d := DroppedConnector{Connector: k.Name, Table: t.Name, Version: k.floor().Version, Clearing: true}
-		at, known := slices.BinarySearchFunc(s.DroppedConnectors, d, compareDropped)
+		record := DroppedConnector{Connector: connector.Name, Table: table.Name, Version: connector.floor().Version, Clearing: true}
+		at, known := slices.BinarySearchFunc(s.DroppedConnectors, record, compareDropped)
 		if known {
 			s.DroppedConnectors = slices.Delete(s.DroppedConnectors, at, at+1)
 		}
-		s.DroppedConnectors = slices.Insert(s.DroppedConnectors, at, d)
-		c.checkpoints.Forget(k.Name)
+		s.DroppedConnectors = slices.Insert(s.DroppedConnectors, at, record)
+		c.checkpoints.Forget(connector.Name)
 	}
-	r := c.done()
-	r.Table = t.ID
-	return r
+
+	result := c.done()
+	result.Table = table.ID
+	return result
 }
 
 // applyCleared records that the table's connectors have been cleaned up.
@@ -143,7 +152,7 @@ func (c *change) liveCheckpoints(list []Checkpoint) ([]Checkpoint, Result) {
 		name, text, _ := strings.Cut(s.Connector, incarnationMark)
 		incarnation, _ := strconv.ParseUint(text, 10, 32) // 0 without a mark, as for the first connector of a name
 		k, ok := c.view().Connector(name)
-		if ok && k.Life != uint32(incarnation) || !ok && c.view().lastVersion(name) > 0 {
+		if (ok && k.Life != uint32(incarnation)) || (!ok && c.view().lastVersion(name) > 0) {
 			return nil, reject(ConnectorNotFound, "connector %s was dropped with its table", name)
 		}
 		s.Connector = name
@@ -154,7 +163,7 @@ func (c *change) liveCheckpoints(list []Checkpoint) ([]Checkpoint, Result) {
 // checkDropped verifies the dropped connectors.
 func (s *Snapshot) checkDropped(fault func(string, ...any)) {
 	for i, d := range s.DroppedConnectors {
-		if d.Version == 0 || i > 0 && compareDropped(s.DroppedConnectors[i-1], d) >= 0 {
+		if d.Version == 0 || (i > 0 && compareDropped(s.DroppedConnectors[i-1], d) >= 0) {
 			fault("dropped connector %s of table %s: settings version %d, or not sorted", d.Connector, d.Table, d.Version)
 		}
 		if k, ok := s.Connector(d.Connector); ok && (k.Life <= d.Version || d.Clearing) {

@@ -77,7 +77,8 @@ func (s *Snapshot) putExport(e Export) {
 // yet. It must be called on a copy returned by edit.
 func (s *Snapshot) inheritExports(exports []Export, successor TableID) {
 	for _, e := range exports {
-		e.Table, e.Below = successor, math.MinInt64
+		e.Table = successor
+		e.Below = math.MinInt64
 		if s.Supports(featureExportRecords) {
 			s.putExport(e)
 		}
@@ -122,7 +123,11 @@ func (cmd NoteExport) apply(c *change) Result {
 	case known && cmd.At <= e.At, known && isSame && !e.Archive && !cmd.Archive:
 		return c.unchanged()
 	}
-	e.Node, e.UUID, e.At, e.Below, e.Replaced = cmd.Node, cmd.UUID, cmd.At, math.MinInt64, e.Replaced || another
+	e.Node = cmd.Node
+	e.UUID = cmd.UUID
+	e.At = cmd.At
+	e.Below = math.MinInt64
+	e.Replaced = e.Replaced || another
 	e.TextUUID = cmd.TextUUID
 	if cmd.Archive {
 		e.Archive, e.Below = true, cmd.Below

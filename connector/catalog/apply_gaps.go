@@ -116,27 +116,35 @@ func (cmd ListTopics) apply(c *change) Result {
 	} else if !old.Lacks(cmd) {
 		return c.unchanged()
 	}
-	// It started under an older format. The topics of that time have checkpoints.
-	started := len(old.Selectors) == 0 && (old.Restored || len(positionsOf(c.checkpoints, old.Name)) > 0)
+
+	// A connector that has run without ever listing its topics started under an older data format.
+	// The topics of that time have checkpoints.
+	startedUnlisted := len(old.Selectors) == 0 && (old.Restored || len(positionsOf(c.checkpoints, old.Name)) > 0)
 	next := *old
 	next.Selectors = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Selectors, cmd.Selectors))))
 	next.Known = slices.Clone(old.Known)
-	for _, g := range cmd.Logs {
-		g.Next, _ = c.checkpoints.Begun(g.source(old.Name))
-		if started && old.Run == 0 && g.First < g.Next { // a seek replaces the starts
-			next.Gaps = append(slices.Clip(next.Gaps), Gap{g.Skip, g.Reason, c.now})
+
+	// That format did not record the offsets below the start of a source as a gap, so the first
+	// listing does. After a seek it cannot, because a seek replaces the starts.
+	for _, gap := range cmd.Logs {
+		gap.Next, _ = c.checkpoints.Begun(gap.source(old.Name))
+		if startedUnlisted && old.Run == 0 && gap.First < gap.Next {
+			next.Gaps = append(slices.Clip(next.Gaps), Gap{Skip: gap.Skip, Reason: gap.Reason, At: c.now})
 		}
 	}
-	for _, t := range cmd.Topics {
-		i, known := next.findTopic(t.ID)
+
+	// Only the first listing of a selector finds the partitions that existed before it. A topic
+	// that appears later is entirely new, so `start_from: latest` must skip none of its records.
+	for _, topic := range cmd.Topics {
+		i, known := next.findTopic(topic.ID)
 		if known {
 			next.Known[i].Deleted = false
 			continue
 		}
-		if started || old.hasSelected(t.Name) {
-			t.Existing = 0
+		if startedUnlisted || old.hasSelected(topic.Name) {
+			topic.Existing = 0
 		}
-		next.Known = slices.Insert(next.Known, i, t)
+		next.Known = slices.Insert(next.Known, i, topic)
 	}
 	return c.withConnector(&next)
 }
@@ -178,27 +186,37 @@ func (cmd NoteDeleted) apply(c *change) Result {
 	if !known {
 		return reject(Stale, "connector %s has not listed topic %s", old.Name, cmd.Topic)
 	}
-	next, unread := *old, slices.Clone(cmd.Unread)
+
+	// The topic is marked first, because addDeletedGap ignores a topic that is not deleted.
+	next := *old
 	next.Known = slices.Clone(old.Known)
 	next.Known[i].Deleted = true
-	for _, p := range append(positionsOf(c.checkpoints, old.Name), Position{Topic: cmd.Topic}) { // it may have no checkpoint
-		if p.Topic == cmd.Topic {
-			unread = append(unread, Skip{Move: Move{Position: p}})
+
+	// The node may not have seen all partitions, so each one with a checkpoint is examined too.
+	// Partition 0 always is, because the topic may have no checkpoint at all.
+	unread := slices.Clone(cmd.Unread)
+	for _, position := range append(positionsOf(c.checkpoints, old.Name), Position{Topic: cmd.Topic}) {
+		if position.Topic == cmd.Topic {
+			unread = append(unread, Skip{Move: Move{Position: position}})
 		}
 	}
+
+	// A gap runs from the checkpoint to the highest offset that is known to have existed. If nobody
+	// was fetching, unseen records may be lost too, so the first report records even an empty gap.
 	lost := int64(0)
-	for _, s := range unread {
-		if at, ok := c.checkpoints.Get(s.source(old.Name)); ok {
-			s.First = at
+	for _, skip := range unread {
+		if checkpoint, ok := c.checkpoints.Get(skip.source(old.Name)); ok {
+			skip.First = checkpoint
 		}
-		s.Next = max(s.Next, c.view().Decided(s.source(old.Name), s.First))
-		if s.Next > s.First || cmd.Unwatched && !old.Known[i].Deleted {
-			lost += c.addDeletedGap(&next, s)
+		skip.Next = max(skip.Next, c.view().Decided(skip.source(old.Name), skip.First))
+		if skip.Next > skip.First || (cmd.Unwatched && !old.Known[i].Deleted) {
+			lost += c.addDeletedGap(&next, skip)
 		}
 	}
-	r := c.withConnector(&next)
-	r.Values = []int64{lost}
-	return r
+
+	result := c.withConnector(&next)
+	result.Values = []int64{lost}
+	return result
 }
 
 // addDeletedGap records a gap if its topic is deleted and no other covers it. It returns by how

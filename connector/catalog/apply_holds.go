@@ -26,12 +26,12 @@ type HoldTable struct {
 func (HoldTable) Kind() Kind { return KindHoldTable }
 
 func (cmd HoldTable) apply(c *change) Result {
-	if _, known := c.view().Node(cmd.Node); !known || cmd.At <= 0 && cmd.Until != 0 {
+	if _, known := c.view().Node(cmd.Node); !known || (cmd.At <= 0 && cmd.Until != 0) {
 		return reject(Malformed, "history of table %d as of %d is held by node %q", cmd.Table, cmd.At, cmd.Node)
 	}
 	s := c.edit()
 	s.TableHolds = slices.DeleteFunc(slices.Clone(s.TableHolds), func(h HoldTable) bool {
-		return h.Node == cmd.Node && h.Table == cmd.Table || h.Until <= c.now
+		return (h.Node == cmd.Node && h.Table == cmd.Table) || h.Until <= c.now
 	})
 	if cmd.Until > c.now {
 		s.TableHolds = append(s.TableHolds, cmd)

@@ -87,7 +87,8 @@ func (s *Snapshot) Runs(run JobRun) bool {
 }
 
 func (cmd BeginJob) apply(c *change) Result {
-	s, j := c.view(), cmd.Job
+	s := c.view()
+	j := cmd.Job
 	switch old, _ := s.Job(j.ID); {
 	case j.ID == "" || j.Cancelled || !slices.Contains(JobKinds(), j.Kind):
 		return reject(Malformed, "job %q of kind %q", j.ID, j.Kind)

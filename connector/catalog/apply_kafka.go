@@ -44,7 +44,7 @@ func (cmd ReportKafka) apply(c *change) Result {
 	}
 	reports := slices.DeleteFunc(slices.Clone(view.KafkaReports), func(r KafkaReport) bool {
 		_, exists := view.Node(r.Node)
-		return !exists || r.Node == cmd.Node && r.Name == cmd.Name
+		return !exists || (r.Node == cmd.Node && r.Name == cmd.Name)
 	})
 	reports = append(reports, KafkaReport{cmd.Node, cmd.Name, cmd.ID, c.now})
 	slices.SortFunc(reports, func(a, b KafkaReport) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })

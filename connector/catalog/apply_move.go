@@ -180,7 +180,8 @@ func (cmd Seek) leaveTopics(k *Connector) {
 			lagging = append(lagging, l)
 		}
 	}
-	k.Lagging, k.Known = append(lagging, cmd.Lagging...), slices.Clone(k.Known)
+	k.Lagging = append(lagging, cmd.Lagging...)
+	k.Known = slices.Clone(k.Known)
 	for _, id := range cmd.Left {
 		if i, ok := k.findTopic(id); ok {
 			k.Known[i].Deleted, k.Known[i].Moved = true, true

@@ -48,12 +48,16 @@ func (cmd RegisterNode) apply(c *change) Result {
 		return reject(NodeReplaced, "node %s: it was removed from the cluster, and cannot rejoin with its data directory %s",
 			cmd.Name, cmd.Incarnation)
 	}
+
+	// A node that the operator has added must join with the address and the rack that were
+	// announced. If its own file has no rack, it gets the announced one.
 	added, _ := c.view().Added(cmd.Name)
 	cmd.Rack = cmp.Or(cmd.Rack, added.Rack)
-	if c.view().Awaits(cmd.Name) && (cmd.Peer != added.Peer || added.Rack != "" && cmd.Rack != added.Rack) {
+	if c.view().Awaits(cmd.Name) && (cmd.Peer != added.Peer || (added.Rack != "" && cmd.Rack != added.Rack)) {
 		return reject(Conflict, "node %s was added with peer %s and rack %q, but has %s and %q: correct its file, or run nyala node add "+
 			"again", cmd.Name, added.Peer, added.Rack, cmd.Peer, cmd.Rack)
 	}
+
 	next := &Node{
 		Name: cmd.Name, Incarnation: cmd.Incarnation, Peer: cmd.Peer, HTTP: cmd.HTTP, Rack: cmd.Rack,
 		Registered: c.now, State: NodeUp, Since: c.now,
@@ -63,13 +67,20 @@ func (cmd RegisterNode) apply(c *change) Result {
 			return reject(NodeReplaced, "node %s: its data directory %s was replaced by %s, and cannot rejoin",
 				cmd.Name, cmd.Incarnation, old.Incarnation)
 		}
-		next.Past, next.PurgeDue = old.Past, old.PurgeDue
+
+		// Neither a restart nor a new data directory ends a drain, or the obligation to finish a
+		// purge.
+		next.Past = old.Past
+		next.PurgeDue = old.PurgeDue
 		if old.State == NodeDraining {
 			next.State, next.Successor = NodeDraining, old.Successor
 		}
 		if old.State == next.State {
 			next.Since = old.Since
 		}
+
+		// A new incarnation bars the previous one permanently, so it may have to wait while a
+		// quorum needs that one. A restart with the same directory usually changes nothing.
 		if old.Incarnation != cmd.Incarnation {
 			if n := c.view().quorumsNeeding(old.Member()); n > 0 && cmd.KeepQuorum {
 				return reject(Conflict,
@@ -80,11 +91,13 @@ func (cmd RegisterNode) apply(c *change) Result {
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
 		} else {
 			next.Registered = old.Registered
-			if same := *old; same.Peer == next.Peer && same.HTTP == next.HTTP && same.Rack == next.Rack && same.State == next.State {
+			if old.Peer == next.Peer && old.HTTP == next.HTTP && old.Rack == next.Rack && old.State == next.State {
 				return c.unchanged()
 			}
 		}
 	}
+
+	// If a node of this name was removed, its data directories must stay barred.
 	c.edit().rejoin(next)
 	return c.withNode(next)
 }
@@ -111,11 +124,13 @@ func (cmd SetNodeState) apply(c *change) Result {
 	if !ok || old.Incarnation != cmd.Incarnation {
 		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
 	}
-	if old.State == cmd.State || cmd.From != "" && cmd.From != old.State {
+	if old.State == cmd.State || (cmd.From != "" && cmd.From != old.State) {
 		return c.unchanged()
 	}
 	next := *old
-	next.State, next.Since, next.Successor = cmd.State, c.now, ""
+	next.State = cmd.State
+	next.Since = c.now
+	next.Successor = ""
 	return c.withNode(&next)
 }
 
@@ -195,7 +210,7 @@ func (s *Snapshot) rejoin(n *Node) {
 func (s *Snapshot) checkRemoved(fault func(string, ...any)) {
 	for i, r := range s.RemovedNodes {
 		_, known := s.Node(r.Name)
-		if known || len(r.Past) == 0 || i > 0 && s.RemovedNodes[i-1].Name >= r.Name {
+		if known || len(r.Past) == 0 || (i > 0 && s.RemovedNodes[i-1].Name >= r.Name) {
 			fault("removed node %s: still exists, has no incarnation, or is not sorted", r.Name)
 		}
 	}

@@ -33,7 +33,7 @@ func lineageOf(c Cluster, origin TableID) string { return fmt.Sprintf("%s/%d", c
 func (s *Snapshot) Copies(t *Table) []*Table {
 	return slices.DeleteFunc(slices.Clone(s.Tables), func(o *Table) bool {
 		named := strings.HasPrefix(o.Name, t.Name+"_before_") || strings.HasPrefix(o.Name, t.FormerName+"_before_")
-		return o.ID == t.ID || o.LineageIn(s.Cluster) != t.LineageIn(s.Cluster) && !(o.Retired && named)
+		return o.ID == t.ID || (o.LineageIn(s.Cluster) != t.LineageIn(s.Cluster) && !(o.Retired && named))
 	})
 }
 
@@ -50,7 +50,7 @@ func (s *Snapshot) orNamed(table string) *Table {
 
 func (s *Snapshot) lastPurge(t *Table, of Cluster, since Micros) (Purge, bool) {
 	for _, p := range slices.Backward(s.Purges) {
-		related := cmp.Or(p.Lineage, lineageOf(s.Cluster, p.Origin)) == t.LineageIn(of) || of.ID == s.Cluster.ID && p.Origin == t.ID
+		related := cmp.Or(p.Lineage, lineageOf(s.Cluster, p.Origin)) == t.LineageIn(of) || (of.ID == s.Cluster.ID && p.Origin == t.ID)
 		if p.At >= since && (p.Table == t.Name || related) {
 			return p, true
 		}

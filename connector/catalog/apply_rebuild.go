@@ -138,84 +138,107 @@ func (t *Table) CopiedBelow(versions []SettingsVersion, source offsets.Source) i
 }
 
 func (cmd BeginRebuild) apply(c *change) Result {
-	s := c.view()
+	view := c.view()
 	if err := cmd.Spec.Validate(); err != nil || len(cmd.Sources) != len(cmd.Spec.Schema.Columns) || cmd.Revision.Text == "" {
 		return reject(Malformed, "rebuild of %s: invalid table, sources or revision: %v", cmd.Spec.Name, err)
 	}
-	old, ok := s.Table(cmd.Spec.Name)
-	_, taken := s.Table(cmd.RetiredName())
-	switch busy := s.Conflict(JobRebuild, cmd.Old); {
-	case cmd.Revision.Source != "" && !s.Supports(featureRevisionSource):
+
+	// A duplicate is recognized before the conflicts, because it would conflict with the rebuild
+	// that it has begun. The name for the old table is checked now, so that the swap cannot fail on
+	// it.
+	old, ok := view.Table(cmd.Spec.Name)
+	_, retiredNameTaken := view.Table(cmd.RetiredName())
+	switch busy := view.Conflict(JobRebuild, cmd.Old); {
+	case cmd.Revision.Source != "" && !view.Supports(featureRevisionSource):
 		return needsFeature("the source of a revision", featureRevisionSource)
-	case cmd.Rescued != nil && !s.Supports(FeatureRescuedMoves):
+	case cmd.Rescued != nil && !view.Supports(FeatureRescuedMoves):
 		return needsFeature("the rebuild of a table with rescued values", FeatureRescuedMoves)
-	case cmd.Spec.Expire.IsSet() && !s.Supports(FeatureExpiry):
+	case cmd.Spec.Expire.IsSet() && !view.Supports(FeatureExpiry):
 		return needsFeature("expire", FeatureExpiry)
-	case cmd.Spec.Cold != Cold{} && !s.Supports(FeatureColdRanges):
+	case cmd.Spec.Cold != Cold{} && !view.Supports(FeatureColdRanges):
 		return needsFeature("cold", FeatureColdRanges)
-	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
+	case view.Rebuild != nil && view.Rebuild.New == cmd.New && view.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
 		return reject(Conflict, "%s", busy)
-	case !ok || old.ID != cmd.Old || cmd.New != s.NextTable || cmd.Revision.Number != s.Definition.Newest().Number+1 ||
+	case !ok || old.ID != cmd.Old || cmd.New != view.NextTable || cmd.Revision.Number != view.Definition.Newest().Number+1 ||
 		old.Change != nil || cmd.Spec.Schema.Version != old.Schema.Version+1:
 		return reject(Stale, "table %s or the definition is being changed: run the command again", cmd.Spec.Name)
-	case taken || len(cmd.RetiredName()) > nameMax:
+	case retiredNameTaken || len(cmd.RetiredName()) > nameMax:
 		return reject(TableExists, "the old table cannot be kept as %s: that name is taken or too long", cmd.RetiredName())
 	}
 	if why := c.rewoundSums(cmd, old); why != "" {
 		return reject(Conflict, "table %s: %s", old.Name, why)
 	}
+
+	// The hidden table must accept and keep every row, so it has no retention and no expiry. Its
+	// ranges move to cold storage only after the swap. Creating it is the last step that can be
+	// rejected.
 	hidden := cmd.Spec
-	hidden.Name, hidden.Retain = fmt.Sprint(hiddenPrefix, cmd.New), 0 // it must accept every row
-	hidden.Expire, hidden.Cold = Expiry{}, Cold{}                     // its ranges move after the swap
-	if r := (CreateTable{hidden}).create(c, old.HasDefaultBounds); r.Err() != nil {
-		return r
+	hidden.Name = fmt.Sprint(hiddenPrefix, cmd.New)
+	hidden.Retain = 0
+	hidden.Expire = Expiry{}
+	hidden.Cold = Cold{}
+	if created := (CreateTable{hidden}).create(c, old.HasDefaultBounds); created.Err() != nil {
+		return created
 	}
-	s = c.edit()
-	s.Rebuild, s.RebuildError = &Rebuild{BeginRebuild: cmd, Started: c.now}, ""
-	s.Definition.Online = true // the swap would undo what edited files changed meanwhile
+
+	s := c.edit()
+	s.Rebuild = &Rebuild{BeginRebuild: cmd, Started: c.now}
+	s.RebuildError = ""
+
+	// The swap stores the rebuild's revision, and would undo whatever edited configuration files
+	// had changed in the meantime.
+	s.Definition.Online = true
 	return c.done()
 }
 
 func (cmd AdvanceRebuild) apply(c *change) Result {
-	r := c.view().Rebuild
+	rebuild := c.view().Rebuild
 	switch {
-	case r == nil || r.New != cmd.New || r.Pass != cmd.From:
+	case rebuild == nil || rebuild.New != cmd.New || rebuild.Pass != cmd.From:
 		return reject(Stale, "the rebuild has advanced or ended")
 	case cmd.Error != "":
 		c.abandonRebuild(cmd.Error)
-		again := r.BeginRebuild
+		again := rebuild.BeginRebuild
 		if cmd.Again {
 			again.New = c.view().NextTable
-			again.apply(c) // a rejection leaves the error
+			again.apply(c) // if it is rejected, RebuildError stays
 		}
 		return c.done()
 	case (cmd.Divide != nil || cmd.Share != nil) && !c.view().Supports(FeatureRebuildShares):
 		return needsFeature("a share of a rebuild", FeatureRebuildShares)
 	case cmd.Share != nil:
-		return c.advanceShare(*r, *cmd.Share)
+		return c.advanceShare(*rebuild, *cmd.Share)
+	// A direct write that is unfinished at the cut would be applied again by its retry after the
+	// swap.
 	case cmd.To.Cut && c.view().Supports(featureUnfinishedWrites) && c.view().AwaitedWrite() != "":
 		return reject(Conflict, "%s", c.view().AwaitedWrite())
-	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(r.Spec.Name), c.mayWrite):
-		return reject(Conflict, "a connector of table %s has not reached its cut", r.Spec.Name)
+	// A row that a connector wrote after the final pass would be missing from the new table.
+	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(rebuild.Spec.Name), c.mayWrite):
+		return reject(Conflict, "a connector of table %s has not reached its cut", rebuild.Spec.Name)
 	case cmd.To.Final && cmd.To.Checked != 0:
-		if why := c.unfinishedSums(r); why != "" {
+		if why := c.unfinishedSums(rebuild); why != "" {
 			return c.abandonRebuild(why)
 		}
-		return c.swap(r, cmd.To)
+		return c.swap(rebuild, cmd.To)
 	}
-	next := *r
+
+	// Shares belong to one pass, so a new pass does not keep those of the previous one.
+	next := *rebuild
 	next.Pass = cmd.To
 	if cmd.Divide != nil && len(*cmd.Divide) > 0 {
 		next.Shares = *cmd.Divide
-	} else if cmd.To.Number != r.Pass.Number {
+	} else if cmd.To.Number != rebuild.Pass.Number {
 		next.Shares = nil
 	}
-	for _, k := range c.view().ConnectorsOf(r.Spec.Name) {
-		if cmd.To.Cut && k.Desired == Running {
-			SetDesired{Connector: k.Name, Desired: Paused}.apply(c)
-			next.Paused = append(slices.Clip(next.Paused), k.Name)
+
+	// The cut pauses the connectors. Only those that were running are recorded, so that the end of
+	// the rebuild does not resume one that the operator has paused.
+	for _, connector := range c.view().ConnectorsOf(rebuild.Spec.Name) {
+		if cmd.To.Cut && connector.Desired == Running {
+			SetDesired{Connector: connector.Name, Desired: Paused}.apply(c)
+			next.Paused = append(slices.Clip(next.Paused), connector.Name)
 		}
 	}
 	c.edit().Rebuild = &next
@@ -270,64 +293,135 @@ func (c *change) endRebuild() Result {
 	return c.done()
 }
 
-// swap stores the revision, exchanges the tables, and moves the connectors to the new one.
+// swap completes a rebuild in one step. The hidden table takes the name and the connectors of the
+// old one, which stays under its retired name. last is the final pass.
 func (c *change) swap(r *Rebuild, last Pass) Result {
+	// The revision comes first, because it is the only step that can be rejected.
 	connectors := c.view().ConnectorsOf(r.Spec.Name)
-	if done := (Revise{Revision: r.Revision, Online: true}).apply(c); done.Err() != nil {
-		return done
+	if revised := (Revise{Revision: r.Revision, Online: true}).apply(c); revised.Err() != nil {
+		return revised
 	}
+
 	s := c.edit()
 	old, _ := s.TableByID(r.Old)
-	hidden, _ := s.TableByID(r.New)
-	retired, next := *old, *hidden
-	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
-	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
-	retired.Expire, next.Expire = Expiry{}, r.Spec.Expire
-	retired.Expired, next.ExpiryHold = c.view().ExpiredBy(old, c.now), c.holdOfNewExpiry(&next, old.ExpiryHold)
-	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
+	retired := c.retiredTable(r, old, connectors)
+	rebuilt := c.rebuiltTable(r, old, last)
+	s.Tables = put(put(s.Tables, retired, tableID), rebuilt, tableID)
+
+	// The exports continue with the new table. It inherits them before the old table loses them.
+	s.inheritExports(s.ExportsOf(old), rebuilt.ID)
+	s.Exports = slices.DeleteFunc(slices.Clone(s.Exports), func(e Export) bool { return e.Table == old.ID })
+
+	// Connectors refer to their table by name, so they already write the new one. They get its
+	// schema before endRebuild resumes them.
+	for _, connector := range connectors {
+		c.moveConnector(connector, r.Settings[connector.Name], rebuilt.Schema.Version)
+	}
+	return c.endRebuild()
+}
+
+// retiredTable returns the old table of a rebuild as it is after the swap.
+func (c *change) retiredTable(r *Rebuild, old *Table, connectors []*Connector) *Table {
+	retired := *old
+	retired.Name = r.RetiredName()
+	retired.Retired = true
+
+	// Its rows stop expiring, but it may lack those that have expired so far.
+	retired.Expire = Expiry{}
+	retired.Expired = c.view().ExpiredBy(old, c.now)
+
+	// The new table takes over the writers, the connectors, and the id by which engines know the
+	// table. Only the lineage still relates the two.
+	retired.Writers = nil
+	for _, connector := range connectors {
+		retired.LoseConnector(connector)
+	}
+	retired.Rebuilt.Origin = 0
+	if c.view().Supports(featureLineage) {
+		retired.Lineage = old.LineageIn(c.view().Cluster)
+	}
+	return &retired
+}
+
+// rebuiltTable returns the hidden table of a rebuild as it is after the swap.
+func (c *change) rebuiltTable(r *Rebuild, old *Table, last Pass) *Table {
+	hidden, _ := c.view().TableByID(r.New)
+	next := *hidden
+	next.Name, next.FormerName = old.Name, old.FormerName
+
+	// The hidden table had to keep every row, so retention and expiry start only now. The hold
+	// depends on both the name and the expiry.
+	next.Retain = r.Spec.Retain
+	next.Expire = r.Spec.Expire
+	next.ExpiryHold = c.holdOfNewExpiry(&next, old.ExpiryHold)
+
+	// It has the rows of the old table, so it inherits what is known about where they came from.
+	next.Writers = old.Writers
+	next.CountedTopics = old.CountedTopics
+	next.LettersRecovered = old.LettersRecovered
 	next.Generations = old.Generations
 	next.Losses = old.Losses
 	next.inheritSymptoms(old)
-	for _, k := range connectors {
-		retired.LoseConnector(k)
-	}
-	if n := last.Puts; n != (PutRows{}) {
-		ledger := fmt.Sprint(vacantMark, r.New)
-		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: n.Written, Deleted: n.Deleted})
-	}
-	next.Rebuilt = Rebuilt{Origin: old.Origin(), Schema: next.Schema.Version, At: max(last.Checked, last.At, c.now)}
-	if s.Supports(featureLineage) {
-		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage
+	if c.view().Supports(featureLineage) {
+		next.Lineage = old.Lineage
 	}
 	c.setProvenance(&next, c.afterRebuild(r, old))
 	if r.Rescued != nil {
 		next.Unmoved = r.Rescued.Unmoved
 	}
-	next.Forgotten = next.Rebuilt.At // an earlier read would find a part of the copy
-	if old.Floor != math.MinInt64 && rangeText(old.Schema) == rangeText(next.Schema) &&
-		(len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor) {
+
+	// Only the old table's ledgers count its puts. A vacant writer keeps those totals for nyala
+	// verify.
+	if puts := last.Puts; puts != (PutRows{}) {
+		ledger := fmt.Sprint(vacantMark, r.New)
+		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: puts.Written, Deleted: puts.Deleted})
+	}
+
+	// Its history starts at the swap, because an earlier read would find a part of the copy.
+	next.Rebuilt = Rebuilt{Origin: old.Origin(), Schema: next.Schema.Version, At: max(last.Checked, last.At, c.now)}
+	next.Forgotten = next.Rebuilt.At
+
+	// Dropped ranges must not be created again. But the old floor is valid only for the same range
+	// column and width, and only if no range of the copy is below it.
+	hasSameRanges := rangeText(old.Schema) == rangeText(next.Schema)
+	isAboveFloor := len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor
+	if old.Floor != math.MinInt64 && hasSameRanges && isAboveFloor {
 		next.Floor = old.Floor
 	}
-	s.inheritExports(s.ExportsOf(old), next.ID)
-	s.Exports = slices.DeleteFunc(slices.Clone(s.Exports), func(e Export) bool { return e.Table == old.ID })
-	s.Tables = put(put(s.Tables, &retired, tableID), &next, tableID)
-	for _, k := range connectors {
-		// The earlier versions produce rows of the old table. A new incarnation restarts the connector's
-		// instances, and rejects the checkpoints of those that still write the old table.
-		moved, v := *k, k.InForce()
-		v.Version, v.Schema, v.Since, v.From = v.Version+1, next.Schema.Version, c.now, c.beginnings(k, nil)
-		v.Settings = cmp.Or(r.Settings[k.Name], v.Settings)
-		if k.Unread != nil || k.Removed { // no earlier version is kept, so this one must start at the checkpoints
-			v.From, moved.Unread = positionsOf(c.checkpoints, k.Name), nil
-		}
-		moved.Versions, moved.Truncations, moved.Ended = []SettingsVersion{v}, nil, slices.Clone(k.Ended)
-		for i := range moved.Ended {
-			moved.Ended[i].Versions = nil
-		}
-		moved.Life = v.Version
-		c.withConnector(&moved)
+	return &next
+}
+
+// moveConnector gives a connector the settings version with which it writes a rebuilt table. If
+// settings is "", it keeps its own.
+func (c *change) moveConnector(old *Connector, settings string, schemaVersion uint32) {
+	moved := *old
+	version := old.InForce()
+	version.Version++
+	version.Settings = cmp.Or(settings, version.Settings)
+	version.Schema = schemaVersion
+	version.Since = c.now
+	version.From = c.beginnings(old, nil)
+
+	// The connector may not have read up to its cut, if it or one of its topics was removed. No
+	// earlier version is kept for the records in between, so this one must start at the
+	// checkpoints.
+	if old.Unread != nil || old.Removed {
+		version.From = positionsOf(c.checkpoints, old.Name)
+		moved.Unread = nil
 	}
-	return c.endRebuild()
+
+	// The earlier versions produce rows of the old table, and the truncations concern its tablets.
+	moved.Versions = []SettingsVersion{version}
+	moved.Truncations = nil
+	moved.Ended = slices.Clone(old.Ended)
+	for i := range moved.Ended {
+		moved.Ended[i].Versions = nil
+	}
+
+	// A new incarnation restarts the connector's instances, and rejects the checkpoints of those
+	// that still write the old table.
+	moved.Life = version.Version
+	c.withConnector(&moved)
 }
 
 func (s *Snapshot) checkRebuild(fault func(string, ...any)) {

@@ -65,61 +65,92 @@ func (cmd Recover) apply(c *change) Result {
 	if rejected := cmd.check(c.view()); rejected.Err() != nil {
 		return rejected
 	}
+
+	// The catalog may have lost its latest entries, and must not reuse the ids that they assigned.
 	s := c.edit()
 	s.NextTablet = max(s.NextTablet, cmd.NextTablet)
 	if s.Supports(featureLostTableIDs) {
 		s.NextTable += lostTablesMax
 	}
-	for _, m := range cmd.Lost {
-		if old, ok := s.Node(m.Node); ok && old.Incarnation == m.Incarnation && !s.IsGone(m) {
+
+	// A lost data directory must never rejoin, because its logs may contradict the recovered ones.
+	for _, lost := range cmd.Lost {
+		if old, ok := s.Node(lost.Node); ok && old.Incarnation == lost.Incarnation && !s.IsGone(lost) {
 			next := *old
-			next.Past = append(slices.Clone(old.Past), m.Incarnation)
+			next.Past = append(slices.Clone(old.Past), lost.Incarnation)
 			next.State, next.Since = NodeDown, c.now
 			s.Nodes = put(s.Nodes, &next, func(n *Node) string { return n.Name })
 		}
 	}
-	for _, r := range cmd.Tablets {
-		old, _ := s.Tablet(r.Tablet)
-		next := *old
-		next.Replicas, next.Leader = []Replica{{Member: r.Member, Voter: true}}, r.Member.Node
-		next.Bootstrap, next.MembersIndex = nil, 0
-		next.Recovered = &Recovered{r.Member, c.index}
-		if old.IsBehind(r.Member) && !s.IsDropped(old) { // it has to receive its records again
-			next.Asleep, next.Missed, next.Wakes, next.Woken = nil, nil, old.Wakes+1, c.now
-		} else if old.Asleep == nil {
-			next.Missed = nil // its index is of the lost log
-		}
-		s.Tablets = put(s.Tablets, &next, tabletID)
-		if r.Tablet == SystemTablet {
-			c.setEachProvenance(afterLostEntries)
-			c.assumeExpired()
-			c.assumeOffloaded()
-		}
-		c.recoverSums(&next)
-		c.recoverCold(&next)
-		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && t.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {
-			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
+
+	for _, survivor := range cmd.Tablets {
+		c.recoverTablet(survivor)
+	}
+
+	// The connectors read again what the survivors may lack. One may have been dropped since the
+	// command was planned.
+	for _, rewind := range cmd.Connectors {
+		if old, ok := s.Connector(rewind.Connector); ok {
+			s.Connectors = put(s.Connectors, c.readAgain(old, rewind.From), connectorName)
 		}
 	}
-	for _, f := range cmd.Connectors {
-		if old, ok := s.Connector(f.Connector); ok { // it may have been dropped meanwhile
-			s.Connectors = put(s.Connectors, c.readAgain(old, f.From), connectorName)
-		}
-	}
+
 	if s.Rebuild != nil {
 		return c.abandonRebuild("the cluster was recovered after a lost quorum, so copied rows may be missing")
 	}
 	return c.done()
 }
 
+// recoverTablet makes a survivor the only replica of its tablet.
+func (c *change) recoverTablet(survivor Survivor) {
+	// The survivor's log may be older than the last reported membership. MembersIndex is reset, or
+	// its next report would be rejected as stale.
+	s := c.edit()
+	old, _ := s.Tablet(survivor.Tablet)
+	next := *old
+	next.Replicas = []Replica{{Member: survivor.Member, Voter: true}}
+	next.Leader = survivor.Member.Node
+	next.Bootstrap, next.MembersIndex = nil, 0
+	next.Recovered = &Recovered{Member: survivor.Member, Number: c.index}
+
+	// A survivor that missed the tablet's sleep may lack rows, so the tablet is woken to receive
+	// its records again. The steps below depend on whether it is awake after this.
+	if old.IsBehind(survivor.Member) && !s.IsDropped(old) {
+		next.Asleep, next.Missed = nil, nil
+		next.Wakes, next.Woken = old.Wakes+1, c.now
+	} else if old.Asleep == nil {
+		next.Missed = nil // its index is of the lost log
+	}
+	s.Tablets = put(s.Tablets, &next, tabletID)
+
+	// The catalog's own lost entries may have announced puts, expiries or moves to cold storage,
+	// which the other tablets have executed. So it assumes that all of these have happened.
+	if survivor.Tablet == SystemTablet {
+		c.setEachProvenance(afterLostEntries)
+		c.assumeExpired()
+		c.assumeOffloaded()
+	}
+	c.recoverSums(&next)
+	c.recoverCold(&next)
+
+	// An awake tablet may have lost the rows of direct writes, so a repeated request must be
+	// written again. A sum would count such a request twice, and recoverSums has closed its writers
+	// instead.
+	table, ok := s.TableByID(old.Table)
+	if ok && next.Asleep == nil && table.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {
+		s.Tables = put(s.Tables, table.withoutWrites(), tableID)
+	}
+}
+
 func (cmd Recover) check(s *Snapshot) Result {
-	for _, r := range cmd.Tablets {
-		t, ok := s.Tablet(r.Tablet)
+	for _, survivor := range cmd.Tablets {
+		tablet, ok := s.Tablet(survivor.Tablet)
 		if !ok {
-			return reject(TabletNotFound, "there is no tablet %d", r.Tablet)
+			return reject(TabletNotFound, "there is no tablet %d", survivor.Tablet)
 		}
-		if _, has := t.Replica(r.Member); !has && t.ID != SystemTablet || slices.Contains(cmd.Lost, r.Member) || s.IsGone(r.Member) {
-			return reject(Conflict, "tablet %d: %s has no replica to recover from", t.ID, r.Member)
+		_, hasReplica := tablet.Replica(survivor.Member)
+		if (!hasReplica && tablet.ID != SystemTablet) || slices.Contains(cmd.Lost, survivor.Member) || s.IsGone(survivor.Member) {
+			return reject(Conflict, "tablet %d: %s has no replica to recover from", tablet.ID, survivor.Member)
 		}
 	}
 	return Result{}
@@ -128,53 +159,75 @@ func (cmd Recover) check(s *Snapshot) Result {
 // IsGone reports whether a member was replaced, removed or declared lost. It can never rejoin.
 func (s *Snapshot) IsGone(m Member) bool {
 	n, ok := s.Node(m.Node)
-	return ok && slices.Contains(n.Past, m.Incarnation) || s.IsRemoved(m)
+	return (ok && slices.Contains(n.Past, m.Incarnation)) || s.IsRemoved(m)
 }
 
-// readAgain lowers a connector's checkpoints to the given ones, where those are lower.
+// readAgain rewinds a connector's checkpoints to from, so that it sends the records again that
+// recovered tablets may have lost. No checkpoint is raised, and a source that from omits returns to
+// its start. It returns the changed connector, which the caller stores.
 func (c *change) readAgain(old *Connector, from []Position) *Connector {
+	// A new settings version and incarnation stop the current owners, which are beyond the lost
+	// records. The version starts at the former checkpoints, so it is created before they are
+	// lowered.
 	next := *old
-	last := old.InForce()
-	last.Version, last.Since, last.From = old.floor().Version+1, c.now, c.beginnings(old, nil)
-	next.Versions = append(slices.Clone(old.Versions), last)
-	next.Life = last.Version
+	version := old.InForce()
+	version.Version = old.floor().Version + 1
+	version.Since = c.now
+	version.From = c.beginnings(old, nil)
+	next.Versions = append(slices.Clone(old.Versions), version)
+	next.Life = version.Version
+
+	// A pending version must stay above the active one. Before the leader activates one, it writes
+	// the offsets that seeks have skipped to nyala.gaps, which may have lost them. So a connector
+	// with ended runs gets a pending version in any case.
 	if old.Coming != nil {
 		pending := *old.Coming
-		pending.Version = last.Version + 1
+		pending.Version = version.Version + 1
 		next.Coming = &pending
 	}
 	if len(old.Ended) > 0 {
-		c.fenceOwners(&next) // the leader then rewrites the skipped offsets, which nyala.gaps may have lost
+		c.fenceOwners(&next)
 	}
-	to, reread := map[offsets.Source]int64{}, map[offsets.Source]int64{}
-	for _, p := range from {
-		to[p.source(old.Name)] = p.Next
+
+	target := map[offsets.Source]int64{}
+	for _, position := range from {
+		target[position.source(old.Name)] = position.Next
 	}
-	for _, p := range old.Reread {
-		reread[p.source(old.Name)] = p.Next
+
+	// An earlier recovery may still be catching up, so its former checkpoints are kept.
+	reread := map[offsets.Source]int64{}
+	for _, position := range old.Reread {
+		reread[position.source(old.Name)] = position.Next
 	}
-	for s, at := range c.checkpoints.Clone().All() {
-		if s.Connector == old.Name {
-			to[s] = max(to[s], c.view().RereadMin(old, s))
-			c.checkpoints.ForgetEpoch(s) // a recovered catalog may be older than the tablets
-		}
-		if s.Connector != old.Name || to[s] >= at {
+
+	for source, checkpoint := range c.checkpoints.Clone().All() {
+		if source.Connector != old.Name {
 			continue
 		}
-		reread[s] = max(reread[s], at)
-		lower := c.checkpoints.Lower(s, to[s])
-		if lower < at {
-			c.addDeletedGap(&next, Skip{Move{Position: Position{s.Topic, s.Partition, at}}, lower})
+		target[source] = max(target[source], c.view().RereadMin(old, source))
+		c.checkpoints.ForgetEpoch(source) // a recovered catalog may be older than the tablets
+		if target[source] >= checkpoint {
+			continue
 		}
-		if lower < next.Versions[0].beginning(s) {
+
+		// If the topic has been deleted, the records cannot be read again, and become a gap.
+		reread[source] = max(reread[source], checkpoint)
+		lowered := c.checkpoints.Lower(source, target[source])
+		if lowered < checkpoint {
+			end := Position{Topic: source.Topic, Partition: source.Partition, Next: checkpoint}
+			c.addDeletedGap(&next, Skip{Move: Move{Position: end}, First: lowered})
+		}
+
+		if lowered < next.Versions[0].beginning(source) {
 			// The versions for the records below were forgotten. Use the oldest remaining one for
 			// them, which is better than losing the rows.
 			next.Versions[0].From = nil
 		}
 	}
+
 	next.Reread = nil
-	for _, s := range slices.SortedFunc(maps.Keys(reread), offsets.Source.Compare) {
-		next.Reread = append(next.Reread, Position{s.Topic, s.Partition, reread[s]})
+	for _, source := range slices.SortedFunc(maps.Keys(reread), offsets.Source.Compare) {
+		next.Reread = append(next.Reread, Position{source.Topic, source.Partition, reread[source]})
 	}
 	return &next
 }

@@ -62,6 +62,8 @@ func (s *Snapshot) rename(t *Table, to string) {
 		s.Connectors = put(s.Connectors, &moved, connectorName)
 	}
 	next := *t
-	next.Name, next.FormerName, next.Retired = to, t.Name, false
+	next.Name = to
+	next.FormerName = t.Name
+	next.Retired = false
 	s.Tables = put(s.Tables, &next, tableID)
 }

@@ -81,33 +81,41 @@ func (t *Tablet) SurvivesLoss() bool {
 func (r Replica) isJoining() bool { return !r.Voter && !r.Leaving }
 
 func (cmd AddReplica) apply(c *change) Result {
-	t, ok := c.view().Tablet(cmd.Tablet)
+	tablet, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	if !c.view().isCurrent(cmd.New) {
 		return reject(NodeNotFound, "there is no node %s", cmd.New)
 	}
-	at := slices.IndexFunc(t.Replicas, func(r Replica) bool { return r.Member == cmd.New })
-	if at >= 0 && !t.Replicas[at].Leaving {
+
+	// A duplicate is recognized before the replicas are counted, because its own replica would
+	// count against it.
+	listedAt := slices.IndexFunc(tablet.Replicas, func(r Replica) bool { return r.Member == cmd.New })
+	if listedAt >= 0 && !tablet.Replicas[listedAt].Leaving {
 		return c.unchanged()
 	}
-	staying := t.staying()
-	if want := c.view().replicasOf(t); len(staying) >= want {
-		return reject(Conflict, "tablet %d: already has %d replicas, and wants %d", t.ID, len(staying), want)
+
+	// The command may have been planned from a stale view. A tablet gets no more replicas than it
+	// wants, only one on each node, and only one at a time.
+	staying := tablet.staying()
+	if want := c.view().replicasOf(tablet); len(staying) >= want {
+		return reject(Conflict, "tablet %d: already has %d replicas, and wants %d", tablet.ID, len(staying), want)
 	}
-	for _, r := range staying {
+	for _, replica := range staying {
 		switch {
-		case r.Node == cmd.New.Node:
-			return reject(Conflict, "tablet %d: node %s already has a replica", t.ID, r.Node)
-		case r.isJoining():
-			return reject(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
+		case replica.Node == cmd.New.Node:
+			return reject(Conflict, "tablet %d: node %s already has a replica", tablet.ID, replica.Node)
+		case replica.isJoining():
+			return reject(Conflict, "tablet %d: %s is still joining", tablet.ID, replica.Member)
 		}
 	}
-	next := *t
-	next.Replicas = slices.Clone(t.Replicas)
-	if at >= 0 {
-		next.Replicas[at].Leaving = false
+
+	// A member that is still leaving stays instead, because it may be listed only once.
+	next := *tablet
+	next.Replicas = slices.Clone(tablet.Replicas)
+	if listedAt >= 0 {
+		next.Replicas[listedAt].Leaving = false
 	} else {
 		next.Replicas = append(next.Replicas, Replica{Member: cmd.New})
 		slices.SortFunc(next.Replicas, compareReplicas)
@@ -170,8 +178,9 @@ func (h *healer) fitCounts() {
 	short := 0
 	_, known := h.catalogVoters()
 	for _, t := range h.awakeFirst() {
-		staying, want := t.staying(), h.replicasOf(t)
-		if t.ID == SystemTablet && (len(staying) > want && !known || len(h.Nodes) < want) {
+		staying := t.staying()
+		want := h.replicasOf(t)
+		if t.ID == SystemTablet && ((len(staying) > want && !known) || len(h.Nodes) < want) {
 			continue
 		}
 		if h.touched[t.ID] || len(staying) == want {

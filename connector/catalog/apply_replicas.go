@@ -5,38 +5,47 @@ package catalog
 import "slices"
 
 func (cmd ReplaceReplica) apply(c *change) Result {
-	t, ok := c.view().Tablet(cmd.Tablet)
+	tablet, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
 	if !c.view().isCurrent(cmd.New) {
 		return reject(NodeNotFound, "there is no node %s", cmd.New)
 	}
-	old, has := t.Replica(cmd.Old)
-	if r, ok := t.Replica(cmd.New); ok {
-		if !r.Leaving && (!has || old.Leaving) && cmd.New != cmd.Old {
+
+	// If New is listed and Old is leaving or gone, the command is a duplicate. That is recognized
+	// first, because the next check would reject it.
+	old, hasOld := tablet.Replica(cmd.Old)
+	if replica, ok := tablet.Replica(cmd.New); ok {
+		if !replica.Leaving && (!hasOld || old.Leaving) && cmd.New != cmd.Old {
 			return c.unchanged()
 		}
-		return reject(Conflict, "tablet %d: %s is already one of its replicas", t.ID, cmd.New)
+		return reject(Conflict, "tablet %d: %s is already one of its replicas", tablet.ID, cmd.New)
 	}
-	if !has || old.Leaving {
-		return reject(Conflict, "tablet %d: %s is not a replaceable replica", t.ID, cmd.Old)
+	if !hasOld || old.Leaving {
+		return reject(Conflict, "tablet %d: %s is not a replaceable replica", tablet.ID, cmd.Old)
 	}
-	next := *t
-	next.Replicas = slices.Clone(t.Replicas)
-	for i, r := range next.Replicas {
+
+	// Old stays listed until the group reports that it has been removed. No other replica that
+	// stays may be joining, or be on the node of New. Old itself may be either, so its case comes
+	// first.
+	next := *tablet
+	next.Replicas = slices.Clone(tablet.Replicas)
+	for i, replica := range next.Replicas {
 		switch {
-		case r.Member == cmd.Old:
+		case replica.Member == cmd.Old:
 			next.Replicas[i].Leaving = true
-		case r.Leaving:
-		case !r.Voter:
-			return reject(Conflict, "tablet %d: %s is still joining", t.ID, r.Member)
-		case r.Node == cmd.New.Node:
-			return reject(Conflict, "tablet %d: node %s already has a replica", t.ID, r.Node)
+		case replica.Leaving:
+		case !replica.Voter:
+			return reject(Conflict, "tablet %d: %s is still joining", tablet.ID, replica.Member)
+		case replica.Node == cmd.New.Node:
+			return reject(Conflict, "tablet %d: node %s already has a replica", tablet.ID, replica.Node)
 		}
 	}
 	next.Replicas = append(next.Replicas, Replica{Member: cmd.New})
 	slices.SortFunc(next.Replicas, compareReplicas)
+
+	// The preferred leader must be a node that keeps a replica.
 	if next.Leader == cmd.Old.Node {
 		next.Leader = cmd.New.Node
 	}
@@ -46,36 +55,51 @@ func (cmd ReplaceReplica) apply(c *change) Result {
 func compareReplicas(a, b Replica) int { return a.Member.compare(b.Member) }
 
 func (cmd UpdateReplicas) apply(c *change) Result {
-	t, ok := c.view().Tablet(cmd.Tablet)
+	tablet, ok := c.view().Tablet(cmd.Tablet)
 	if !ok {
 		return reject(TabletNotFound, "there is no tablet %d", cmd.Tablet)
 	}
+
+	// Reports may arrive out of order, and the index of the membership decides which is newer.
 	switch {
-	case cmd.Index < t.MembersIndex:
-		return reject(Stale, "tablet %d: got its members as of index %d, but already has them as of %d", t.ID, cmd.Index, t.MembersIndex)
-	case cmd.Index == t.MembersIndex && !c.view().Forgets(t, cmd.Group):
+	case cmd.Index < tablet.MembersIndex:
+		return reject(Stale, "tablet %d: got its members as of index %d, but already has them as of %d",
+			tablet.ID, cmd.Index, tablet.MembersIndex)
+	case cmd.Index == tablet.MembersIndex && !c.view().Forgets(tablet, cmd.Group):
 		return c.unchanged()
 	}
+
+	// The members are sorted first, so that duplicates are adjacent.
 	group := slices.Clone(cmd.Group)
 	slices.SortFunc(group, compareReplicas)
 	voters := 0
 	for i, r := range group {
 		if r.Node == "" || r.Incarnation == "" || (i > 0 && group[i-1].Member == r.Member) {
-			return reject(Malformed, "tablet %d: member %q is empty or a duplicate", t.ID, r.Member)
+			return reject(Malformed, "tablet %d: member %q is empty or a duplicate", tablet.ID, r.Member)
 		}
 		if r.Voter {
 			voters++
 		}
 	}
 	if voters == 0 || len(group) > 2*replicasMax {
-		return reject(Malformed, "tablet %d: a group of %d members with %d voters", t.ID, len(group), voters)
+		return reject(Malformed, "tablet %d: a group of %d members with %d voters", tablet.ID, len(group), voters)
 	}
-	if t.Recovered != nil && slices.ContainsFunc(group, func(r Replica) bool { return c.view().IsGone(r.Member) }) {
-		return reject(Stale, "tablet %d: got its members from before its recovery", t.ID)
+
+	// A recovery resets MembersIndex, so a late report from before it passes the check above. Such
+	// a report is recognized by its lost members.
+	if tablet.Recovered != nil && slices.ContainsFunc(group, func(r Replica) bool { return c.view().IsGone(r.Member) }) {
+		return reject(Stale, "tablet %d: got its members from before its recovery", tablet.ID)
 	}
-	next := *t
-	next.Replicas = merge(t.Replicas, group)
-	next.MembersIndex, next.Bootstrap, next.Recovered = cmd.Index, nil, nil
+
+	// The report proves that the group exists. From now on, no replica may bootstrap it, and no
+	// survivor may force its membership again.
+	next := *tablet
+	next.Replicas = merge(tablet.Replicas, group)
+	next.MembersIndex = cmd.Index
+	next.Bootstrap = nil
+	next.Recovered = nil
+
+	// The preferred leader must have a replica, if possible a voter that stays.
 	if !slices.ContainsFunc(next.Replicas, func(r Replica) bool { return r.Node == next.Leader && !r.Leaving }) {
 		i := slices.IndexFunc(next.Replicas, func(r Replica) bool { return r.Voter && !r.Leaving })
 		next.Leader = next.Replicas[max(i, 0)].Node

@@ -99,6 +99,8 @@ func (cmd Seek) apply(c *change) Result {
 		return reject(Malformed, "connector %s: the fingerprint of a copy is out of bounds", old.Name)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
+	// A duplicate is recognized before the checks below, which it would fail, because it has
+	// changed the settings version.
 	case old.Run == cmd.Version+1 && cmd.started(c.checkpoints):
 		return c.unchanged()
 	case old.Desired == Running:
@@ -108,29 +110,50 @@ func (cmd Seek) apply(c *change) Result {
 	case !cmd.Force && cmd.Carried == nil && (!old.AtCut(c.checkpoints.Get) || old.Unfinished(cmd.Left, c.checkpoints.Get) != nil):
 		return reject(Conflict, "connector %s has not finished pausing", old.Name)
 	}
+
+	// A forced return from a mirror may imply that the original has lost records. The check of the
+	// sums and the steps below must see that as a divergence.
 	old = old.WithLostOriginals(cmd, c.checkpoints.Get)
-	if r := c.checkSeekOfSums(old, cmd); r.Err() != nil {
-		return r
+	if rejected := c.checkSeekOfSums(old, cmd); rejected.Err() != nil {
+		return rejected
 	}
-	next, today := *old, old.InForce()
-	today.From = nil
-	next.Versions, next.Reread, next.Truncations = []SettingsVersion{today}, nil, nil
+
+	// In the new run, the active settings apply from offset 0 on. A pending version makes the
+	// leader fence the tablets against rows of earlier owners, and a new incarnation rejects their
+	// checkpoints.
+	next := *old
+	active := old.InForce()
+	active.From = nil
+	next.Versions = []SettingsVersion{active}
+	next.Reread = nil
+	next.Truncations = nil
 	c.fenceOwners(&next)
 	next.Run = cmd.Version + 1
 	next.Life = cmd.Version + 1
 	next.Ended = c.endRuns(old, cmd)
-	next.Kafka, next.Ahead, next.Carried = cmp.Or(cmd.Kafka, old.Kafka), nil, cmd.Carried
-	next.Order, next.Copied = cmd.Order.pending(), cmd.copiedAfter(old)
+
+	next.Kafka = cmp.Or(cmd.Kafka, old.Kafka)
+	next.Ahead = nil
+	next.Carried = cmd.Carried
+	next.Order = cmd.Order.pending()
+	next.Copied = cmd.copiedAfter(old)
+
+	// New records must outrank the stored ones, even if their offsets are lower. That takes a new
+	// generation for a new topic, for a log that reuses offsets, and for a topic to which the
+	// connector returns from a copy.
 	c.beginGenerations(old.Name, cmd.inOrder())
-	for _, m := range cmd.To {
-		if d, ok := old.DivergenceOf(m.source(old.Name)); ok {
-			c.renewOffsets(old.Table, d.Position)
-			next.Diverged = withoutDivergence(next.Diverged, m.Position)
-		} else if old.topic(m.Topic).Moved { // its new records must outrank those of the copy
-			c.renewOutranked(old.Table, m.Position)
+	for _, move := range cmd.To {
+		if divergence, ok := old.DivergenceOf(move.source(old.Name)); ok {
+			c.renewOffsets(old.Table, divergence.Position)
+			next.Diverged = withoutDivergence(next.Diverged, move.Position)
+		} else if old.topic(move.Topic).Moved {
+			c.renewOutranked(old.Table, move.Position)
 		}
 	}
 	c.continueGenerations(old.Table, cmd.Continued)
+
+	// The checkpoints move last. endRuns, renewOffsets and addStartGaps all need them as they were
+	// before the seek.
 	cmd.leaveTopics(&next)
 	c.addStartGaps(&next, cmd.Gaps)
 	c.moveCheckpoints(old.Name, cmd)
@@ -166,7 +189,8 @@ func (cmd Seek) started(checkpoints *offsets.Checkpoints) bool {
 
 // endRuns returns a connector's ended runs, including the one that a seek ends.
 func (c *change) endRuns(k *Connector, cmd Seek) []EndedRun {
-	run, cut := EndedRun{Run: k.Run, Until: cmd.Version + 1, Ended: c.now, Versions: k.Versions}, k.InForce()
+	run := EndedRun{Run: k.Run, Until: cmd.Version + 1, Ended: c.now, Versions: k.Versions}
+	cut := k.InForce()
 	for _, p := range positionsOf(c.checkpoints, k.Name) {
 		first, _ := c.checkpoints.Begun(p.source(k.Name))
 		if limit := max(p.Next, cut.beginning(p.source(k.Name))); first < limit {

@@ -151,7 +151,8 @@ func (cmd SettleSettings) apply(c *change) Result {
 // activated returns the connector with its pending version activated. The version starts after the
 // last stored record.
 func (c *change) activated(old *Connector, held []Position) *Connector {
-	next, starts := *old, c.beginnings(old, held)
+	next := *old
+	starts := c.beginnings(old, held)
 	next.Versions = append(slices.Clone(old.Versions), SettingsVersion{
 		Version: old.Coming.Version, Settings: old.Coming.Settings, Schema: old.Coming.Schema, Since: c.now,
 		From: starts, Replaced: old.InForce().Settings,
@@ -162,41 +163,56 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 	if c.view().Supports(FeatureOldRecords) {
 		next.Former = old.formerAfterChange(c.now, starts)
 	}
-	next.Coming, next.Cutting, next.Unread, next.Carried = nil, false, nil, nil
+	next.Coming = nil
+	next.Cutting = false
+	next.Unread = nil
+	next.Carried = nil
 	return &next
 }
 
-// beginnings returns where the next settings version starts in each source: after all stored
-// records, and not below a checkpoint or the start of an older version.
+// beginnings returns the offset at which a connector's next settings version starts in each source.
+// A record that is read again must give the same row as the first time. So the version starts after
+// every record that may already be stored. held has the offsets that the caller has found in the
+// tablets' ledgers.
 func (c *change) beginnings(old *Connector, held []Position) []Position {
 	from := map[offsets.Source]int64{}
-	raise := func(s offsets.Source, next int64) {
-		if s.Connector == old.Name && next > from[s] {
-			from[s] = next
+	raise := func(source offsets.Source, next int64) {
+		if source.Connector == old.Name && next > from[source] {
+			from[source] = next
 		}
 	}
-	for _, p := range held {
-		raise(p.source(old.Name), p.Next)
+
+	for _, position := range held {
+		raise(position.source(old.Name), position.Next)
 	}
-	if t, ok := c.view().Table(old.Table); ok && t.SleepLedger != nil {
-		for _, p := range t.SleepLedger.Offsets {
-			if s, run := p.Source.SplitRun(); run == old.Run {
-				raise(s, p.Next)
+
+	// The caller does not see sleeping tablets, which may be ahead of the checkpoints too. Offsets
+	// of an earlier run do not count.
+	if table, ok := c.view().Table(old.Table); ok && table.SleepLedger != nil {
+		for _, position := range table.SleepLedger.Offsets {
+			if source, run := position.Source.SplitRun(); run == old.Run {
+				raise(source, position.Next)
 			}
 		}
 	}
-	for _, a := range old.Carried {
-		raise(a.source(old.Name), a.Next)
+
+	// After a seek to a mirror, restored tablets may already have records above the new
+	// checkpoints.
+	for _, carried := range old.Carried {
+		raise(carried.source(old.Name), carried.Next)
 	}
-	for _, p := range old.InForce().From {
-		raise(p.source(old.Name), p.Next)
+
+	// A version never starts before its predecessor, or among the records that have been processed.
+	for _, position := range old.InForce().From {
+		raise(position.source(old.Name), position.Next)
 	}
-	for s, next := range c.checkpoints.All() {
-		raise(s, next)
+	for source, next := range c.checkpoints.All() {
+		raise(source, next)
 	}
+
 	list := make([]Position, 0, len(from))
-	for _, s := range slices.SortedFunc(maps.Keys(from), offsets.Source.Compare) {
-		list = append(list, Position{s.Topic, s.Partition, from[s]})
+	for _, source := range slices.SortedFunc(maps.Keys(from), offsets.Source.Compare) {
+		list = append(list, Position{source.Topic, source.Partition, from[source]})
 	}
 	return list
 }
@@ -225,7 +241,7 @@ func (c *Connector) check(fault func(string, ...any)) {
 		return
 	}
 	for i, d := range c.Versions {
-		if d.Version == 0 || i > 0 && d.Version <= c.Versions[i-1].Version {
+		if d.Version == 0 || (i > 0 && d.Version <= c.Versions[i-1].Version) {
 			fault("connector %s: settings version %d is 0, or not above the previous one", c.Name, d.Version)
 		}
 		if i > 0 && d.Schema < c.Versions[i-1].Schema {

@@ -69,7 +69,8 @@ func (cmd BeginTruncation) apply(c *change) Result {
 		r.Values = []int64{int64(old.Truncations[i].Below)}
 		return r
 	}
-	next, below := *old, c.view().NextTablet
+	next := *old
+	below := c.view().NextTablet
 	checkpoint, _ := c.checkpoints.Get(source)
 	next.Truncations = slices.DeleteFunc(slices.Clone(old.Truncations), func(t Truncation) bool { return ours(t) && t.Next <= checkpoint })
 	next.Truncations = append(next.Truncations, Truncation{cmd.At, below})

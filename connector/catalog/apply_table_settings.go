@@ -128,7 +128,7 @@ func (cmd SetRetain) apply(c *change) Result {
 // keepingFor returns t if its retention is at least retain, and otherwise a copy with that
 // retention. While a longer retention is pending, nothing that it would keep is dropped.
 func (t *Table) keepingFor(retain int64) *Table {
-	if t.Retain == 0 || retain != 0 && retain <= t.Retain {
+	if t.Retain == 0 || (retain != 0 && retain <= t.Retain) {
 		return t
 	}
 	next := *t

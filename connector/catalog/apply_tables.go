@@ -18,65 +18,85 @@ func (cmd CreateTable) apply(c *change) Result {
 	return cmd.create(c, c.view().Supports(FeatureColumnBounds))
 }
 
+// create creates the table. hasDefaultBounds is a parameter because the hidden table of a rebuild
+// takes it from the old table, and not from the data format.
 func (cmd CreateTable) create(c *change, hasDefaultBounds bool) Result {
 	if err := cmd.Spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	if s := cmd.Spec.Schema; !c.view().Supports(featureAlteredColumns) &&
-		(s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
-		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
+	if rejected := cmd.checkFeatures(c.view()); rejected.Err() != nil {
+		return rejected
 	}
-	if !c.view().Supports(FeatureMergeRules) && cmd.Spec.Schema.Combines() {
-		return needsFeature("a column with merge", FeatureMergeRules)
-	}
-	if !c.view().Supports(FeatureColumnRules) && cmd.Spec.Schema.HasColumnRules() {
-		return needsFeature(ruledColumns, FeatureColumnRules)
-	}
-	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
-		return needsFeature(richColumns, featureRichColumns)
-	}
-	if !c.view().Supports(FeatureQualifiers) && cmd.Spec.Schema.Qualifiers > 0 {
-		return needsFeature("a table with qualifier_columns", FeatureQualifiers)
-	}
-	if !c.view().Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
-		return needsFeature("a page size", FeaturePageSizes)
-	}
-	if !c.view().Supports(FeatureExpiry) && cmd.Spec.Expire.IsSet() {
-		return needsFeature("expire", FeatureExpiry)
-	}
-	if !c.view().Supports(FeatureColdRanges) && cmd.Spec.Cold != (Cold{}) {
-		return needsFeature("cold", FeatureColdRanges)
-	}
+
+	// The same definition again is a duplicate, and succeeds. differences ignores appended columns,
+	// but here they count, because this command does not add them.
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
-		d := texts(differences(cmd.Spec, old.TableSpec))
-		for _, n := range appended(cmd.Spec, old.TableSpec) {
-			d = append(d, "new column "+n.Name)
+		differing := texts(differences(cmd.Spec, old.TableSpec))
+		for _, column := range appended(cmd.Spec, old.TableSpec) {
+			differing = append(differing, "new column "+column.Name)
 		}
-		if len(d) > 0 {
-			return reject(TableExists, "table %s exists, and differs in %s", old.Name, strings.Join(d, ", "))
+		if len(differing) > 0 {
+			return reject(TableExists, "table %s exists, and differs in %s", old.Name, strings.Join(differing, ", "))
 		}
-		r := c.unchanged()
-		r.Table = old.ID
-		return r
+		result := c.unchanged()
+		result.Table = old.ID
+		return result
 	}
+
+	// Dead letters of a dropped table that are not deleted yet would be attributed to the new one.
 	if c.view().clearing(func(d DroppedConnector) bool { return d.Table == cmd.Spec.Name }) {
 		return reject(Conflict, "table %s: a dropped table of this name is still being cleaned up", cmd.Spec.Name)
 	}
-	t := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
-	c.setProvenance(t, Provenance{Puts: NeverWritten})
-	t.Successor = c.followsFreedName()
-	t.HasDefaultBounds = hasDefaultBounds
+
+	table := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
+	c.setProvenance(table, Provenance{Puts: NeverWritten})
+	table.Successor = c.followsFreedName()
+	table.HasDefaultBounds = hasDefaultBounds
+
+	// A table without ranges gets its only partition now. That fails if there are too few nodes, so
+	// it comes before any other change of the state.
 	if cmd.Spec.Schema.Range == nil {
-		if r, ok := c.createPartition(t, 0, 0); !ok {
-			return r
+		if rejected, ok := c.createPartition(table, 0, 0); !ok {
+			return rejected
 		}
 	}
-	t.followCold(c.index)
-	c.edit().addColdStore(t)
+
+	table.followCold(c.index)
+	c.edit().addColdStore(table)
 	c.edit().NextTable++
-	r := c.withTable(t)
-	r.Table = t.ID
-	return r
+	result := c.withTable(table)
+	result.Table = table.ID
+	return result
+}
+
+// checkFeatures rejects a table that needs a newer data format than the cluster has.
+func (cmd CreateTable) checkFeatures(view *Snapshot) Result {
+	if s := cmd.Spec.Schema; !view.Supports(featureAlteredColumns) &&
+		(s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
+		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
+	}
+	if !view.Supports(FeatureMergeRules) && cmd.Spec.Schema.Combines() {
+		return needsFeature("a column with merge", FeatureMergeRules)
+	}
+	if !view.Supports(FeatureColumnRules) && cmd.Spec.Schema.HasColumnRules() {
+		return needsFeature(ruledColumns, FeatureColumnRules)
+	}
+	if !view.Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
+		return needsFeature(richColumns, featureRichColumns)
+	}
+	if !view.Supports(FeatureQualifiers) && cmd.Spec.Schema.Qualifiers > 0 {
+		return needsFeature("a table with qualifier_columns", FeatureQualifiers)
+	}
+	if !view.Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
+		return needsFeature("a page size", FeaturePageSizes)
+	}
+	if !view.Supports(FeatureExpiry) && cmd.Spec.Expire.IsSet() {
+		return needsFeature("expire", FeatureExpiry)
+	}
+	if !view.Supports(FeatureColdRanges) && cmd.Spec.Cold != (Cold{}) {
+		return needsFeature("cold", FeatureColdRanges)
+	}
+	return Result{}
 }
 
 // createPartition adds the partition to t, which must not be in any view yet, and its tablets to
@@ -107,43 +127,57 @@ func (c *change) createPartition(t *Table, low, high int64) (rejection Result, o
 }
 
 func (cmd EnsureRange) apply(c *change) Result {
-	t, ok := c.view().Table(cmd.Table)
+	table, ok := c.view().Table(cmd.Table)
 	if !ok {
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
 	}
-	if p, ok := t.Partition(cmd.Value); ok {
-		return partitionResult(c.unchanged(), t, p)
+
+	// Many owners may request the same range, and all get its tablets. A table without ranges
+	// always returns here, so the code below can rely on Schema.Range.
+	if partition, ok := table.Partition(cmd.Value); ok {
+		return partitionResult(c.unchanged(), table, partition)
 	}
-	low := t.Schema.Range.RangeOf(cmd.Value)
-	high := low + t.Schema.Range.Every
-	_, rejected := slices.BinarySearch(t.Refused, low)
+
+	// These rejections decide what becomes of a record. A range that was rejected once stays
+	// rejected, even if the table has capacity now: its records are dead letters, and must not also
+	// become rows.
+	low := table.Schema.Range.RangeOf(cmd.Value)
+	high := low + table.Schema.Range.Every
+	_, wasRejected := slices.BinarySearch(table.Refused, low)
 	switch {
 	case low > cmd.Value || high <= low: // one of them overflowed
-		return reject(OutOfBounds, "table %s: the range of %d has no bounds", t.Name, cmd.Value)
-	case low < t.Floor:
-		return reject(BelowFloor, "table %s: the range of %d is below the retention floor %d", t.Name, cmd.Value, t.Floor)
-	case rejected:
-		return reject(TooManyRanges, "table %s: the range from %d was rejected when the table had %d ranges", t.Name, low, t.RangesMax)
-	case len(t.Partitions) >= t.RangesMax && !cmd.Scheduled:
-		return c.rejectRange(t, low)
+		return reject(OutOfBounds, "table %s: the range of %d has no bounds", table.Name, cmd.Value)
+	case low < table.Floor:
+		return reject(BelowFloor, "table %s: the range of %d is below the retention floor %d", table.Name, cmd.Value, table.Floor)
+	case wasRejected:
+		return reject(TooManyRanges, "table %s: the range from %d was rejected when the table had %d ranges",
+			table.Name, low, table.RangesMax)
+	case len(table.Partitions) >= table.RangesMax && !cmd.Scheduled:
+		return c.rejectRange(table, low)
 	}
+
+	// The limit on awake tablets only delays the range, so it is checked after the permanent
+	// reasons.
 	if cmd.Bounded != 0 {
-		if why := c.view().whyNoRange(t, low, cmd.Bounded); why != "" {
+		if why := c.view().whyNoRange(table, low, cmd.Bounded); why != "" {
 			return reject(Conflict, "%s", why)
 		}
 	}
-	next := *t
-	if r, ok := c.createPartition(&next, low, high); !ok {
-		return r
+
+	next := *table
+	if rejected, ok := c.createPartition(&next, low, high); !ok {
+		return rejected
 	}
-	p, ok := next.Partition(cmd.Value)
-	assert.That(ok, "catalog: table %s: no range for %d after it was created", t.Name, cmd.Value)
-	return partitionResult(c.withTable(&next), t, p)
+	partition, ok := next.Partition(cmd.Value)
+	assert.That(ok, "catalog: table %s: no range for %d after it was created", table.Name, cmd.Value)
+	return partitionResult(c.withTable(&next), table, partition)
 }
 
-func partitionResult(r Result, t *Table, p Partition) Result {
-	r.Table, r.Low, r.High, r.Tablets = t.ID, p.Low, p.High, p.Tablets
-	return r
+func partitionResult(result Result, table *Table, partition Partition) Result {
+	result.Table = table.ID
+	result.Low, result.High = partition.Low, partition.High
+	result.Tablets = partition.Tablets
+	return result
 }
 
 // rejectRange records the rejection, which makes it permanent.

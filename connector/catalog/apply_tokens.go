@@ -46,10 +46,11 @@ func (ReplaceToken) Kind() Kind { return KindReplaceToken }
 
 func (cmd ReplaceToken) apply(c *change) Result {
 	view := c.view()
-	old, revoked := view.TokenSecret(cmd.ID), view.TokenRevoked(cmd.ID)
+	old := view.TokenSecret(cmd.ID)
+	revoked := view.TokenRevoked(cmd.ID)
 	next, used := find(view.TokenSecrets, cmd.Next, secretID)
 	switch {
-	case cmd.ID == "" || cmd.Overlap < 0 || cmd.Overlap > 0 && cmd.Next == "":
+	case cmd.ID == "" || cmd.Overlap < 0 || (cmd.Overlap > 0 && cmd.Next == ""):
 		return reject(Malformed, "want the id of a token, and an overlap only with a new secret")
 	case revoked && cmd.Next == "", used && next.Token == old.Token && !next.Ended && next.Until == 0:
 		return c.unchanged()
@@ -58,7 +59,8 @@ func (cmd ReplaceToken) apply(c *change) Result {
 	case used || cmd.Next == cmd.ID:
 		return reject(Conflict, "the new secret has been used before")
 	}
-	all, until := put(slices.Clone(view.TokenSecrets), &old, secretID), c.now+Micros(cmd.Overlap.Microseconds())
+	all := put(slices.Clone(view.TokenSecrets), &old, secretID)
+	until := c.now + Micros(cmd.Overlap.Microseconds())
 	for i, s := range all {
 		if s.Token == old.Token {
 			all[i] = &TokenSecret{s.ID, s.Token, s.Ended || cmd.Overlap == 0, min(cmp.Or(s.Until, until), until)}

@@ -45,7 +45,8 @@ func (w Writer) Source() offsets.Source {
 // withoutWrites returns the writer without its recorded requests.
 func (w Writer) withoutWrites() Writer {
 	last, _ := w.Last()
-	w.Writes, w.Next = nil, max(w.Next, last.First+last.Rows)
+	w.Writes = nil
+	w.Next = max(w.Next, last.First+last.Rows)
 	w.Closed = false
 	return w
 }
@@ -174,39 +175,50 @@ func (BeginWrite) Kind() Kind   { return KindBeginWrite }
 func (FinishWrite) Kind() Kind  { return KindFinishWrite }
 
 func (cmd BeginWrite) apply(c *change) Result {
-	t, ok := c.view().TableByID(cmd.Table)
+	table, ok := c.view().TableByID(cmd.Table)
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
-	case cmd.Terms != "" && cmd.Terms != c.view().WriteTerms(t):
-		return reject(Stale, "table %s has changed in the meantime", t.Name)
+	case cmd.Terms != "" && cmd.Terms != c.view().WriteTerms(table):
+		return reject(Stale, "table %s has changed in the meantime", table.Name)
 	case c.now < c.view().WritesHeld:
 		return reject(NotReady, "a backup is holding direct writes back")
 	case cmd.Writer == "" || len(cmd.Writer) > nameMax || cmd.Sequence < 0 || cmd.Rows < 0:
 		return reject(Malformed, "write %d of %q with %d rows", cmd.Sequence, cmd.Writer, cmd.Rows)
 	}
-	w := t.Writer(cmd.Writer)
-	last, wrote := w.Last()
+
+	// A writer's requests run one at a time, with increasing sequence numbers. A last write without
+	// a timestamp is still unfinished.
+	writer := table.Writer(cmd.Writer)
+	last, wrote := writer.Last()
 	outOfTurn := wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0)
-	if w.Closed || outOfTurn || !wrote && t.FullOfWriters() {
+	if writer.Closed || outOfTurn || (!wrote && table.FullOfWriters()) {
 		return reject(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
 	}
-	if !slices.ContainsFunc(t.Writers, func(o Writer) bool { return o.Name == w.Name }) {
-		w = t.newWriter(w.Name)
+
+	// A new writer may take over the ledger name of a forgotten one. That comes before the offsets
+	// are chosen, because they must then continue after that writer's.
+	if !slices.ContainsFunc(table.Writers, func(o Writer) bool { return o.Name == writer.Name }) {
+		writer = table.newWriter(writer.Name)
 	}
+
 	// Offsets follow the clock. A catalog recovered from an older replica must not reuse offsets
 	// that ledgers have seen, or the rows would be dropped as duplicates.
-	next := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, w.Next, int64(c.now))}
-	w.Writes = append(slices.Clone(w.Writes[max(0, len(w.Writes)-WritesKept+1):]), next)
-	if r := last.Rejected; r != nil {
-		w.Writes[len(w.Writes)-2].Rejected = &RejectedRows{Count: r.Count, ByCondition: r.ByCondition}
+	write := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, writer.Next, int64(c.now))}
+	writer.Writes = append(slices.Clone(writer.Writes[max(0, len(writer.Writes)-WritesKept+1):]), write)
+
+	// The catalog is saved in full, so only the last write keeps the positions of its rejected
+	// rows.
+	if rejected := last.Rejected; rejected != nil {
+		writer.Writes[len(writer.Writes)-2].Rejected = &RejectedRows{Count: rejected.Count, ByCondition: rejected.ByCondition}
 	}
+
 	if cmd.Deletes {
-		w.Deleted += cmd.Rows
+		writer.Deleted += cmd.Rows
 	} else {
-		w.Written += cmd.Rows
+		writer.Written += cmd.Rows
 	}
-	return c.withTable(t.withWriter(w))
+	return c.withTable(table.withWriter(writer))
 }
 
 // newWriter returns a writer that fills a vacancy, or else has a ledger name that no other has.
@@ -243,10 +255,12 @@ func (cmd FinishWrite) apply(c *change) Result {
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
-	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 || cmd.First != 0 && cmd.First != last.First {
+	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 || (cmd.First != 0 && cmd.First != last.First) {
 		return c.unchanged()
 	}
-	last.Timestamp, last.Ignored, last.Rejected = cmd.Timestamp, cmd.Ignored, cmd.Rejected
+	last.Timestamp = cmd.Timestamp
+	last.Ignored = cmd.Ignored
+	last.Rejected = cmd.Rejected
 	if last.Timestamp <= 0 { // no tablet received a row
 		last.Timestamp = c.now
 	}
@@ -271,7 +285,8 @@ func (cmd CancelWrite) apply(c *change) Result {
 
 // withWriter returns a copy of the table with w as the most recent writer.
 func (t *Table) withWriter(w Writer) *Table {
-	next, ledger := *t, cmp.Or(w.Ledger, w.Name)
+	next := *t
+	ledger := cmp.Or(w.Ledger, w.Name)
 	replaced := func(o Writer) bool { return cmp.Or(o.Ledger, o.Name) == ledger }
 	next.Writers = append(slices.DeleteFunc(slices.Clone(t.Writers), replaced), w)
 	if i := len(next.Writers) - activeWriters - 1; i >= 0 {

@@ -108,14 +108,19 @@ func Open(o Options) (*Catalog, error) {
 	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("catalog: directory %s: %w", o.Dir, err)
 	}
+
 	// After a crash, the temporary name may refer to the same file as the final name, and the next
 	// write would truncate both.
 	if err := o.FS.Remove(c.file + ".tmp"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("catalog: file %s.tmp: %w", c.file, err)
 	}
+
+	// An intact file that an older release has set aside must be back in its place before the read.
 	if err := c.reinstate(); err != nil {
 		return nil, err
 	}
+
+	// The catalog starts empty, and stays so if there is no file.
 	c.mu.checkpoints = &offsets.Checkpoints{}
 	c.view.Store(newSnapshot())
 	data, err := vfs.ReadFile(o.FS, c.file)
@@ -125,9 +130,12 @@ func Open(o Options) (*Catalog, error) {
 	if err != nil {
 		return nil, fmt.Errorf("catalog: file %s: %w", c.file, err)
 	}
+
+	// The file's writer may have been killed between the rename and the sync of the directory. The
+	// log is about to be truncated up to the file's index, so the rename must be durable first.
 	saved, err := parseImage(data)
 	if err == nil {
-		err = o.FS.SyncDir(o.Dir) // its writer may have been killed after the rename, and the log is about to be truncated
+		err = o.FS.SyncDir(o.Dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("catalog: file %s: %w", c.file, err)
@@ -139,10 +147,18 @@ func Open(o Options) (*Catalog, error) {
 // swap adopts the state of a file that has just been read or written.
 func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.Lock()
-	c.mu.checkpoints, c.mu.clock, c.mu.reserved = saved.checkpoints, saved.state.Clock, saved.state.Reserved
-	saved.state.Clock, saved.state.Reserved = 0, reserve.Span{}
-	c.mu.complete, saved.state.Complete = saved.state.Complete, nil
-	c.mu.applied, c.mu.durable, c.mu.manifest = saved.durable, saved.durable, manifest
+	c.mu.checkpoints = saved.checkpoints
+
+	// These change without a new view, so only the file has them in its Snapshot.
+	c.mu.clock = saved.state.Clock
+	c.mu.reserved = saved.state.Reserved
+	c.mu.complete = saved.state.Complete
+	saved.state.Clock = 0
+	saved.state.Reserved = reserve.Span{}
+	saved.state.Complete = nil
+
+	c.mu.applied, c.mu.durable = saved.durable, saved.durable
+	c.mu.manifest = manifest
 	c.mu.entries, c.mu.bytes = 0, 0
 	old := c.view.Swap(saved.state)
 	c.mu.Unlock()
@@ -222,22 +238,36 @@ func (c *Catalog) Checkpoints() []Checkpoint {
 // for each membership entry.
 func (c *Catalog) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
+
+	// The checkpoints change in place, and the view is replaced only at the end. The lock covers
+	// the entire batch, so that Save and Saved get both as of the same entry.
 	c.mu.Lock()
 	base := c.view.Load()
 	batch := change{base: base, checkpoints: c.mu.checkpoints, complete: c.mu.complete, now: c.mu.clock, reserved: c.mu.reserved}
-	for i, e := range entries {
-		assert.That(e.Index > c.mu.applied.Index, "catalog: apply %d at or below %d", e.Index, c.mu.applied.Index)
-		batch.term, batch.now = e.Term, Micros(batch.reserved.Before(e.Term, int64(batch.now)))
-		if e.Membership {
-			c.mu.applied.Members, c.mu.applied.MembersIndex = e.Data, e.Index
+	for i, entry := range entries {
+		assert.That(entry.Index > c.mu.applied.Index, "catalog: apply %d at or below %d", entry.Index, c.mu.applied.Index)
+
+		// An earlier leader may have promised readers that nothing else happens up to a time that
+		// it had reserved. In a later term, the clock therefore continues after that reservation.
+		batch.term = entry.Term
+		batch.now = Micros(batch.reserved.Before(entry.Term, int64(batch.now)))
+
+		if entry.Membership {
+			c.mu.applied.Members, c.mu.applied.MembersIndex = entry.Data, entry.Index
 		} else {
-			results[i] = batch.run(e.Index, e.Data).AppendTo(nil)
+			results[i] = batch.run(entry.Index, entry.Data).AppendTo(nil)
 		}
-		c.mu.applied.Index, c.mu.applied.Term = e.Index, e.Term
+
+		c.mu.applied.Index, c.mu.applied.Term = entry.Index, entry.Term
 		c.mu.entries++
-		c.mu.bytes += int64(len(e.Data))
+		c.mu.bytes += int64(len(entry.Data))
 	}
-	c.mu.clock, c.mu.reserved, c.mu.complete = batch.now, batch.reserved, batch.complete
+	c.mu.clock = batch.now
+	c.mu.reserved = batch.reserved
+	c.mu.complete = batch.complete
+
+	// A batch that has only moved checkpoints has no copy of the state, and leaves the view as it
+	// is.
 	if batch.work != nil {
 		if assert.Invariants {
 			err := errors.Join(batch.work.Check()...)
@@ -247,6 +277,9 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 	}
 	due := c.dueLocked()
 	c.mu.Unlock()
+
+	// Waiters are woken only after the new view has been stored, or they would find the old one
+	// again.
 	if batch.work != nil {
 		close(base.superseded)
 		signal(c.changed)
@@ -318,23 +351,31 @@ func (c *Catalog) Restore(d Durable, manifest []byte) error {
 // Save writes the applied state to the file, unless the file is current. After an error, the
 // durable state is the previous one or a newer one.
 func (c *Catalog) Save(ctx context.Context) error {
+	// Only one write of the file may run at a time. The state is read after that wait, so that an
+	// older state never replaces a newer one.
 	select {
 	case c.saving <- struct{}{}:
 	case <-ctx.Done():
 		return fmt.Errorf("catalog: file %s: waiting for another write: %w", c.file, context.Cause(ctx))
 	}
 	defer func() { <-c.saving }()
+
+	// Only the capture needs the lock. The view is immutable and the checkpoints are copied, so
+	// Apply continues while they are encoded and written.
 	c.mu.Lock()
 	if c.mu.applied.Index == c.mu.durable.Index {
 		c.mu.Unlock()
 		return nil
 	}
 	state := *c.view.Load()
-	state.Clock, state.Reserved, state.Complete = c.mu.clock, c.mu.reserved, c.mu.complete
-	now := image{durable: c.mu.applied, state: &state, checkpoints: c.mu.checkpoints.Clone()}
+	state.Clock = c.mu.clock
+	state.Reserved = c.mu.reserved
+	state.Complete = c.mu.complete
+	saved := image{durable: c.mu.applied, state: &state, checkpoints: c.mu.checkpoints.Clone()}
 	entries, size := c.mu.entries, c.mu.bytes
 	c.mu.Unlock()
-	data, err := now.encode()
+
+	data, err := saved.encode()
 	if err != nil {
 		return err
 	}
@@ -343,12 +384,15 @@ func (c *Catalog) Save(ctx context.Context) error {
 		return fmt.Errorf("catalog: file %s: %w", c.file, err)
 	}
 	c.options.reached(Saved)
+
+	// The durable index lets the log be truncated, so it advances only after the file is synced.
+	// The counters are reduced and not reset, because more entries may have been applied meanwhile.
 	c.mu.Lock()
-	c.mu.durable, c.mu.manifest = now.durable, data
+	c.mu.durable, c.mu.manifest = saved.durable, data
 	c.mu.entries -= entries
 	c.mu.bytes -= size
 	c.mu.Unlock()
-	c.options.Logger.Debug("catalog saved", "index", now.durable.Index, "entries", entries, "bytes", len(data))
+	c.options.Logger.Debug("catalog saved", "index", saved.durable.Index, "entries", entries, "bytes", len(data))
 	return nil
 }
 
@@ -388,6 +432,8 @@ func (c *Catalog) Run(ctx context.Context, saved func()) error {
 		case <-ctx.Done():
 			return nil
 		case <-c.changed:
+			// Only the first change starts the timer, so that a stream of changes cannot postpone
+			// the save.
 			if soon == nil {
 				soon = time.After(c.options.SaveSoon)
 			}
@@ -403,6 +449,9 @@ func (c *Catalog) Run(ctx context.Context, saved func()) error {
 				continue
 			}
 		}
+
+		// A save that a shutdown has interrupted is not an error. One that had nothing to write
+		// does not advance the durable index, and is not reported.
 		before := c.Durable().Index
 		if err := c.saveInTime(ctx); err != nil {
 			if ctx.Err() != nil {

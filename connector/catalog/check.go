@@ -47,37 +47,46 @@ func (s *Snapshot) Check() []error {
 	if s.Format < FirstFormat || s.Format > NewestFormat {
 		fault("format %d, want at most %d: it was written by a newer nyala", s.Format, NewestFormat)
 	}
+
+	// All lookups below are binary searches, so nothing else can be checked if a list is not
+	// sorted.
 	if !ascending(s.Nodes, func(n *Node) string { return n.Name }) ||
 		!ascending(s.Connectors, func(c *Connector) string { return c.Name }) ||
 		!ascending(s.Tables, tableID) || !ascending(s.Tablets, tabletID) {
 		fault("a list is not sorted, or has a duplicate or nil element")
-		return faults // all lookups below rely on it
+		return faults
 	}
+
+	// The partitions of an invalid table are not checked, because that needs its schema.
 	names := map[string]bool{}
 	owned := map[TabletID]*Table{}
-	for _, t := range s.Tables {
-		if t.ID == 0 || t.ID >= s.NextTable || names[t.Name] {
-			fault("table %d %s: the id is not below %d, or the name is a duplicate", t.ID, t.Name, s.NextTable)
+	for _, table := range s.Tables {
+		if table.ID == 0 || table.ID >= s.NextTable || names[table.Name] {
+			fault("table %d %s: the id is not below %d, or the name is a duplicate", table.ID, table.Name, s.NextTable)
 		}
-		names[t.Name] = true
-		if err := t.Validate(); err != nil {
+		names[table.Name] = true
+		if err := table.Validate(); err != nil {
 			faults = append(faults, err)
 			continue
 		}
-		s.checkPartitions(t, owned, fault)
-		s.checkChange(t, fault)
+		s.checkPartitions(table, owned, fault)
+		s.checkChange(table, fault)
 	}
-	for _, t := range s.Tablets {
-		if t.ID == 0 || t.ID >= s.NextTablet {
-			fault("tablet %d: the id is not below %d", t.ID, s.NextTablet)
+
+	// The tablets come after the tables, whose partitions have filled owned.
+	for _, tablet := range s.Tablets {
+		if tablet.ID == 0 || tablet.ID >= s.NextTablet {
+			fault("tablet %d: the id is not below %d", tablet.ID, s.NextTablet)
 		}
-		if (t.ID == SystemTablet) != (t.Table == 0) || (t.ID != SystemTablet && owned[t.ID] == nil) {
-			fault("tablet %d: no partition of table %d has it", t.ID, t.Table)
+		isSystem := tablet.ID == SystemTablet
+		if isSystem != (tablet.Table == 0) || (!isSystem && owned[tablet.ID] == nil) {
+			fault("tablet %d: no partition of table %d has it", tablet.ID, tablet.Table)
 		}
-		s.checkReplicas(t, fault)
+		s.checkReplicas(tablet, fault)
 	}
-	for _, c := range s.Connectors {
-		c.check(fault)
+
+	for _, connector := range s.Connectors {
+		connector.check(fault)
 	}
 	s.checkDropped(fault)
 	s.checkRebuild(fault)
@@ -96,47 +105,62 @@ func ascending[T any, K interface{ ~string | ~uint64 }](list []*T, of func(*T) K
 	return true
 }
 
-func (s *Snapshot) checkPartitions(t *Table, owned map[TabletID]*Table, fault func(string, ...any)) {
-	r := t.Schema.Range
-	if r == nil && len(t.Partitions) != 1 {
-		fault("table %s: %d partitions without a range, want 1", t.Name, len(t.Partitions))
+// checkPartitions verifies that the partitions of a table and their tablets match. It records the
+// table of each tablet in owned, which reveals a tablet that two partitions share.
+func (s *Snapshot) checkPartitions(table *Table, owned map[TabletID]*Table, fault func(string, ...any)) {
+	ranges := table.Schema.Range
+	if ranges == nil && len(table.Partitions) != 1 {
+		fault("table %s: %d partitions without a range, want 1", table.Name, len(table.Partitions))
 	}
-	if !slices.IsSorted(t.Refused) {
-		fault("table %s: its rejected ranges are not sorted", t.Name)
+	if !slices.IsSorted(table.Refused) {
+		fault("table %s: its rejected ranges are not sorted", table.Name)
 	}
-	for _, d := range t.Dropped {
-		for _, id := range d.Tablets {
-			if tablet, ok := s.Tablet(id); !ok || owned[id] != nil || tablet.Asleep == nil || d.High > t.Floor {
-				fault("table %s: tablet %d of a dropped range is missing, a duplicate, awake, or above the floor %d", t.Name, id, t.Floor)
+
+	// A dropped range keeps its tablets for historical reads, and they can never be woken.
+	for _, dropped := range table.Dropped {
+		for _, id := range dropped.Tablets {
+			if tablet, ok := s.Tablet(id); !ok || owned[id] != nil || tablet.Asleep == nil || dropped.High > table.Floor {
+				fault("table %s: tablet %d of a dropped range is missing, a duplicate, awake, or above the floor %d",
+					table.Name, id, table.Floor)
 			}
-			owned[id] = t
+			owned[id] = table
 		}
 	}
-	for i, p := range t.Partitions {
+
+	isAligned := func(p Partition) bool {
+		return ranges.RangeOf(p.Low) == p.Low && p.High-p.Low == ranges.Every && p.High >= p.Low
+	}
+	for i, part := range table.Partitions {
 		switch {
-		case r == nil && (p.Low != 0 || p.High != 0):
-			fault("table %s: partition [%d,%d) without a range", t.Name, p.Low, p.High)
-		case r != nil && (r.RangeOf(p.Low) != p.Low || p.High-p.Low != r.Every || p.High < p.Low || p.Low < t.Floor):
-			fault("table %s: partition [%d,%d) is not aligned to %d, or below the floor %d", t.Name, p.Low, p.High, r.Every, t.Floor)
-		case i > 0 && t.Partitions[i-1].High > p.Low:
-			fault("table %s: partition [%d,%d) overlaps the previous one", t.Name, p.Low, p.High)
+		case ranges == nil && (part.Low != 0 || part.High != 0):
+			fault("table %s: partition [%d,%d) without a range", table.Name, part.Low, part.High)
+		case ranges != nil && (!isAligned(part) || part.Low < table.Floor):
+			fault("table %s: partition [%d,%d) is not aligned to %d, or below the floor %d",
+				table.Name, part.Low, part.High, ranges.Every, table.Floor)
+		case i > 0 && table.Partitions[i-1].High > part.Low:
+			fault("table %s: partition [%d,%d) overlaps the previous one", table.Name, part.Low, part.High)
 		}
-		if _, rejected := slices.BinarySearch(t.Refused, p.Low); rejected {
-			fault("table %s: partition [%d,%d) was rejected but exists", t.Name, p.Low, p.High)
+		if _, rejected := slices.BinarySearch(table.Refused, part.Low); rejected {
+			fault("table %s: partition [%d,%d) was rejected but exists", table.Name, part.Low, part.High)
 		}
-		if n := len(p.Tablets); n == 0 || n%t.Schema.Splits() != 0 || t.LaterBuckets == 0 && n != t.rangeTablets() {
-			fault("table %s: partition [%d,%d) has %d tablets, want %d", t.Name, p.Low, p.High, n, t.rangeTablets())
+
+		// After SetBuckets, ranges may have different numbers of tablets, so the exact number is
+		// unknown.
+		if n := len(part.Tablets); n == 0 || n%table.Schema.Splits() != 0 || (table.LaterBuckets == 0 && n != table.rangeTablets()) {
+			fault("table %s: partition [%d,%d) has %d tablets, want %d", table.Name, part.Low, part.High, n, table.rangeTablets())
 		}
-		for bucket, id := range p.Tablets {
+
+		for bucket, id := range part.Tablets {
 			tablet, ok := s.Tablet(id)
-			if !ok || owned[id] != nil || tablet.Table != t.ID || tablet.Bucket != bucket || tablet.Low != p.Low || tablet.High != p.High {
+			belongsHere := ok && tablet.Table == table.ID && tablet.Bucket == bucket && tablet.Low == part.Low && tablet.High == part.High
+			if !belongsHere || owned[id] != nil {
 				fault("table %s: partition [%d,%d) bucket %d: tablet %d is missing, a duplicate, or belongs elsewhere",
-					t.Name, p.Low, p.High, bucket, id)
+					table.Name, part.Low, part.High, bucket, id)
 			}
-			if ok && tablet.Schema > t.Newest().Version {
-				fault("tablet %d: created with schema version %d, table %s has %d", id, tablet.Schema, t.Name, t.Newest().Version)
+			if ok && tablet.Schema > table.Newest().Version {
+				fault("tablet %d: created with schema version %d, table %s has %d", id, tablet.Schema, table.Name, table.Newest().Version)
 			}
-			owned[id] = t
+			owned[id] = table
 		}
 	}
 }

@@ -235,7 +235,7 @@ func (s *Snapshot) mayRewriteCold(t *Table, at Times) int {
 	for _, tablet := range s.Offloaded(t) {
 		moves := t.IsCold(tablet.High, at.Now) && !s.IsDropped(tablet) && t.IsReadyToMove(tablet, at.Timestamp) &&
 			!tablet.Asleep.Uncompacted
-		if moves || tablet.Asleep == nil && at.Timestamp-tablet.Woken < coldRewriteTakes {
+		if moves || (tablet.Asleep == nil && at.Timestamp-tablet.Woken < coldRewriteTakes) {
 			free--
 		}
 	}
@@ -284,7 +284,7 @@ func (s *Snapshot) checkCold(fault func(string, ...any)) {
 	for _, t := range s.Tables {
 		_, known := s.ColdStore(t.ColdDirectory.To)
 		err := t.CheckCold(t.Cold)
-		if t.Cold.Moves() && t.ColdDirectory.To == "" || t.ColdDirectory.To != "" && !known {
+		if (t.Cold.Moves() && t.ColdDirectory.To == "") || (t.ColdDirectory.To != "" && !known) {
 			err = errors.New("its directory or its destination is not recorded")
 		}
 		if err != nil {

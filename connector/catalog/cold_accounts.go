@@ -92,7 +92,8 @@ func (c *change) diverge(s *ColdStore) bool {
 	if !c.view().Supports(FeatureColdAccounts) {
 		return false
 	}
-	s.Diverged, s.Listed = c.index, 0
+	s.Diverged = c.index
+	s.Listed = 0
 	return true
 }
 

@@ -152,7 +152,8 @@ func (cmd ClaimCold) takeOver(c *change, s *ColdStore) {
 		s.MovedFrom = s.Home
 	}
 	s.Disputed, s.Other = false, nil
-	s.Written, s.Listed = ColdToken{}, 0
+	s.Written = ColdToken{}
+	s.Listed = 0
 }
 
 func (cmd DisputeCold) apply(c *change) Result {

@@ -193,30 +193,41 @@ func (c *change) editColdStore(to string, edit func(*ColdStore) (changed bool)) 
 }
 
 func (cmd NoteCold) apply(c *change) Result {
-	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
+	return c.editColdStore(cmd.To, func(store *ColdStore) (changed bool) {
+		// A late report must not replace a newer claim. The edit of the copy is then discarded.
 		if cmd.Written != (ColdToken{}) {
-			isCurrent := slices.Contains(s.Tokens, cmd.Written) && cmd.Written.Number >= s.Written.Number
-			s.Written, s.Recovered = cmd.Written, false
+			isCurrent := slices.Contains(store.Tokens, cmd.Written) && cmd.Written.Number >= store.Written.Number
+			store.Written = cmd.Written
+			store.Recovered = false
 			return isCurrent
 		}
-		before := s.Lost
-		s.Lost = without(s.Lost, func(o LostObject) bool { return slices.Contains(cmd.Intact, o.Location) })
-		if len(before) == LostObjectsMax && len(s.Lost) < len(before) {
-			s.Listed = 0 // there may be more
+
+		// Intact objects leave the bounded list first, so that newly lost ones can enter it. A full
+		// list may have omitted some, and resetting Listed makes another listing find them.
+		before := store.Lost
+		store.Lost = without(store.Lost, func(o LostObject) bool { return slices.Contains(cmd.Intact, o.Location) })
+		if len(before) == LostObjectsMax && len(store.Lost) < len(before) {
+			store.Listed = 0
 		}
 		for _, lost := range cmd.Lost {
-			known := slices.ContainsFunc(s.Lost, func(o LostObject) bool { return o.Location == lost.Location })
-			if !known && len(s.Lost) < LostObjectsMax {
-				s.Lost = append(slices.Clip(s.Lost), lost)
+			known := slices.ContainsFunc(store.Lost, func(o LostObject) bool { return o.Location == lost.Location })
+			if !known && len(store.Lost) < LostObjectsMax {
+				store.Lost = append(slices.Clip(store.Lost), lost)
 			}
 		}
+
+		// The remaining fields are valid only after a complete listing.
 		if cmd.Listed == 0 {
-			return !slices.Equal(before, s.Lost)
+			return !slices.Equal(before, store.Lost)
 		}
-		s.Listed, s.Unknown = min(cmd.Listed, c.now), cmd.Unknown
-		s.Tombstones = without(s.Tombstones, func(t Tombstone) bool { return slices.Contains(cmd.Forget, t.ID) })
-		if !c.view().uses(s) { // the prefix may be deleted now, and be used again later
-			s.Written = ColdToken{}
+		store.Listed = min(cmd.Listed, c.now)
+		store.Unknown = cmd.Unknown
+		store.Tombstones = without(store.Tombstones, func(t Tombstone) bool { return slices.Contains(cmd.Forget, t.ID) })
+
+		// If that leaves the cluster with nothing there, the prefix may be deleted, and be used
+		// again later. Its missing claim must then not be taken for a wrong location.
+		if !c.view().uses(store) {
+			store.Written = ColdToken{}
 		}
 		return true
 	})

@@ -217,7 +217,9 @@ var (
 // sees. An error means that the command has a value that cannot be encoded.
 func Encode(now Micros, c Command) ([]byte, error) {
 	b := make([]byte, commandHeader, 256)
-	b[0], b[1], b[2], b[3] = 'N', 'C', commandVersion, byte(c.Kind())
+	b[0], b[1] = 'N', 'C'
+	b[2] = commandVersion
+	b[3] = byte(c.Kind())
 	le.PutUint64(b[4:], uint64(now))
 	var err error
 	switch c := c.(type) {
@@ -265,7 +267,8 @@ func Parse(b []byte) (now Micros, c Command, err error) {
 	if b[2] != commandVersion {
 		return 0, nil, fmt.Errorf("catalog: command: version %d, want %d: %w", b[2], commandVersion, ErrMalformed)
 	}
-	kind, body := Kind(b[3]), b[commandHeader:]
+	kind := Kind(b[3])
+	body := b[commandHeader:]
 	if c, err = parseBody(kind, body); err != nil {
 		return 0, nil, fmt.Errorf("catalog: command %s: %w: %w", kind, err, ErrMalformed)
 	}
@@ -327,7 +330,8 @@ func parseCheckpoints(b []byte) (list []Checkpoint, rest []byte, _ error) {
 		if next < 0 {
 			return nil, nil, fmt.Errorf("source %s: checkpoint %d is negative", s, next)
 		}
-		list[i], b = Checkpoint{s, next}, rest[8:]
+		list[i] = Checkpoint{s, next}
+		b = rest[8:]
 	}
 	return list, b, nil
 }

@@ -39,12 +39,12 @@ func (k JobKind) hasState() bool { return k == JobRebuild || k == JobRestore || 
 // Conflict returns why something cannot begin on a table now, or "".
 func (s *Snapshot) Conflict(kind JobKind, table TableID) string {
 	blocks := func(running JobKind, on TableID) bool {
-		return slices.Contains(conflicts[running].anywhere, kind) || on == table && slices.Contains(conflicts[running].sameTable, kind)
+		return slices.Contains(conflicts[running].anywhere, kind) || (on == table && slices.Contains(conflicts[running].sameTable, kind))
 	}
 	switch r := s.Rebuild; {
 	case s.Restore != nil && blocks(JobRestore, 0):
 		return s.Restore.Busy()
-	case r != nil && (blocks(JobRebuild, r.Old) || r.Pass.Cut && blocks(swapping, r.Old)):
+	case r != nil && (blocks(JobRebuild, r.Old) || (r.Pass.Cut && blocks(swapping, r.Old))):
 		return r.Busy()
 	case blocks(JobClear, 0) && len(s.Clearing()) > 0:
 		return "the dead letters of a dropped table are still being deleted: try again shortly"
@@ -58,8 +58,12 @@ func (s *Snapshot) Conflict(kind JobKind, table TableID) string {
 	return ""
 }
 
-// blocked returns why a command cannot be applied now, or "". Those that begin jobs check for
-// themselves, after they have recognized a duplicate.
+// blocked returns why a running job keeps a command from being applied now, or "". For example, a
+// table cannot be dropped while it is being rebuilt.
+//
+// A command that begins a job is not looked up in conflicts here, because its duplicate would
+// conflict with the job itself. It makes that check in its apply, after it has recognized a
+// duplicate.
 func (s *Snapshot) blocked(command Command) string {
 	switch cmd := command.(type) {
 	case BeginWrite:
@@ -79,11 +83,15 @@ func (s *Snapshot) blocked(command Command) string {
 	case SetDesired:
 		return s.Conflict(steering, s.tableOf(cmd.Connector))
 	case SetConnector:
-		if r := s.Restore; r != nil && slices.ContainsFunc(r.Connectors, func(k SavedConnector) bool { return k.Name == cmd.Name }) {
-			return r.Busy()
+		// A restore has reserved the names of the connectors that it will create.
+		hasName := func(saved SavedConnector) bool { return saved.Name == cmd.Name }
+		if s.Restore != nil && slices.ContainsFunc(s.Restore.Connectors, hasName) {
+			return s.Restore.Busy()
 		}
 		return s.Conflict(steering, s.idOf(cmd.Table))
-	case BeginRebuild: // it would wait for a cut that the connector does not read up to
+	case BeginRebuild:
+		// A restored connector reads nothing until it is resumed, so the rebuild would wait
+		// indefinitely for it to reach its cut.
 		if slices.ContainsFunc(s.ConnectorsOf(cmd.Spec.Name), func(k *Connector) bool { return k.Restored && !k.Removed }) {
 			return fmt.Sprintf("table %s was restored: resume its connectors before you rebuild it", cmd.Spec.Name)
 		}
@@ -131,7 +139,7 @@ func (s *Snapshot) RejectsWrites(table TableID) string {
 // RejectsRetries returns why a direct write that has begun cannot be finished, or "". A rebuild waits
 // for such writes, because the new table's ledgers would not deduplicate them.
 func (s *Snapshot) RejectsRetries(table TableID) string {
-	if t, ok := s.TableByID(table); !s.Supports(featureUnfinishedWrites) || ok && t.Retired {
+	if t, ok := s.TableByID(table); !s.Supports(featureUnfinishedWrites) || (ok && t.Retired) {
 		return s.RejectsWrites(table)
 	}
 	return s.Conflict(finishing, table)

@@ -33,46 +33,57 @@ type DroppedRange struct {
 const droppedAtLeast = Micros(time.Minute / time.Microsecond)
 
 func (cmd DropRanges) apply(c *change) Result {
-	t, ok := c.view().Table(cmd.Table)
+	table, ok := c.view().Table(cmd.Table)
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
-	case t.Schema.Range == nil || t.Schema.Range.RangeOf(cmd.Below) != cmd.Below:
-		return reject(Malformed, "table %s: no range starts at %d", t.Name, cmd.Below)
+	case table.Schema.Range == nil || table.Schema.Range.RangeOf(cmd.Below) != cmd.Below:
+		return reject(Malformed, "table %s: no range starts at %d", table.Name, cmd.Below)
 	}
-	kept, _ := slices.BinarySearchFunc(t.Partitions, cmd.Below, func(p Partition, v int64) int { return cmp.Compare(p.Low, v) })
-	gone := t.Partitions[:kept]
-	if i := slices.IndexFunc(gone, func(p Partition) bool { return !c.view().Sleeps(p) }); i >= 0 {
-		return reject(TableInUse, "table %s: a tablet of the range from %d is not asleep", t.Name, gone[i].Low)
+
+	// The planner has checked the same, but a late row may have woken or changed a range since.
+	firstKept, _ := slices.BinarySearchFunc(table.Partitions, cmd.Below, func(p Partition, v int64) int { return cmp.Compare(p.Low, v) })
+	expired := table.Partitions[:firstKept]
+	if i := slices.IndexFunc(expired, func(p Partition) bool { return !c.view().Sleeps(p) }); i >= 0 {
+		return reject(TableInUse, "table %s: a tablet of the range from %d is not asleep", table.Name, expired[i].Low)
 	}
-	if slices.ContainsFunc(gone, func(p Partition) bool { return !c.view().isArchived(t, p, cmd.Archives...) }) {
-		return reject(TableInUse, "table %s: a range has changed since it was last exported, or is ahead of a checkpoint", t.Name)
+	if slices.ContainsFunc(expired, func(p Partition) bool { return !c.view().isArchived(table, p, cmd.Archives...) }) {
+		return reject(TableInUse, "table %s: a range has changed since it was last exported, or is ahead of a checkpoint", table.Name)
 	}
-	old, _ := slices.BinarySearchFunc(t.Dropped, c.now, func(d DroppedRange, now Micros) int {
-		if c.view().isForgotten(t, d, now) {
+
+	// Earlier commands have dropped ranges that reads could still see. This counts those that no
+	// read needs any more, which come first. They are removed even if the floor does not move.
+	forgotten, _ := slices.BinarySearchFunc(table.Dropped, c.now, func(d DroppedRange, now Micros) int {
+		if c.view().isForgotten(table, d, now) {
 			return -1
 		}
 		return 1
 	})
-	if cmd.Below <= t.Floor && old == 0 {
+	if cmd.Below <= table.Floor && forgotten == 0 {
 		return c.unchanged()
 	}
-	next := *t
-	next.Floor = max(t.Floor, cmd.Below)
-	next.Partitions = slices.Clone(t.Partitions[kept:])
-	next.Dropped = slices.Clone(t.Dropped[old:])
-	for _, p := range gone {
-		next.Dropped = append(next.Dropped, DroppedRange{p, c.now})
+
+	next := *table
+	next.Floor = max(table.Floor, cmd.Below)
+	next.Partitions = slices.Clone(table.Partitions[firstKept:])
+	next.Dropped = slices.Clone(table.Dropped[forgotten:])
+	for _, partition := range expired {
+		next.Dropped = append(next.Dropped, DroppedRange{Partition: partition, Dropped: c.now})
 	}
-	if len(t.Refused) < rejectedMax/2 { // above that, their count affects other ranges (PlanRange)
-		above, _ := slices.BinarySearch(t.Refused, next.Floor)
-		next.Refused = slices.Clone(t.Refused[above:])
+
+	// The floor rejects the ranges below it, so their recorded rejections can be removed. But a
+	// long list stays, because its length then decides that other ranges are rejected (PlanRange).
+	if len(table.Refused) < rejectedMax/2 {
+		above, _ := slices.BinarySearch(table.Refused, next.Floor)
+		next.Refused = slices.Clone(table.Refused[above:])
 	}
+
+	// Forgotten makes a read fail that would lack the rows of the removed tablets.
 	s := c.edit()
-	for _, d := range t.Dropped[:old] {
-		c.dropTablets(t, d.Tablets)
+	for _, dropped := range table.Dropped[:forgotten] {
+		c.dropTablets(table, dropped.Tablets)
 		if s.Supports(featureForgottenRanges) {
-			next.forget(d.Dropped)
+			next.forget(dropped.Dropped)
 		}
 	}
 	return c.withTable(&next)
@@ -128,7 +139,7 @@ func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
 	if s.AwaitedArchives(t) != nil && (len(t.Partitions) == 0 || t.Partitions[0].High > below) {
 		below = t.Floor // nothing is dropped, and an import of older history can still reach the archive
 	}
-	if below > t.Floor || len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], at.Timestamp) {
+	if below > t.Floor || (len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], at.Timestamp)) {
 		return []Command{DropRanges{t.Name, below, archives}}
 	}
 	return nil

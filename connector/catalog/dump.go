@@ -52,32 +52,39 @@ func (s *Snapshot) Dump(w io.Writer) error {
 
 // DumpCommand prints one command of the log in human-readable form.
 func DumpCommand(data []byte, w io.Writer) error {
-	now, c, err := Parse(data)
+	now, command, err := Parse(data)
 	if err != nil {
 		return err
 	}
+
 	p := newPrinter(w)
-	p.line("%s at %s", c.Kind(), now.text())
-	if f, ok := c.(Fenced); ok {
-		c, f.Command = f.Command, nil
-		p.line("  %s if %+v", c.Kind(), f)
+	p.line("%s at %s", command.Kind(), now.text())
+
+	// The fence is printed without its command, which may contain secrets.
+	if fenced, ok := command.(Fenced); ok {
+		command = fenced.Command
+		fenced.Command = nil
+		p.line("  %s if %+v", command.Kind(), fenced)
 	}
-	switch c := c.(type) {
+
+	// Checkpoints have a binary body, and a revision has the text of a definition. Any other body
+	// is printed as the JSON that it is, without its secrets.
+	switch command := command.(type) {
 	case CreateCheckpoints:
-		p.list(c.Checkpoints)
+		p.list(command.Checkpoints)
 	case RaiseCheckpoints:
-		p.list(c.Checkpoints)
+		p.list(command.Checkpoints)
 	case RaiseMarks:
-		p.list(c.Checkpoints)
-		for i, m := range c.Marks {
-			p.mark(c.Checkpoints[i].Source, m)
+		p.list(command.Checkpoints)
+		for i, mark := range command.Marks {
+			p.mark(command.Checkpoints[i].Source, mark)
 		}
 	case Revise:
-		p.revision(c.Revision)
+		p.revision(command.Revision)
 	case BeginRestore:
-		p.revision(c.Revise.Revision)
+		p.revision(command.Revise.Revision)
 	case BeginRebuild:
-		p.revision(c.Revision)
+		p.revision(command.Revision)
 	default:
 		p.line("  %s", commandWithoutSecrets(string(data[commandHeader:])))
 	}
@@ -110,92 +117,122 @@ func (m Micros) text() string {
 }
 
 func (p *printer) snapshot(s *Snapshot) {
+	p.cluster(s)
+	p.nodes(s)
+	for _, table := range s.Tables {
+		p.table(table)
+	}
+	p.tablets(s)
+	p.connectors(s)
+	p.settingsVersions(s)
+	p.mirrors(s)
+
+	p.restoreAndRebuild(s)
+	for _, revision := range s.Definition.Revisions {
+		p.revision(revision)
+	}
+
+	if len(s.DroppedConnectors) > 0 {
+		p.line("\ndropped connector\ttable\tlast decision\tclearing")
+	}
+	for _, dropped := range s.DroppedConnectors {
+		p.line("%s\t%s\t%d\t%v", dropped.Connector, dropped.Table, dropped.Version, dropped.Clearing)
+	}
+
+	for _, job := range s.Jobs {
+		p.line("job %s on %s since %s, cancelled %v", job.ID, job.Node, job.At.text(), job.Cancelled)
+	}
+	for _, export := range s.Exports {
+		p.line("export of table %d to %s: at %s, archive %v, awaited %v",
+			export.Table, export.Location, export.At.text(), export.Archive, export.Awaited)
+	}
+
+	for _, node := range s.AddedNodes {
+		p.line("added node %s: peer %s, http %s, rack %q", node.Name, node.Peer, node.HTTP, node.Rack)
+	}
+	if len(s.RemovedNodes) > 0 {
+		p.line("\nremoved node\tpast")
+	}
+	for _, node := range s.RemovedNodes {
+		p.line("%s\t%s", node.Name, strings.Join(node.Past, " "))
+	}
+}
+
+func (p *printer) cluster(s *Snapshot) {
 	p.line("cluster %s, id %s, created %s", s.Cluster.Name, s.Cluster.ID, s.Cluster.Created.text())
 	p.line("format %d, generation %d, next table %d, next tablet %d", s.Format, s.Generation, s.NextTable, s.NextTablet)
 	if s.RetentionClock != 0 {
 		p.line("retention clock %s", s.RetentionClock.text())
 	}
 	p.coldStores(s.ColdStores)
-	for _, d := range s.Duties {
-		p.line("%s of %s every %s since %s, last success %s", d.Kind, d.Subject, d.Every, d.Since.text(), d.Succeeded.text())
+	for _, duty := range s.Duties {
+		p.line("%s of %s every %s since %s, last success %s", duty.Kind, duty.Subject, duty.Every, duty.Since.text(), duty.Succeeded.text())
 	}
-	for _, k := range s.TokenSecrets {
-		p.line("secret %.12s of token %.12s: ended %t, until %d", k.ID, k.Token, k.Ended, k.Until)
+	for _, secret := range s.TokenSecrets {
+		p.line("secret %.12s of token %.12s: ended %t, until %d", secret.ID, secret.Token, secret.Ended, secret.Until)
 	}
+}
+
+func (p *printer) nodes(s *Snapshot) {
 	p.line("\nnode\tpeer\thttp\track\tstate\tsince\tpast")
-	for _, n := range s.Nodes {
-		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Member(), n.Peer, n.HTTP, cmp.Or(n.Rack, "-"), n.State, n.Since.text(),
-			cmp.Or(strings.Join(n.Past, " "), "-"))
+	for _, node := range s.Nodes {
+		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", node.Member(), node.Peer, node.HTTP, cmp.Or(node.Rack, "-"), node.State, node.Since.text(),
+			cmp.Or(strings.Join(node.Past, " "), "-"))
 	}
-	for _, t := range s.Tables {
-		p.table(t)
-	}
+}
+
+func (p *printer) tablets(s *Snapshot) {
 	p.line("\ntablet\ttable\tbucket\trange\treplicas\tleader\tbootstrap\tmembers\tsleep")
-	for _, t := range s.Tablets {
+	for _, tablet := range s.Tablets {
 		name, bounds := "(system)", "-"
-		if table, ok := s.TableByID(t.Table); ok {
-			name, bounds = table.Name, table.rangeOf(t.Low, t.High)
+		if table, ok := s.TableByID(tablet.Table); ok {
+			name, bounds = table.Name, table.rangeOf(tablet.Low, tablet.High)
 		}
-		p.line("%d\t%s\t%d\t%s\t%s\t%s\t%v\t%d\t%s", t.ID, name, t.Bucket, bounds, replicasText(t.Replicas), t.Leader, len(t.Bootstrap) > 0,
-			t.MembersIndex, t.sleepText())
+		p.line("%d\t%s\t%d\t%s\t%s\t%s\t%v\t%d\t%s", tablet.ID, name, tablet.Bucket, bounds, replicasText(tablet.Replicas), tablet.Leader,
+			len(tablet.Bootstrap) > 0, tablet.MembersIndex, tablet.sleepText())
 	}
+}
+
+func (p *printer) connectors(s *Snapshot) {
 	p.line("\nconnector\ttable\tdesired\tsince")
-	for _, c := range s.Connectors {
-		desired := string(c.Desired)
-		if c.Removed {
+	for _, connector := range s.Connectors {
+		desired := string(connector.Desired)
+		if connector.Removed {
 			desired += ", removed"
 		}
-		p.line("%s\t%s\t%s\t%s", c.Name, c.Table, desired, c.Since.text())
+		p.line("%s\t%s\t%s\t%s", connector.Name, connector.Table, desired, connector.Since.text())
 	}
+}
+
+func (p *printer) settingsVersions(s *Snapshot) {
 	p.line("\nconnector\tdecision\tschema\tsince\tsettings")
-	for _, c := range s.Connectors {
-		p.runs(c)
-		p.gaps(c)
-		p.positions(c)
-		for _, d := range c.Versions {
-			p.line("%s\t%d\t%d\t%s\t%s", c.Name, d.Version, d.Schema, d.Since.text(), withoutSecrets(d.Settings))
-			for _, at := range d.From {
-				p.line("\tfrom %d of %s", at.Next, at.source(c.Name))
+	for _, connector := range s.Connectors {
+		p.runs(connector)
+		p.gaps(connector)
+		p.positions(connector)
+		for _, version := range connector.Versions {
+			p.line("%s\t%d\t%d\t%s\t%s", connector.Name, version.Version, version.Schema, version.Since.text(),
+				withoutSecrets(version.Settings))
+			for _, at := range version.From {
+				p.line("\tfrom %d of %s", at.Next, at.source(connector.Name))
 			}
 		}
-		if c.Coming != nil {
-			p.line("%s\t%d is coming\t%d\t%s\t%s", c.Name, c.Coming.Version, c.Coming.Schema, c.Coming.Since.text(),
-				withoutSecrets(c.Coming.Settings))
+		if pending := connector.Coming; pending != nil {
+			p.line("%s\t%d is coming\t%d\t%s\t%s", connector.Name, pending.Version, pending.Schema, pending.Since.text(),
+				withoutSecrets(pending.Settings))
 		}
 	}
-	p.mirrors(s)
-	if r := s.Restore; r != nil {
-		p.line("restore of backup %s, waiting for %v", r.Backup, r.Waiting)
+}
+
+func (p *printer) restoreAndRebuild(s *Snapshot) {
+	if running := s.Restore; running != nil {
+		p.line("restore of backup %s, waiting for %v", running.Backup, running.Waiting)
 	}
-	if r := s.Rebuild; r != nil {
-		p.line("rebuild of table %d as %d: %+v", r.Old, r.New, r.Pass)
-		for _, share := range r.Shares {
+	if running := s.Rebuild; running != nil {
+		p.line("rebuild of table %d as %d: %+v", running.Old, running.New, running.Pass)
+		for _, share := range running.Shares {
 			p.line("  share %+v", share)
 		}
-	}
-	for _, r := range s.Definition.Revisions {
-		p.revision(r)
-	}
-	if len(s.DroppedConnectors) > 0 {
-		p.line("\ndropped connector\ttable\tlast decision\tclearing")
-	}
-	for _, d := range s.DroppedConnectors {
-		p.line("%s\t%s\t%d\t%v", d.Connector, d.Table, d.Version, d.Clearing)
-	}
-	for _, j := range s.Jobs {
-		p.line("job %s on %s since %s, cancelled %v", j.ID, j.Node, j.At.text(), j.Cancelled)
-	}
-	for _, e := range s.Exports {
-		p.line("export of table %d to %s: at %s, archive %v, awaited %v", e.Table, e.Location, e.At.text(), e.Archive, e.Awaited)
-	}
-	for _, n := range s.AddedNodes {
-		p.line("added node %s: peer %s, http %s, rack %q", n.Name, n.Peer, n.HTTP, n.Rack)
-	}
-	if len(s.RemovedNodes) > 0 {
-		p.line("\nremoved node\tpast")
-	}
-	for _, n := range s.RemovedNodes {
-		p.line("%s\t%s", n.Name, strings.Join(n.Past, " "))
 	}
 }
 
@@ -204,15 +241,17 @@ func (p *printer) table(t *Table) {
 		t.rangeTablets(), names(t.Schema, t.Schema.Hash), names(t.Schema, t.Schema.Key))
 	p.line("  created %s, history %s, range %s", t.Created.text(), t.History, rangeText(t.Schema))
 	p.generations(t)
+
 	if t.Expire.IsSet() {
 		p.line("  rows expire %s, last as of %s", t.ExpiryText(), t.ExpiryPass.AsOf.text())
 	}
-	if h := t.ExpiryHold; h.Since != 0 {
-		p.line("  dead letters hold the expiry since %s", h.Since.text())
+	if hold := t.ExpiryHold; hold.Since != 0 {
+		p.line("  dead letters hold the expiry since %s", hold.Since.text())
 	}
-	for _, c := range t.Expired {
-		p.line("  expired by column %d before %s", c.Column, c.Time.text())
+	for _, cutoff := range t.Expired {
+		p.line("  expired by column %d before %s", cutoff.Column, cutoff.Time.text())
 	}
+
 	if t.Cold.Moves() {
 		p.line("  cold after %s in %s/%s, grace %s", t.Cold.After, t.Cold.To, t.ColdDirectory.Name, t.Cold.Grace)
 	} else if t.Recalls() {
@@ -229,18 +268,21 @@ func (p *printer) table(t *Table) {
 		p.line("  ahead %d, retain %s, at most %d ranges, floor %s, rejected %d", t.Ahead, intervalText(t.Schema, t.Retain), t.RangesMax,
 			floor, len(t.Refused))
 	}
-	for _, c := range t.Newest().Columns {
+
+	// The newest schema includes the columns of a pending change, which are marked as such.
+	for _, column := range t.Newest().Columns {
 		since := ""
 		switch {
-		case c.Since > t.Schema.Version:
-			since = fmt.Sprintf(", coming with schema version %d since %s", c.Since, t.Change.Since.text())
-		case c.Since > 0:
-			since = fmt.Sprintf(", since schema version %d", c.Since)
+		case column.Since > t.Schema.Version:
+			since = fmt.Sprintf(", coming with schema version %d since %s", column.Since, t.Change.Since.text())
+		case column.Since > 0:
+			since = fmt.Sprintf(", since schema version %d", column.Since)
 		}
-		p.line("  column %d %s%s", c.ID, columnText(c), since)
+		p.line("  column %d %s%s", column.ID, columnText(column), since)
 	}
-	for _, d := range t.Dropped {
-		p.line("  dropped %s at %s tablets %v", t.rangeOf(d.Low, d.High), d.Dropped.text(), d.Tablets)
+
+	for _, dropped := range t.Dropped {
+		p.line("  dropped %s at %s tablets %v", t.rangeOf(dropped.Low, dropped.High), dropped.Dropped.text(), dropped.Tablets)
 	}
 	for _, part := range t.Partitions {
 		p.line("  partition %s tablets %v", t.rangeOf(part.Low, part.High), part.Tablets)

@@ -112,7 +112,7 @@ func (cmd SetDuties) apply(c *change) Result {
 	for _, schedule := range sortedSchedules(cmd.Schedules) {
 		d, known := c.view().Duty(schedule.DutyID)
 		// A shorter interval neither makes a punctual duty overdue at once, nor excuses an overdue one.
-		if !known || schedule.Every < d.Every && d.Overdue(c.now)+d.Behind(c.now) == 0 {
+		if !known || (schedule.Every < d.Every && d.Overdue(c.now)+d.Behind(c.now) == 0) {
 			d.Since = c.now
 		}
 		d.Schedule = schedule

@@ -104,7 +104,7 @@ func (s TableSpec) ExpiryText() string {
 
 func (s TableSpec) validateExpiry() error {
 	c := s.ExpiryColumn()
-	if s.Expire.IsSet() && (s.Expire.After <= 0 || c == nil || c.Type.Kind != schema.Timestamp && c.Type.Kind != schema.Date) {
+	if s.Expire.IsSet() && (s.Expire.After <= 0 || c == nil || (c.Type.Kind != schema.Timestamp && c.Type.Kind != schema.Date)) {
 		return fmt.Errorf("catalog: table %s: got an expiry %s after column %d, want a positive age, and a timestamp or a date",
 			s.Name, s.Expire.After, s.Expire.Column)
 	}
@@ -154,7 +154,8 @@ func (s *Snapshot) ExpiryTime(t *Table, at Times) Micros {
 
 // ExpiryIsDue reports whether a table's next pass should begin.
 func (s *Snapshot) ExpiryIsDue(t *Table, at Times) bool {
-	asOf, last := s.ExpiryTime(t, at), t.ExpiryPass
+	asOf := s.ExpiryTime(t, at)
+	last := t.ExpiryPass
 	return asOf != 0 && asOf != last.AsOf && (last.AsOf == 0 || at.Timestamp-last.Ended >= Micros(t.Expire.Interval().Microseconds()))
 }
 
@@ -196,7 +197,8 @@ func (cmd SetExpiry) apply(c *change) Result {
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	}
 	next := *t
-	next.Expire, next.ExpiryPass = cmd.Expire, ExpiryPass{Ended: c.now}
+	next.Expire = cmd.Expire
+	next.ExpiryPass = ExpiryPass{Ended: c.now}
 	switch err := next.validateExpiry(); {
 	case err != nil:
 		return reject(Malformed, "%v", err)
@@ -205,7 +207,8 @@ func (cmd SetExpiry) apply(c *change) Result {
 	case t.Expire == cmd.Expire:
 		return c.unchanged()
 	}
-	next.Expired, next.ExpiryHold = c.view().ExpiredBy(t, c.now), c.holdOfNewExpiry(&next, t.ExpiryHold)
+	next.Expired = c.view().ExpiredBy(t, c.now)
+	next.ExpiryHold = c.holdOfNewExpiry(&next, t.ExpiryHold)
 	return c.withTable(&next)
 }
 
@@ -227,7 +230,7 @@ func (cmd NoteExpiry) apply(c *change) Result {
 	if t == nil {
 		return rejected
 	}
-	if until, held := c.view().ConsumedUntil(t.ID); !t.Expire.IsSet() || t.Expire != cmd.Expire || held && until < cmd.AsOf {
+	if until, held := c.view().ConsumedUntil(t.ID); !t.Expire.IsSet() || t.Expire != cmd.Expire || (held && until < cmd.AsOf) {
 		return reject(Stale, "table %s: its expiry or its input has changed", t.Name)
 	}
 	if !cmd.Done {
@@ -251,7 +254,8 @@ func (c *change) raiseCutoff(t *Table, asOf Micros) Result {
 
 // withCutoffAt returns Expired with the rows that had expired at a time.
 func (t *Table) withCutoffAt(asOf Micros) []Cutoff {
-	cutoffs, cutoff := slices.Clone(t.Expired), t.Expire.CutoffAt(asOf)
+	cutoffs := slices.Clone(t.Expired)
+	cutoff := t.Expire.CutoffAt(asOf)
 	i := slices.IndexFunc(cutoffs, func(o Cutoff) bool { return o.Column == cutoff.Column })
 	if i < 0 {
 		return append(cutoffs, cutoff)

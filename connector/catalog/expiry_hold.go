@@ -30,7 +30,7 @@ func (h ExpiryHold) Covers(since, now Micros) bool {
 
 // with returns the hold with a dead letter from a time, unless that is 0.
 func (h ExpiryHold) with(since Micros) ExpiryHold {
-	if h.Since == 0 || since != 0 && since < h.Since {
+	if h.Since == 0 || (since != 0 && since < h.Since) {
 		h.Since = since
 	}
 	return h

@@ -24,7 +24,8 @@ const (
 
 // formerAfterChange returns Former once the pending settings version is active, which starts at some positions.
 func (c *Connector) formerAfterChange(now Micros, starts []Position) []FormerSettings {
-	list, active := slices.Clone(c.Former), c.InForce()
+	list := slices.Clone(c.Former)
+	active := c.InForce()
 
 	// An older data format has recorded only the last change.
 	if len(list) == 0 && active.Replaced != "" && active.Replaced != active.Settings {

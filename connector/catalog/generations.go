@@ -77,7 +77,8 @@ func (c *Catalog) GenerationsAfter(cmd Seek) generation.Logs {
 	paused := *k
 	paused.Desired, paused.Coming = Paused, nil
 	trial.withConnector(&paused)
-	cmd.Force, cmd.Version = true, k.InForce().Version
+	cmd.Force = true
+	cmd.Version = k.InForce().Version
 	cmd.apply(&trial) // a rejection changes nothing
 	t, _ := trial.view().Table(k.Table)
 	return t.Generations

@@ -67,39 +67,50 @@ func parseImage(b []byte) (image, error) {
 	return m, nil
 }
 
+// readImage decodes a file, whose layout is in doc.go. parseImage classifies its errors.
 func readImage(b []byte) (image, error) {
 	if len(b) < imageHeader || string(b[:8]) != imageMagic {
 		return image{}, errors.New("no header")
 	}
-	if v := le.Uint32(b[8:]); vfs.NewerVersion(v, imageVersion, imageSum(b) == le.Uint32(b[12:])) {
-		return image{}, fmt.Errorf("version %d, want %d: %w", v, imageVersion, vfs.ErrNewerFormat)
-	} else if v != imageVersion {
-		return image{}, fmt.Errorf("version %d, want %d", v, imageVersion)
+
+	// The version comes before the checksum, because a later version computes that differently. Its
+	// file must not be reported as corrupt.
+	if version := le.Uint32(b[8:]); vfs.NewerVersion(version, imageVersion, imageSum(b) == le.Uint32(b[12:])) {
+		return image{}, fmt.Errorf("version %d, want %d: %w", version, imageVersion, vfs.ErrNewerFormat)
+	} else if version != imageVersion {
+		return image{}, fmt.Errorf("version %d, want %d", version, imageVersion)
 	}
 	if got, want := imageSum(b), le.Uint32(b[12:]); got != want {
 		return image{}, fmt.Errorf("crc %08x, want %08x", got, want)
 	}
-	members, state, checkpoints := int64(le.Uint32(b[40:])), int64(le.Uint32(b[44:])), int64(le.Uint32(b[48:]))
-	if want := imageHeader + members + state + checkpoints; int64(len(b)) != want {
+
+	// The lengths must add up before they are used to slice the body.
+	membersBytes := int64(le.Uint32(b[40:]))
+	stateBytes := int64(le.Uint32(b[44:]))
+	checkpointsBytes := int64(le.Uint32(b[48:]))
+	if want := imageHeader + membersBytes + stateBytes + checkpointsBytes; int64(len(b)) != want {
 		return image{}, fmt.Errorf("want %d bytes", want)
 	}
-	m := image{durable: Durable{Index: le.Uint64(b[16:]), Term: le.Uint64(b[24:]), MembersIndex: le.Uint64(b[32:])}}
+
+	saved := image{durable: Durable{Index: le.Uint64(b[16:]), Term: le.Uint64(b[24:]), MembersIndex: le.Uint64(b[32:])}}
 	body := b[imageHeader:]
-	if members > 0 {
-		m.durable.Members = bytes.Clone(body[:members])
+	if membersBytes > 0 {
+		saved.durable.Members = bytes.Clone(body[:membersBytes])
 	}
 	var err error
-	if m.state, err = parseState(body[members : members+state]); err != nil {
+	if saved.state, err = parseState(body[membersBytes : membersBytes+stateBytes]); err != nil {
 		return image{}, fmt.Errorf("state: %w", err)
 	}
-	if m.checkpoints, err = offsets.ParseCheckpoints(body[members+state:]); err != nil {
+	if saved.checkpoints, err = offsets.ParseCheckpoints(body[membersBytes+stateBytes:]); err != nil {
 		return image{}, err
 	}
-	if m.durable.MembersIndex > m.durable.Index || m.state.Generation > m.durable.Index {
-		return image{}, fmt.Errorf("index %d is below the members' index %d or the generation %d", m.durable.Index, m.durable.MembersIndex,
-			m.state.Generation)
+
+	// Nothing in the file can stem from an entry after the last one that it includes.
+	if saved.durable.MembersIndex > saved.durable.Index || saved.state.Generation > saved.durable.Index {
+		return image{}, fmt.Errorf("index %d is below the members' index %d or the generation %d", saved.durable.Index,
+			saved.durable.MembersIndex, saved.state.Generation)
 	}
-	return m, nil
+	return saved, nil
 }
 
 // parseState parses a state whose checksum is valid. An unknown format or field is therefore not

@@ -54,118 +54,181 @@ func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) { return PlanA
 
 // PlanAt is Plan for a cluster whose clocks may differ.
 func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
-	var commands []Command
-	var errs []error
-	differ := map[string]bool{} // by table: settings may refer to columns that it does not have yet
+	p := planner{wanted: w, view: s, at: at, columnsDiffer: map[string]bool{}}
 	for _, spec := range w.Tables {
-		t, exists := s.Table(spec.Name)
-		if exists && spec.RangesMax == 0 && spec.Schema != nil && spec.Schema.Range != nil {
-			spec.RangesMax = t.RangesMax
-		}
-		spec = spec.WithDefaults()
-		if err := spec.Validate(); err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		if _, renames := s.ToRename(spec); renames {
-			errs = append(errs, fmt.Errorf("catalog: table %s is renamed only by nyala apply", spec.RenamedFrom))
-			continue
-		}
-		if !exists { // its ranges and connectors follow in the next plan, as there may be too few nodes yet
-			commands = append(commands, CreateTable{spec})
-			continue
-		}
-		differ[spec.Name] = t.Change != nil
-		switch next, err := Grown(spec, t); {
-		case err != nil:
-			differ[spec.Name] = true
-			errs = append(errs, err)
-		case next != nil:
-			differ[spec.Name] = true
-			if c, ok := planColumns(w, s, t, next); ok {
-				commands = append(commands, c)
-			}
-		}
-		if !t.HasHistory(spec.History) {
-			commands = append(commands, SetHistory{t.Name, spec.History})
-		}
-		if spec.PageSize != t.PageSize {
-			commands = append(commands, SetPageSize{t.ID, spec.PageSize})
-		}
-		if err := t.CheckCold(spec.Cold); err != nil {
-			errs = append(errs, fmt.Errorf("catalog: %w", err))
-		} else if spec.Cold != t.Cold {
-			commands = append(commands, SetCold{t.ID, spec.Cold})
-		}
-		if spec.Replicas != t.Replicas {
-			commands = append(commands, SetReplicas{t.Name, spec.Replicas})
-		}
-		if t.Schema.Range != nil && spec.Schema.Range != nil && spec.Schema.Buckets != t.Buckets() && !differ[spec.Name] {
-			commands = append(commands, SetBuckets{t.ID, spec.Schema.Buckets})
-		}
-		if e := t.ExpiryOf(spec); e != t.Expire {
-			commands = append(commands, SetExpiry{t.ID, e})
-		}
-		if spec.Retain != t.Retain {
-			commands = append(commands, SetRetain{t.Name, spec.Retain})
-		}
-		ranges, err := planRanges(t, at.Now)
-		if counted := t.RetentionTime(at); counted != at.Now { // either may be the correct time
-			more, _ := planRanges(t, counted)
-			ranges = append(ranges, more...)
-		}
-		commands = append(append(commands, s.planDrops(t.keepingFor(spec.Retain), at, w.Archives[t.Name]...)...), ranges...)
-		if err != nil {
-			errs = append(errs, err)
+		p.followTable(spec)
+	}
+
+	// Tables outside the definition need this upkeep too, such as the old table of a rebuild.
+	for _, table := range s.Tables {
+		p.add(s.planCleaning(table, at)...)
+		if s.isRecalled(table) {
+			p.add(FinishRecall{table.ID})
 		}
 	}
-	for _, t := range s.Tables { // also those outside the definition, such as the old table of a rebuild
-		commands = append(commands, s.planCleaning(t, at)...)
-		if s.isRecalled(t) {
-			commands = append(commands, FinishRecall{t.ID})
-		}
-	}
+
+	// The connectors come after the tables, because they depend on columnsDiffer.
 	for _, spec := range w.Connectors {
-		c, exists := s.Connector(spec.Name)
-		_, hasTable := s.Table(spec.Table)
-		planned := slices.ContainsFunc(w.Tables, func(t TableSpec) bool { return t.Name == spec.Table })
-		switch {
-		case !exists && !hasTable:
-			if !planned {
-				errs = append(errs, fmt.Errorf("catalog: connector %s: there is no table %s", spec.Name, spec.Table))
-			}
-		case !exists:
-			if !differ[spec.Table] {
-				commands = append(commands, SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
-			}
-		case c.Table != spec.Table:
-			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s",
-				c.Name, c.Table, spec.Table))
-		case c.Coming == nil && c.InForce().Settings != spec.Settings && !differ[spec.Table]:
-			commands = append(commands, ChangeSettings{Connector: c.Name, Version: c.InForce().Version + 1, Settings: spec.Settings})
+		p.followConnector(spec)
+	}
+	return p.commands, p.errs
+}
+
+// planner collects the result of PlanAt.
+type planner struct {
+	wanted   Wanted
+	view     *Snapshot
+	at       Times
+	commands []Command
+	errs     []error
+	// columnsDiffer is set, by name, for each table whose active schema does not match its
+	// definition. Its connectors have to wait, because their settings may refer to columns that it
+	// does not have yet. followColumns writes it.
+	columnsDiffer map[string]bool
+}
+
+func (p *planner) add(commands ...Command) { p.commands = append(p.commands, commands...) }
+func (p *planner) report(err error)        { p.errs = append(p.errs, err) }
+
+// followTable plans the commands for one table of the definition.
+func (p *planner) followTable(spec TableSpec) {
+	// An existing table keeps its limit of ranges unless the definition states one. The default
+	// depends on settings that can change, and would then count as a difference.
+	table, exists := p.view.Table(spec.Name)
+	if exists && spec.RangesMax == 0 && spec.Schema != nil && spec.Schema.Range != nil {
+		spec.RangesMax = table.RangesMax
+	}
+	spec = spec.WithDefaults()
+	if err := spec.Validate(); err != nil {
+		p.report(err)
+		return
+	}
+
+	// A table that awaits its rename does not exist under the new name, and must not be created.
+	if _, renames := p.view.ToRename(spec); renames {
+		p.report(fmt.Errorf("catalog: table %s is renamed only by nyala apply", spec.RenamedFrom))
+		return
+	}
+
+	// The ranges and connectors of a new table follow in the next plan, because there may be too
+	// few nodes to create it yet.
+	if !exists {
+		p.add(CreateTable{spec})
+		return
+	}
+
+	// The settings depend on columnsDiffer. They precede the ranges, so that new ranges start with
+	// the new number of replicas and buckets.
+	p.followColumns(table, spec)
+	p.followSettings(table, spec)
+	p.followRanges(table, spec)
+}
+
+// followColumns plans the change of a table's columns, or reports why the table cannot follow.
+func (p *planner) followColumns(table *Table, spec TableSpec) {
+	next, err := Grown(spec, table)
+	p.columnsDiffer[spec.Name] = table.Change != nil || next != nil || err != nil
+	switch {
+	case err != nil:
+		p.report(err)
+	case next != nil:
+		if command, ok := planColumns(p.wanted, p.view, table, next); ok {
+			p.add(command)
 		}
 	}
-	return commands, errs
+}
+
+// followSettings plans a command for each setting of a table that differs from its definition.
+func (p *planner) followSettings(table *Table, spec TableSpec) {
+	if !table.HasHistory(spec.History) {
+		p.add(SetHistory{table.Name, spec.History})
+	}
+	if spec.PageSize != table.PageSize {
+		p.add(SetPageSize{table.ID, spec.PageSize})
+	}
+	if err := table.CheckCold(spec.Cold); err != nil {
+		p.report(fmt.Errorf("catalog: %w", err))
+	} else if spec.Cold != table.Cold {
+		p.add(SetCold{table.ID, spec.Cold})
+	}
+	if spec.Replicas != table.Replicas {
+		p.add(SetReplicas{table.Name, spec.Replicas})
+	}
+	hasRanges := table.Schema.Range != nil && spec.Schema.Range != nil
+	if hasRanges && spec.Schema.Buckets != table.Buckets() && !p.columnsDiffer[spec.Name] {
+		p.add(SetBuckets{table.ID, spec.Schema.Buckets})
+	}
+	if expiry := table.ExpiryOf(spec); expiry != table.Expire {
+		p.add(SetExpiry{table.ID, expiry})
+	}
+	if spec.Retain != table.Retain {
+		p.add(SetRetain{table.Name, spec.Retain})
+	}
+}
+
+// followRanges plans to drop a table's expired ranges, and to create its upcoming ones.
+func (p *planner) followRanges(table *Table, spec TableSpec) {
+	// If the definition has a longer retention, the table does not have it yet. The drops must
+	// already respect it.
+	p.add(p.view.planDrops(table.keepingFor(spec.Retain), p.at, p.wanted.Archives[table.Name]...)...)
+
+	upcoming, err := planRanges(table, p.at.Now)
+	p.add(upcoming...)
+	if err != nil {
+		p.report(err)
+	}
+
+	// If the wall clock is far ahead of the retention clock, either may be right, so the ranges for
+	// both times are created.
+	if retentionTime := table.RetentionTime(p.at); retentionTime != p.at.Now {
+		upcoming, _ = planRanges(table, retentionTime)
+		p.add(upcoming...)
+	}
+}
+
+// followConnector plans to create a connector of the definition, or to change its settings.
+func (p *planner) followConnector(spec ConnectorSpec) {
+	connector, exists := p.view.Connector(spec.Name)
+	_, hasTable := p.view.Table(spec.Table)
+	switch {
+	case !exists && !hasTable:
+		// If the definition has the table, a later plan creates the connector.
+		if !slices.ContainsFunc(p.wanted.Tables, func(t TableSpec) bool { return t.Name == spec.Table }) {
+			p.report(fmt.Errorf("catalog: connector %s: there is no table %s", spec.Name, spec.Table))
+		}
+	case !exists:
+		if !p.columnsDiffer[spec.Table] {
+			p.add(SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
+		}
+	case connector.Table != spec.Table:
+		p.report(fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s",
+			connector.Name, connector.Table, spec.Table))
+	case connector.Coming == nil && connector.InForce().Settings != spec.Settings && !p.columnsDiffer[spec.Table]:
+		p.add(ChangeSettings{Connector: connector.Name, Version: connector.InForce().Version + 1, Settings: spec.Settings})
+	}
 }
 
 // planColumns changes a table and all its connectors in one step. It returns false while any of
 // them has a pending change.
-func planColumns(w Wanted, s *Snapshot, t *Table, next *schema.Schema) (ChangeTable, bool) {
-	c := ChangeTable{Table: t.Name, Schema: next}
-	if t.Change != nil {
-		return c, false
+func planColumns(w Wanted, s *Snapshot, table *Table, next *schema.Schema) (ChangeTable, bool) {
+	command := ChangeTable{Table: table.Name, Schema: next}
+	if table.Change != nil {
+		return command, false
 	}
-	for _, k := range s.ConnectorsOf(t.Name) {
-		if k.Coming != nil {
-			return c, false
+	for _, connector := range s.ConnectorsOf(table.Name) {
+		if connector.Coming != nil {
+			return command, false
 		}
-		settings := k.InForce().Settings
-		if i := slices.IndexFunc(w.Connectors, func(o ConnectorSpec) bool { return o.Name == k.Name && o.Table == t.Name }); i >= 0 {
+
+		// A connector that the definition lacks needs a new version too, and keeps its settings.
+		settings := connector.InForce().Settings
+		isSame := func(spec ConnectorSpec) bool { return spec.Name == connector.Name && spec.Table == table.Name }
+		if i := slices.IndexFunc(w.Connectors, isSame); i >= 0 {
 			settings = w.Connectors[i].Settings
 		}
-		c.Connectors = append(c.Connectors, ChangeSettings{k.Name, k.InForce().Version + 1, settings})
+		command.Connectors = append(command.Connectors, ChangeSettings{connector.Name, connector.InForce().Version + 1, settings})
 	}
-	return c, true
+	return command, true
 }
 
 // planRanges creates upcoming ranges of tables that are partitioned by time. Other tables get their
@@ -269,53 +332,59 @@ func texts(d []Difference) (list []string) {
 	return list
 }
 
-// differences describes how two definitions differ. It ignores what can be changed: appended
-// columns, history, retention, and the replica count.
-func differences(got, want TableSpec) []Difference {
-	var d []Difference
+// differences describes how a table's definition differs from the one that the catalog has stored.
+// It ignores what can be changed: appended columns, history, retention, and the replica count.
+func differences(defined, stored TableSpec) []Difference {
+	var list []Difference
 	note := func(path string, same bool, format string, args ...any) {
 		if !same {
-			d = append(d, Difference{path, fmt.Sprintf(format, args...)})
+			list = append(list, Difference{Path: path, Text: fmt.Sprintf(format, args...)})
 		}
 	}
-	note("range.ahead", got.Ahead == want.Ahead, "ahead %d (it has %d)", got.Ahead, want.Ahead)
-	note("range", got.RangesMax == want.RangesMax, "limit of ranges %d (it has %d)", got.RangesMax, want.RangesMax)
-	g, w := got.Schema, want.Schema
-	note("hash.buckets", g.Buckets == w.Buckets, "buckets %d (it has %d)", g.Buckets, w.Buckets)
-	note("primary_key", slices.Equal(names(g, g.Key), names(w, w.Key)), "primary key %v (it has %v)", names(g, g.Key), names(w, w.Key))
-	note("hash.columns", slices.Equal(names(g, g.Hash), names(w, w.Hash)), "hash columns %v (it has %v)",
-		names(g, g.Hash), names(w, w.Hash))
-	note("version_column", g.VersionColumnName() == w.VersionColumnName(), "version column %s (it has %s)",
-		cmp.Or(g.VersionColumnName(), "none"), cmp.Or(w.VersionColumnName(), "none"))
-	note("cell_versions", g.CellVersionsColumnName() == w.CellVersionsColumnName(), "cell versions in %s (it has %s)",
-		cmp.Or(g.CellVersionsColumnName(), "no column"), cmp.Or(w.CellVersionsColumnName(), "none"))
-	note("qualifier_columns", g.Qualifiers == w.Qualifiers, "qualifier columns %v (it has %v)",
-		names(g, g.QualifierColumns()), names(w, w.QualifierColumns()))
-	note("hash", rulesText(g) == rulesText(w), "further hash rules %s (it has %s)", rulesText(g), rulesText(w))
-	note("range", rangeText(g) == rangeText(w), "range %s (it has %s)", rangeText(g), rangeText(w))
-	for i, c := range g.Columns {
-		p := w.Position(c.Name)
-		if p < 0 && i >= len(w.Columns) {
+	note("range.ahead", defined.Ahead == stored.Ahead, "ahead %d (it has %d)", defined.Ahead, stored.Ahead)
+	note("range", defined.RangesMax == stored.RangesMax, "limit of ranges %d (it has %d)", defined.RangesMax, stored.RangesMax)
+
+	// The keys are compared by the names of their columns, because their positions may differ.
+	wants, has := defined.Schema, stored.Schema
+	note("hash.buckets", wants.Buckets == has.Buckets, "buckets %d (it has %d)", wants.Buckets, has.Buckets)
+	note("primary_key", slices.Equal(names(wants, wants.Key), names(has, has.Key)), "primary key %v (it has %v)",
+		names(wants, wants.Key), names(has, has.Key))
+	note("hash.columns", slices.Equal(names(wants, wants.Hash), names(has, has.Hash)), "hash columns %v (it has %v)",
+		names(wants, wants.Hash), names(has, has.Hash))
+	note("version_column", wants.VersionColumnName() == has.VersionColumnName(), "version column %s (it has %s)",
+		cmp.Or(wants.VersionColumnName(), "none"), cmp.Or(has.VersionColumnName(), "none"))
+	note("cell_versions", wants.CellVersionsColumnName() == has.CellVersionsColumnName(), "cell versions in %s (it has %s)",
+		cmp.Or(wants.CellVersionsColumnName(), "no column"), cmp.Or(has.CellVersionsColumnName(), "none"))
+	note("qualifier_columns", wants.Qualifiers == has.Qualifiers, "qualifier columns %v (it has %v)",
+		names(wants, wants.QualifierColumns()), names(has, has.QualifierColumns()))
+	note("hash", rulesText(wants) == rulesText(has), "further hash rules %s (it has %s)", rulesText(wants), rulesText(has))
+	note("range", rangeText(wants) == rangeText(has), "range %s (it has %s)", rangeText(wants), rangeText(has))
+
+	// A new column is accepted only after all existing ones, and these must keep their positions.
+	for i, column := range wants.Columns {
+		path := "columns." + column.Name
+		position := has.Position(column.Name)
+		if position < 0 {
+			isAppended := i >= len(has.Columns)
+			note(path, isAppended, "new column %s, which is not after all existing ones", column.Name)
 			continue
 		}
-		if p < 0 {
-			note("columns."+c.Name, false, "new column %s, which is not after all existing ones", c.Name)
-			continue
-		}
-		path, defined, stored := "columns."+c.Name, columnText(c), columnText(w.Columns[p])
-		note(path, p == i, "position %d of column %s (it has %d)", i+1, c.Name, p+1)
-		note(path, defined == stored, "column %s (it has %s)", defined, stored)
+		definedText, storedText := columnText(column), columnText(has.Columns[position])
+		note(path, position == i, "position %d of column %s (it has %d)", i+1, column.Name, position+1)
+		note(path, definedText == storedText, "column %s (it has %s)", definedText, storedText)
 	}
-	for _, c := range w.Columns {
-		note("columns", g.Position(c.Name) >= 0, "column %s is missing", c.Name)
+
+	for _, column := range has.Columns {
+		note("columns", wants.Position(column.Name) >= 0, "column %s is missing", column.Name)
 	}
-	return d
+	return list
 }
 
-// appended returns the new columns of got that come after the positions of want's columns.
-func appended(got, want TableSpec) []schema.Column {
-	fresh := got.Schema.Columns[min(len(want.Schema.Columns), len(got.Schema.Columns)):]
-	return slices.DeleteFunc(slices.Clone(fresh), func(c schema.Column) bool { return want.Schema.Position(c.Name) >= 0 })
+// appended returns the new columns of a definition that come after the positions of the stored
+// ones.
+func appended(defined, stored TableSpec) []schema.Column {
+	fresh := defined.Schema.Columns[min(len(stored.Schema.Columns), len(defined.Schema.Columns)):]
+	return slices.DeleteFunc(slices.Clone(fresh), func(c schema.Column) bool { return stored.Schema.Position(c.Name) >= 0 })
 }
 
 func names(s *schema.Schema, positions []int) []string {
@@ -353,34 +422,36 @@ func columnText(c schema.Column) string { return textWithType(c, c.FullTypeText(
 // ownText is columnText without the children of a nested column.
 func ownText(c schema.Column) string { return textWithType(c, c.Type.String()) }
 
-func textWithType(c schema.Column, typeText string) string {
-	text := c.Name + " " + typeText
-	if c.Nullable {
+// textWithType describes a column, for example as "url string nullable bloom". Columns are also
+// compared by this text, so a property that it omits does not count as a difference.
+func textWithType(column schema.Column, typeText string) string {
+	text := column.Name + " " + typeText
+	if column.Nullable {
 		text += " nullable"
 	}
-	if c.Merge != "" {
-		text += " merge " + string(c.Merge)
+	if column.Merge != "" {
+		text += " merge " + string(column.Merge)
 	}
-	if c.By != "" {
-		text += " by " + c.By
+	if column.By != "" {
+		text += " by " + column.By
 	}
-	if c.Round.IsSet() {
-		text += " round " + c.Round.String()
+	if column.Round.IsSet() {
+		text += " round " + column.Round.String()
 	}
-	if c.From != "" {
-		text += " from " + c.From
+	if column.From != "" {
+		text += " from " + column.From
 	}
-	if c.IsWriteTime {
+	if column.IsWriteTime {
 		text += " set write_time"
 	}
-	if c.Bloom {
+	if column.Bloom {
 		text += " bloom"
 	}
-	if c.Cell != "" {
-		text += " cell " + c.Cell
+	if column.Cell != "" {
+		text += " cell " + column.Cell
 	}
-	if c.Default != nil {
-		text += " default " + string(schema.AppendText(nil, c.Type, *c.Default))
+	if column.Default != nil {
+		text += " default " + string(schema.AppendText(nil, column.Type, *column.Default))
 	}
 	return text
 }

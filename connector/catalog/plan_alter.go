@@ -23,67 +23,94 @@ func (s TableSpec) Former() FormerColumns {
 	return *s.FormerColumns
 }
 
-// Altered returns the table as it is once its existing columns follow a definition as far as they
-// can. It returns t itself if none changes.
+// Altered returns the table as it would be if its existing columns followed a definition as far as
+// they can without a rebuild. For example, a column is renamed or widened, but keeps its type if
+// the definition narrows it. The caller finds what could not follow by comparing the result with
+// the definition. Altered adds no columns, and returns t itself if none changes.
 func (t *Table) Altered(spec TableSpec) *Table {
-	is, former := t.Newest(), spec.Former()
-	next := is.Next()
+	current := t.Newest()
+	former := spec.Former()
+	next := current.Next()
+
+	// Drops come first, so that another column can be renamed to the name of a dropped one. The key
+	// and the versions decide which row wins, so their columns cannot be dropped.
 	for _, name := range former.Dropped {
-		if p := next.Position(name); p >= 0 && !slices.Contains(next.Key, p) && !next.Columns[p].IsVersion &&
-			!next.Columns[p].IsCellVersions {
-			next.Drop(p)
-		}
-	}
-	for i, c := range spec.Schema.Columns {
-		p := next.Position(c.Name)
-		if p < 0 {
-			p = next.Position(former.RenamedFrom[c.Name])
-		}
-		if p < 0 {
+		position := next.Position(name)
+		if position < 0 || slices.Contains(next.Key, position) {
 			continue
 		}
-		has, key := next.Columns[p], slices.Contains(next.Key, p)
-		c = evolvedLike(c, has)
-		if !c.Type.Holds(has.Type) || key && c.Type != has.Type {
-			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
+		if !next.Columns[position].IsVersion && !next.Columns[position].IsCellVersions {
+			next.Drop(position)
 		}
-		if c.Merge != has.Merge || c.Round != has.Round || c.IsWriteTime != has.IsWriteTime {
-			c.Merge, c.Round, c.IsWriteTime, c.Default = has.Merge, has.Round, has.IsWriteTime, has.Default
-		}
-		c.By, c.From = has.By, has.From // until followReferences
-		c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell
-		if ownText(c) != ownText(has) {
-			next.Alter(p, c)
-		}
-		former.alterFields(next, &next.Columns[p], &spec.Schema.Columns[i], c.Name)
 	}
+
+	for i, wanted := range spec.Schema.Columns {
+		position := next.Position(wanted.Name)
+		if position < 0 {
+			position = next.Position(former.RenamedFrom[wanted.Name])
+		}
+		if position < 0 {
+			continue
+		}
+
+		// Each property that cannot change is reset to the existing one. A type can only be
+		// widened, a column can become nullable but not the reverse, and a key column can do
+		// neither.
+		existing := next.Columns[position]
+		isKey := slices.Contains(next.Key, position)
+		wanted = evolvedLike(wanted, existing)
+		if !wanted.Type.Holds(existing.Type) || (isKey && wanted.Type != existing.Type) {
+			wanted.Type = existing.Type
+			wanted.Default = existing.Default
+			wanted.Bloom = existing.Bloom
+		}
+		if wanted.Merge != existing.Merge || wanted.Round != existing.Round || wanted.IsWriteTime != existing.IsWriteTime {
+			wanted.Merge = existing.Merge
+			wanted.Round = existing.Round
+			wanted.IsWriteTime = existing.IsWriteTime
+			wanted.Default = existing.Default
+		}
+		wanted.By, wanted.From = existing.By, existing.From // followReferences changes these below
+		wanted.Nullable = existing.Nullable || (wanted.Nullable && !isKey)
+		wanted.Cell = existing.Cell
+
+		if ownText(wanted) != ownText(existing) {
+			next.Alter(position, wanted)
+		}
+		former.alterFields(next, &next.Columns[position], &spec.Schema.Columns[i], wanted.Name)
+	}
+
+	// Fields are dropped by their paths, and by and from refer to names, so both follow the
+	// renames.
 	for i := range next.Columns {
 		former.dropFields(next, &next.Columns[i], next.Columns[i].Name)
 	}
-	followReferences(next, is, spec.Schema)
-	if !next.AlteredSince(is.Version) {
+	followReferences(next, current, spec.Schema)
+
+	if !next.AlteredSince(current.Version) {
 		return t
 	}
-	out := *t
-	out.Schema, out.Change = next, nil
-	return &out
+	altered := *t
+	altered.Schema, altered.Change = next, nil
+	return &altered
 }
 
-// followReferences gives the columns of next the by and from that a definition has, where that changes no
-// stored value. It needs the new names of all columns and fields. is precedes next.
-func followReferences(next, is, definition *schema.Schema) {
+// followReferences gives the columns of next the by and from that a definition has, where that
+// changes no stored value. It needs the new names of all columns and fields. current is the version
+// before next.
+func followReferences(next, current, definition *schema.Schema) {
 	for i := range next.Columns {
-		c := &next.Columns[i]
-		defined := definition.Position(c.Name)
+		column := &next.Columns[i]
+		defined := definition.Position(column.Name)
 		if defined < 0 {
 			continue
 		}
-		wanted := *c
+		wanted := *column
 		wanted.By, wanted.From = definition.Columns[defined].By, definition.Columns[defined].From
 		switch {
-		case wanted.By == c.By && wanted.From == c.From, !next.KeepsRules(&wanted, is, is.ByID(c.ID)):
-		case c.Earlier != nil && c.Earlier.Until == next.Version: // a version has only one change of a column
-			c.By, c.From = wanted.By, wanted.From
+		case wanted.By == column.By && wanted.From == column.From, !next.KeepsRules(&wanted, current, current.ByID(column.ID)):
+		case column.Earlier != nil && column.Earlier.Until == next.Version: // a version has only one change of a column
+			column.By, column.From = wanted.By, wanted.From
 		default:
 			next.Alter(i, wanted)
 		}

@@ -20,7 +20,8 @@ func (f FormerColumns) alterFields(next *schema.Schema, has, want *schema.Column
 	default:
 		for i := range want.Fields {
 			field := &want.Fields[i]
-			p, from := has.FieldNamed(field.Name), f.RenamedFrom[path+"."+field.Name]
+			p := has.FieldNamed(field.Name)
+			from := f.RenamedFrom[path+"."+field.Name]
 			if p < 0 {
 				p = has.FieldNamed(from)
 			}

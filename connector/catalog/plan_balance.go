@@ -44,41 +44,60 @@ func (h *healer) balance() {
 	}
 }
 
-// replicaToMove finds the best replica to move. It prefers one that shares a rack with another
-// replica of its tablet, then one whose partition has more replicas on the old node than on the new
-// one, then one whose files the new node still has, and then one that is awake.
-//
-// While a node is down, replicas move only to a node with less than half as many, which must be
-// new. Other moves would have to be rebalanced again when the node returns.
+// replicaToMove finds the best replica to move, between the most uneven pair of nodes that has one.
 func (h *healer) replicaToMove() (found *Tablet, old Member, to *nodeLoad) {
-	away := slices.ContainsFunc(h.nodes, func(c *nodeLoad) bool { return c.silent > 0 })
-	for _, p := range unevenPairs(h.nodes, replicasSlack, func(c *nodeLoad) int { return c.replicas }) {
-		if away && p.most.replicas <= 2*(p.least.replicas+replicasSlack) {
+	anyIsDown := slices.ContainsFunc(h.nodes, func(c *nodeLoad) bool { return c.silent > 0 })
+	for _, between := range unevenPairs(h.nodes, replicasSlack, func(c *nodeLoad) int { return c.replicas }) {
+		// While a node is down, replicas move only to a node with less than half as many, which
+		// must be new. Other moves would have to be rebalanced again when the node returns.
+		if anyIsDown && between.most.replicas <= 2*(between.least.replicas+replicasSlack) {
 			continue
 		}
-		from := p.most.Member()
-		var best [4]int
-		for _, t := range h.Tablets {
-			if !h.mayMove(t, p) || !h.hasCapacity(t, p) || worsensLoad(p.most.applied, p.least.applied, h.Load.Rates[t.ID]) {
+
+		var best moveCost
+		for _, tablet := range h.Tablets {
+			if !h.mayMove(tablet, between) || !h.hasCapacity(tablet, between) ||
+				worsensLoad(between.most.applied, between.least.applied, h.Load.Rates[tablet.ID]) {
 				continue
 			}
-			worse := h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most)
-			rank := [4]int{worse, h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}], 0, 0}
-			if !p.least.storage.Spare[t.ID] {
-				rank[2] = 1
-			}
-			if t.Asleep != nil {
-				rank[3] = 1
-			}
-			if found == nil || slices.Compare(rank[:], best[:]) < 0 {
-				found, old, to, best = t, from, p.least, rank
+			if cost := h.costOfMove(tablet, between); found == nil || cost.compare(best) < 0 {
+				found, best = tablet, cost
 			}
 		}
 		if found != nil {
-			return found, old, to
+			return found, between.most.Member(), between.least
 		}
 	}
-	return nil, old, nil
+	return nil, Member{}, nil
+}
+
+// moveCost ranks the moves of a replica between two nodes. Lower is better, and each field matters
+// only if those before it are equal.
+type moveCost struct {
+	rack      int // the tablet's other replicas in the new node's rack, minus those in the old node's
+	partition int // the partition's replicas on the new node, minus those on the old node
+	copies    int // 1 unless the new node still has the tablet's files
+	wakes     int // 1 if the tablet has to be woken
+}
+
+func (c moveCost) compare(other moveCost) int {
+	return cmp.Or(cmp.Compare(c.rack, other.rack), cmp.Compare(c.partition, other.partition),
+		cmp.Compare(c.copies, other.copies), cmp.Compare(c.wakes, other.wakes))
+}
+
+func (h *healer) costOfMove(t *Tablet, p pair) moveCost {
+	from := p.most.Member()
+	cost := moveCost{
+		rack:      h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most),
+		partition: h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}],
+	}
+	if !p.least.storage.Spare[t.ID] {
+		cost.copies = 1
+	}
+	if t.Asleep != nil {
+		cost.wakes = 1
+	}
+	return cost
 }
 
 // mayMove reports whether a replica of t can move between the pair without sharing a rack with more
@@ -133,7 +152,9 @@ func (h *healer) busiestToMove(load func(*nodeLoad) int64, may func(*Tablet, pai
 		}
 		for _, t := range h.Tablets {
 			if g := gain(from, to, h.Load.Rates[t.ID]); g > best && float64(g) >= gainMin*float64(from) && may(t, p) {
-				found, between, best = t, p, g
+				found = t
+				between = p
+				best = g
 			}
 		}
 	}
@@ -210,9 +231,11 @@ func (h *healer) largestToMove(from *nodeLoad) (found *Tablet, to *nodeLoad) {
 	for _, t := range h.Tablets {
 		bytes := h.bytesOf(t)
 		for _, c := range h.nodes {
-			better := bytes > most || t == found && c.fill(bytes) < to.fill(bytes)
+			better := bytes > most || (t == found && c.fill(bytes) < to.fill(bytes))
 			if better && c.storage.Limit > 0 && c.fill(bytes) < receiveBelow && h.mayMove(t, pair{from, c}) {
-				found, to, most = t, c, bytes
+				found = t
+				to = c
+				most = bytes
 			}
 		}
 	}

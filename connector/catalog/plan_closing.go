@@ -42,7 +42,8 @@ func (s *Snapshot) Due(t *Table, at Times) int64 {
 
 // HoldingRetention lists the connectors whose input has kept a range beyond its time for longer than grace.
 func (s *Snapshot) HoldingRetention(t *Table, at Times, grace time.Duration) (names []string) {
-	due, expired := s.Due(t, at), t.FloorAt(t.RetentionTime(at)-Micros(grace.Microseconds()))
+	due := s.Due(t, at)
+	expired := t.FloorAt(t.RetentionTime(at) - Micros(grace.Microseconds()))
 	i := slices.IndexFunc(t.Partitions, func(p Partition) bool { return p.High > due })
 	if i < 0 || t.Partitions[i].High > expired {
 		return nil

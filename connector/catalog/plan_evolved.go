@@ -31,31 +31,40 @@ func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.
 // type. Everything else is left as defined, so that differences are still detected.
 func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 	definition = t.withFirstBuckets(definition)
-	is := t.Newest()
-	if !slices.ContainsFunc(is.Columns, func(c schema.Column) bool { return c.Field != "" || c.Declared() != c.Type || c.Type.Nested() }) {
+	current := t.Newest()
+	mayHaveEvolved := func(c schema.Column) bool { return c.Field != "" || c.Declared() != c.Type || c.Type.Nested() }
+	if !slices.ContainsFunc(current.Columns, mayHaveEvolved) {
 		return definition
 	}
+
+	// A column that records added has a Field. The definition's columns are divided by that,
+	// because only the order of the declared ones matters.
 	var declared []schema.Column
-	named := map[string]schema.Column{}
-	for _, c := range definition.Columns {
-		if p := is.Position(c.Name); p >= 0 {
-			c = evolvedLike(c, is.Columns[p])
+	evolved := map[string]schema.Column{}
+	for _, column := range definition.Columns {
+		if position := current.Position(column.Name); position >= 0 {
+			column = evolvedLike(column, current.Columns[position])
 		}
-		if c.Field == "" {
-			declared = append(declared, c)
+		if column.Field == "" {
+			declared = append(declared, column)
 		} else {
-			named[c.Name] = c
+			evolved[column.Name] = column
 		}
 	}
+
+	// Each added column takes the position that it has in the table. The declared columns fill the
+	// other positions in the definition's order, so a wrong order is still detected. Those that
+	// remain are new, and come last.
 	var columns []schema.Column
-	for _, c := range is.Columns {
-		switch own, ok := named[c.Name]; {
+	for _, column := range current.Columns {
+		switch listed, ok := evolved[column.Name]; {
 		case ok:
-			columns = append(columns, own)
-		case c.Field != "":
-			columns = append(columns, c)
+			columns = append(columns, listed)
+		case column.Field != "":
+			columns = append(columns, column)
 		case len(declared) > 0:
-			columns, declared = append(columns, declared[0]), declared[1:]
+			columns = append(columns, declared[0])
+			declared = declared[1:]
 		}
 	}
 	return withColumns(definition, append(columns, declared...))
@@ -64,7 +73,8 @@ func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 // evolvedLike returns a column of a definition with the evolution history of the table's column of
 // the same name.
 func evolvedLike(c, is schema.Column) schema.Column {
-	c.Field, c.Fields = is.Field, completedFields(&c, &is)
+	c.Field = is.Field
+	c.Fields = completedFields(&c, &is)
 	declared := is.Declared()
 	if declared == is.Type || !is.Type.Holds(c.Type) || !c.Type.Holds(declared) {
 		return c

@@ -238,7 +238,7 @@ func (h *healer) bestNode(t *Tablet, old Member, accept func(*nodeLoad) bool) (b
 // mayJoin reports whether a node can take a replica of t that replaces old.
 func (h *healer) mayJoin(t *Tablet, old Member, c *nodeLoad) bool {
 	return c.takes() && !slices.ContainsFunc(t.Replicas, func(r Replica) bool {
-		return r.Member == c.Member() || r.Node == c.Name && !r.Leaving && r.Member != old
+		return r.Member == c.Member() || (r.Node == c.Name && !r.Leaving && r.Member != old)
 	})
 }
 
@@ -256,7 +256,7 @@ func (h *healer) rackUse(t *Tablet, old Member, c *nodeLoad) (n int) {
 // change adds a replica of t on a node, replacing old if that is set. A sleeping tablet is woken
 // first. It returns false if too many other changes are in progress.
 func (h *healer) change(t *Tablet, old Member, to *nodeLoad) bool {
-	if to.joining >= joiningMax || h.changing >= changedAtOnce && !t.replicasChange() {
+	if to.joining >= joiningMax || (h.changing >= changedAtOnce && !t.replicasChange()) {
 		return false
 	}
 	var command Command = ReplaceReplica{Tablet: t.ID, Old: old, New: to.Member()}
@@ -292,7 +292,8 @@ func (h *healer) do(t *Tablet, c Command) {
 
 func (h *healer) wait(b BlockedRepair, format string, args ...any) {
 	b.Text = fmt.Sprintf(format, args...)
-	h.out.Waits, h.out.Blocked = append(h.out.Waits, b.Text), append(h.out.Blocked, b)
+	h.out.Waits = append(h.out.Waits, b.Text)
+	h.out.Blocked = append(h.out.Blocked, b)
 }
 
 func namesOf(nodes []*nodeLoad) string {

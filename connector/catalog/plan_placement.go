@@ -148,7 +148,7 @@ func Rebalance(s *Snapshot, leaders map[TabletID]string, limit int) []Transfer {
 	var transfers []Transfer
 	for _, t := range s.Tablets {
 		now, known := leaders[t.ID]
-		if len(transfers) >= limit || !known || now == t.Leader && !s.drains(now) {
+		if len(transfers) >= limit || !known || (now == t.Leader && !s.drains(now)) {
 			continue
 		}
 		var may []string

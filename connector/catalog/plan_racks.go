@@ -38,7 +38,9 @@ func (s *Snapshot) RackOf(node string) string {
 
 // CanSpread reports whether the nodes that are not drained can hold a tablet without a quorum in one rack.
 func (s *Snapshot) CanSpread(t *Tablet) bool {
-	want, usable, inRack := s.replicasOf(t), 0, map[string]int{}
+	want := s.replicasOf(t)
+	usable := 0
+	inRack := map[string]int{}
 	for _, n := range s.Nodes {
 		if n.State != NodeDraining && (n.Rack == "" || inRack[n.Rack] < want/2) {
 			inRack[n.Rack]++

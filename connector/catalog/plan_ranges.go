@@ -77,7 +77,8 @@ func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) [
 // Each value is of another range. PlanRange must decide those that are left out: rejected and due
 // ranges, and those beyond a limit.
 func (s *Snapshot) PlanNextRanges(t *Table, values []int64, at Times, most int) (commands []EnsureRange) {
-	most, due := min(most, rangesMost-len(t.Partitions)), s.Due(t, at)
+	most = min(most, rangesMost-len(t.Partitions))
+	due := s.Due(t, at)
 	for _, v := range values {
 		if len(commands) >= most {
 			break

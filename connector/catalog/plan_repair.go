@@ -17,36 +17,47 @@ const fewNodes = 5
 // repair replaces the replicas of nodes that have been silent for too long. It does not wait for a
 // silent node that is drained, because the operator has decided.
 func (h *healer) repair() {
-	var silent, gone []*nodeLoad
-	for _, c := range h.nodes {
-		if c.silent > 0 && c.replicas > 0 {
-			silent = append(silent, c)
-			if c.silent >= h.RepairAfter || c.State == NodeDraining {
-				gone = append(gone, c)
+	var silent, due []*nodeLoad
+	for _, node := range h.nodes {
+		if node.silent > 0 && node.replicas > 0 {
+			silent = append(silent, node)
+			if node.silent >= h.RepairAfter || node.State == NodeDraining {
+				due = append(due, node)
 			}
 		}
 	}
+
+	// Any silent node with replicas stops the balancing, even before its repair is due.
 	h.repairing = h.repairing || len(silent) > 0
+
+	// Nodes that failed together may well return together, so their repair is held even if it is
+	// due. That does not apply to a drained node. A node that may only be restarting is not
+	// reported.
 	var held []*nodeLoad
 	why := h.whyWait(silent)
-	for _, c := range silent {
-		switch due := slices.Contains(gone, c); {
-		case c.State == NodeDraining, !due && c.silent < downAfter:
+	for _, node := range silent {
+		isDue := slices.Contains(due, node)
+		mayBeRestarting := !isDue && node.silent < downAfter
+		if node.State == NodeDraining || mayBeRestarting {
+			continue
+		}
+		switch {
 		case why != "":
-			held = append(held, c)
-		case !due:
-			h.wait(repairOf(c), "%s is not responding: if it stays down for %g minutes, other nodes get its %s",
-				c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
+			held = append(held, node)
+		case !isDue:
+			h.wait(repairOf(node), "%s is not responding: if it stays down for %g minutes, other nodes get its %s",
+				node.Name, h.RepairAfter.Minutes(), english.Plural(node.replicas, "replica", ""))
 		}
 	}
 	if len(held) > 0 {
 		h.wait(repairOf(held...), "the replicas of %s are not being re-replicated: %s", namesOf(held), why)
 	}
-	gone = slices.DeleteFunc(gone, func(c *nodeLoad) bool { return slices.Contains(held, c) })
-	if len(gone) == 0 {
+
+	due = slices.DeleteFunc(due, func(node *nodeLoad) bool { return slices.Contains(held, node) })
+	if len(due) == 0 {
 		return
 	}
-	h.empty(gone, "%s is still down, and no other node can take %s: restart it, or add a node")
+	h.empty(due, "%s is still down, and no other node can take %s: restart it, or add a node")
 }
 
 // whyWait returns why the silent nodes may all return by themselves, or "" if that is unlikely.
@@ -77,47 +88,58 @@ func (h *healer) whyWait(silent []*nodeLoad) string {
 // empty moves the replicas of the given nodes to other nodes. stuck is the message format for a
 // node whose replicas cannot be placed.
 func (h *healer) empty(nodes []*nodeLoad, stuck string) {
-	unplaced, awaited, lost := map[string]int{}, map[*nodeLoad]int{}, 0
-	for _, t := range h.awakeFirst() {
-		at := slices.IndexFunc(t.Replicas, func(r Replica) bool {
+	unplaced := map[string]int{}   // replicas that no node can take, by the node that has them
+	awaited := map[*nodeLoad]int{} // replicas that wait for a silent node, by that node
+	noQuorum := 0                  // tablets whose members cannot change
+
+	for _, tablet := range h.awakeFirst() {
+		at := slices.IndexFunc(tablet.Replicas, func(r Replica) bool {
 			return !r.Leaving && slices.ContainsFunc(nodes, func(c *nodeLoad) bool { return c.Name == r.Node })
 		})
-		if at < 0 || h.touched[t.ID] {
+		if at < 0 || h.touched[tablet.ID] {
 			continue
 		}
-		old := t.Replicas[at]
-		if i := slices.IndexFunc(t.Replicas, Replica.isJoining); i >= 0 { // a joining replica blocks the others, so handle it first
-			old = t.Replicas[i]
+
+		// A tablet changes one replica at a time, so a joining replica blocks the others. If it is
+		// on one of these nodes, it is handled first. If not, the tablet waits until it has joined.
+		old := tablet.Replicas[at]
+		if i := slices.IndexFunc(tablet.Replicas, Replica.isJoining); i >= 0 {
+			old = tablet.Replicas[i]
 			if !slices.ContainsFunc(nodes, func(c *nodeLoad) bool { return c.Name == old.Node }) {
 				continue
 			}
 		}
-		to := h.nodeFor(t, old.Member)
-		switch better := h.awaitedInstead(t, old.Member, to); {
-		case !h.canChange(t):
-			lost++
-		case old.isJoining() && (to == nil || h.givesQuorum(t, old.Member, to)): // the replica that it was to replace may stay
-			h.do(t, RemoveReplica{t.ID, old.Member})
-		case h.awaitsSuccessor(t, old.Member): // for a moment, which is not worth a note
+
+		to := h.nodeFor(tablet, old.Member)
+		switch better := h.awaitedInstead(tablet, old.Member, to); {
+		case !h.canChange(tablet):
+			noQuorum++
+		case old.isJoining() && (to == nil || h.givesQuorum(tablet, old.Member, to)):
+			// No good node can take over the join, so it is cancelled. The replica that it was to
+			// replace may then stay.
+			h.do(tablet, RemoveReplica{tablet.ID, old.Member})
+		case h.awaitsSuccessor(tablet, old.Member): // only for a moment, which is not worth a note
 		case better != nil:
 			awaited[better]++
 		case to != nil:
-			h.change(t, old.Member, to)
+			h.change(tablet, old.Member, to)
 		default:
 			unplaced[old.Node]++
 		}
 	}
-	if lost > 0 {
+
+	// The waits are reported in total, because there may be thousands of tablets.
+	if noQuorum > 0 {
 		h.wait(BlockedRepair{NoQuorum: true},
-			"%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(lost, "tablet", ""))
+			"%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(noQuorum, "tablet", ""))
 	}
-	for _, c := range h.nodes {
-		if n := awaited[c]; n > 0 {
-			h.wait(repairOf(c), "%s of %s cannot move until %s responds or has been down for %g minutes: any other node would give "+
-				"its rack a quorum", english.Plural(n, "replica", ""), namesOf(nodes), c.Name, h.RepairAfter.Minutes())
+	for _, node := range h.nodes {
+		if n := awaited[node]; n > 0 {
+			h.wait(repairOf(node), "%s of %s cannot move until %s responds or has been down for %g minutes: any other node would give "+
+				"its rack a quorum", english.Plural(n, "replica", ""), namesOf(nodes), node.Name, h.RepairAfter.Minutes())
 		}
-		if n := unplaced[c.Name]; n > 0 {
-			h.wait(repairOf(c), stuck, c.Name, english.Plural(n, "replica", ""))
+		if n := unplaced[node.Name]; n > 0 {
+			h.wait(repairOf(node), stuck, node.Name, english.Plural(n, "replica", ""))
 		}
 	}
 }

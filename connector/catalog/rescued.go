@@ -28,7 +28,7 @@ type RescuedMove struct {
 
 // Replaces reports whether a rescued value may replace a value of the column.
 func (m RescuedMove) Replaces(t schema.Type, v schema.Value) bool {
-	return v.Null || m.Initial != nil && !m.Initial.Null && schema.Compare(t, *m.Initial, v) == 0
+	return v.Null || (m.Initial != nil && !m.Initial.Null && schema.Compare(t, *m.Initial, v) == 0)
 }
 
 // MoveInto describes a column of the table, and reports whether a rebuild has left its rescued values.

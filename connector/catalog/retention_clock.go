@@ -114,25 +114,29 @@ func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wante
 // PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters, backups or cold
 // objects expire.
 func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
-	to, every := Micros(0), retentionSaved
+	to := Micros(0)
+	every := retentionSaved
 	if w.LettersExpire || w.BackupsExpire {
 		to = at.Retention
 	}
 	for _, store := range s.ColdStoresInUse() { // what a restart loses must not outlast a short grace
-		to, every = at.Retention, min(every, Micros(s.ListEvery(store).Microseconds())/4)
+		to = at.Retention
+		every = min(every, Micros(s.ListEvery(store).Microseconds())/4)
 	}
 	for _, t := range s.Tables {
 		if t.floorAbove(max(at.Now, at.Retention)) {
 			commands = append(commands, LowerFloor{Table: t.Name, From: t.Floor, Floor: t.FloorAt(t.RetentionTime(at))})
 		}
 		if t.Expire.IsSet() {
-			to, every = at.Retention, min(every, expiryClockSaved)
+			to = at.Retention
+			every = min(every, expiryClockSaved)
 		}
 		if t.Retain > 0 {
-			to, every = at.Retention, min(every, max(t.micros(t.Retain)/10, Micros(time.Second.Microseconds())))
+			to = at.Retention
+			every = min(every, max(t.micros(t.Retain)/10, Micros(time.Second.Microseconds())))
 		}
 	}
-	if to == s.RetentionClock || to != 0 && to < s.RetentionClock+every {
+	if to == s.RetentionClock || (to != 0 && to < s.RetentionClock+every) {
 		return commands
 	}
 	return append(commands, SetRetentionClock{From: s.RetentionClock, To: to})
@@ -158,13 +162,15 @@ func (cmd LowerFloor) apply(c *change) Result {
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table %s", cmd.Table)
-	case t.Schema.Range == nil || cmd.Floor != math.MinInt64 && t.Schema.Range.RangeOf(cmd.Floor) != cmd.Floor:
+	case t.Schema.Range == nil || (cmd.Floor != math.MinInt64 && t.Schema.Range.RangeOf(cmd.Floor) != cmd.Floor):
 		return reject(Malformed, "table %s: no range starts at %d", t.Name, cmd.Floor)
 	case t.Floor != cmd.From || cmd.Floor >= t.Floor:
 		return c.unchanged()
 	}
 	next := *t
-	next.Floor, next.Dropped, next.Partitions = cmd.Floor, nil, slices.Clone(t.Partitions)
+	next.Floor = cmd.Floor
+	next.Dropped = nil
+	next.Partitions = slices.Clone(t.Partitions)
 	for _, d := range t.Dropped {
 		if d.Low < cmd.Floor {
 			next.Dropped = append(next.Dropped, d)

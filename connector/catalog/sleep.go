@@ -1,19 +1,22 @@
 package catalog
 
-// Sleeping tablets: the commands Sleep and Wake.
+// Sleeping tablets: the commands Sleep and Wake, and the plan that wakes tablets to compact them.
 
 import (
 	"slices"
 	"time"
 )
 
-// An idle tablet sleeps: its Raft group does not run, and costs neither memory nor heartbeats. Its
-// leader has first closed the tablet's log to new rows (store/sleep.go), and the replicas have the
-// same rows in files, so any of them can serve a read. sleep_behind.go has the exception.
+// A table with years of daily ranges has thousands of tablets, and few of them get rows. So an idle
+// tablet sleeps: its Raft group does not run, and costs neither memory nor heartbeats. Its leader
+// has first closed the tablet's log to new rows (store/sleep.go), and the replicas have the same
+// rows in files, so any of them can serve a read. sleep_behind.go has the exception.
 //
-// Late rows wake it. The leader then reopens the log with the catalog's clock as of the Wake,
-// because readers of the sleeping tablet rely on no row being added up to that time. Each Sleep and
-// Wake carries the tablet's wake count, so a stale one has no effect.
+// A late row wakes the tablet. Its leader then reopens the log with the catalog's clock as of the
+// Wake, because readers of the sleeping tablet rely on no row being added up to that time.
+//
+// A proposal may be applied long after it was made. So each Sleep and Wake carries the number of
+// times that the tablet has been woken, and has no effect if the tablet has been woken again since.
 
 // Content summarizes the data of a sleeping tablet.
 type Content struct {
@@ -44,7 +47,8 @@ type Sleep struct {
 	Tablet  TabletID `json:"tablet"`
 	Wakes   uint32   `json:"wakes"` // the wake count according to the tablet's log
 	Content Content  `json:"content"`
-	// Ahead has the sources in which its ledger is ahead of the checkpoint.
+	// Ahead has the offsets of its ledger in the sources whose checkpoints have not passed its
+	// records yet (sleep_ledger.go).
 	Ahead []Checkpoint `json:"ahead,omitempty"`
 	// Rested lists the replicas that have all rows in files, which must be a quorum. It is empty if
 	// all have. It needs FeatureQuorumSleep.
@@ -55,8 +59,9 @@ type Sleep struct {
 type Wake struct {
 	Tablet TabletID `json:"tablet"`
 	Wakes  uint32   `json:"wakes"` // the wake count known to the proposer; if it is stale, nothing happens
-	// Bounded is the proposer's time of day if the limit on awake tablets applies, and otherwise 0. The
-	// limit rejects the command with Conflict.
+	// Bounded subjects the command to the limit on awake tablets (awake.go), unless it is 0. It is
+	// the proposer's wall-clock time, which decides whether the range is old enough for the limit
+	// to apply. At the limit, the command is rejected with Conflict.
 	Bounded Micros `json:"bounded,omitempty"`
 }
 
@@ -67,113 +72,154 @@ func (Sleep) Kind() Kind { return KindSleep }
 func (Wake) Kind() Kind { return KindWake }
 
 func (cmd Sleep) apply(c *change) Result {
-	t, ok := c.view().Tablet(cmd.Tablet)
+	tablet, ok := c.view().Tablet(cmd.Tablet)
 	switch {
-	case !ok || t.ID == SystemTablet:
+	case !ok || tablet.ID == SystemTablet:
 		return reject(TabletNotFound, "there is no tablet %d that may sleep", cmd.Tablet)
-	case t.Wakes != cmd.Wakes:
-		return reject(Stale, "tablet %d: was woken %d times, got %d", t.ID, t.Wakes, cmd.Wakes)
-	case t.Asleep != nil:
+	case tablet.Wakes != cmd.Wakes:
+		return reject(Stale, "tablet %d: was woken %d times, got %d", tablet.ID, tablet.Wakes, cmd.Wakes)
+	case tablet.Asleep != nil:
 		return c.unchanged()
-	case t.replicasChange():
-		return reject(Conflict, "tablet %d: its replicas are being changed", t.ID)
+	// A change of members needs a running group.
+	case tablet.replicasChange():
+		return reject(Conflict, "tablet %d: its replicas are being changed", tablet.ID)
 	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(FeatureQuorumSleep):
 		return needsFeature(string(FeatureQuorumSleep), FeatureQuorumSleep)
 	case cmd.Content.OldestDead != 0 && !c.view().Supports(FeatureDeadRows):
 		return needsFeature(string(FeatureDeadRows), FeatureDeadRows)
-	case !t.HasQuorum(cmd.includes):
-		return reject(Conflict, "tablet %d: %v are not a quorum of its replicas", t.ID, cmd.Rested)
+	case !tablet.HasQuorum(cmd.includes):
+		return reject(Conflict, "tablet %d: %v are not a quorum of its replicas", tablet.ID, cmd.Rested)
 	}
-	next := *t
-	next.Asleep, next.Missed = &cmd.Content, cmd.missedBy(t)
+
+	next := *tablet
+	next.Asleep = &cmd.Content
+	next.Missed = cmd.missedBy(tablet)
+
+	// The clock is raised before it is recorded in Slept, so that no row is newer than the sleep.
 	c.now = max(c.now, cmd.Content.Last)
-	if table, _ := c.view().TableByID(t.Table); table.ColdDirectory.To != "" {
+	if table, _ := c.view().TableByID(tablet.Table); table.ColdDirectory.To != "" {
 		next.Asleep.Slept = c.now
 	}
-	c.noteSleepLedger(t, cmd.Ahead)
+
+	c.noteSleepLedger(tablet, cmd.Ahead)
 	return c.withTablet(&next)
 }
 
 func (cmd Wake) apply(c *change) Result {
-	t, ok := c.view().Tablet(cmd.Tablet)
-	if !ok || t.ID == SystemTablet {
+	tablet, ok := c.view().Tablet(cmd.Tablet)
+	if !ok || tablet.ID == SystemTablet {
 		return reject(TabletNotFound, "there is no tablet %d that could be woken", cmd.Tablet)
 	}
 	switch {
-	case c.view().IsDropped(t):
+	case c.view().IsDropped(tablet):
 		return reject(TabletNotFound, "the range of tablet %d was dropped", cmd.Tablet)
-	case t.Wakes != cmd.Wakes:
+	case tablet.Wakes != cmd.Wakes:
 		return c.unchanged()
-	case cmd.Bounded != 0 && !c.view().MayWake(t, cmd.Bounded):
-		return reject(Conflict, "tablet %d: a node has reached its limit of awake tablets", t.ID)
+	case cmd.Bounded != 0 && !c.view().MayWake(tablet, cmd.Bounded):
+		return reject(Conflict, "tablet %d: a node has reached its limit of awake tablets", tablet.ID)
 	}
-	next := *t
-	next.Asleep, next.Wakes, next.Woken = nil, t.Wakes+1, c.now
+
+	// The tablet need not be asleep. Its leader may have closed the log without having proposed
+	// Sleep yet. The higher count then makes the leader reopen the log, and makes that Sleep stale.
+	next := *tablet
+	next.Asleep = nil
+	next.Wakes = tablet.Wakes + 1
+	next.Woken = c.now
 	return c.withTablet(&next)
 }
 
-// IsPresent reports whether current records may belong to a range: it is no further ahead than
-// ranges are created, and it ended less than one range or the given duration ago. timed is false if
-// the table is not partitioned by time.
+// IsPresent reports whether current records may belong to the range [low, high). With daily ranges,
+// Ahead 1 and a short duration, that holds from yesterday's range to that of the day after
+// tomorrow.
+//
+// The range must start at most Ahead+1 ranges from now. It must also not have ended, or have ended
+// less than one range or the given duration ago, whichever is longer. timed is false if the table
+// is not partitioned by time.
 func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (present, timed bool) {
-	value, timed := t.timeOf(now)
+	current, timed := t.timeOf(now)
 	if !timed {
 		return false, false
 	}
-	before, _ := t.timeOf(now - Micros(after.Microseconds()))
+
+	durationAgo, _ := t.timeOf(now - Micros(after.Microseconds()))
 	every := t.Schema.Range.Every
-	return value >= low-int64(t.Ahead+1)*every && min(before, value-every) < high, true
+	startsSoonEnough := current >= low-int64(t.Ahead+1)*every
+	endsLateEnough := min(durationAgo, current-every) < high
+	return startsSoonEnough && endsLateEnough, true
 }
 
-// planCleaning wakes tablets so that their files are compacted: those that slept too early for that,
-// and those with many or old dead rows that have left the history. Each plan wakes only a few, and none
-// while the table or a node has many tablets awake. Only old dead rows wake one that is due to be
-// dropped, because that drop may be held up.
-func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
-	if t.Schema.Range == nil || s.Rebuilding(t.Name) || IsHidden(t.Name) {
+// planCleaning wakes some of a table's tablets so that their files are compacted. A sleeping tablet
+// does not compact, so it would otherwise keep its replaced and deleted rows indefinitely.
+//
+// This work can wait, and must not take the resources that writes need. A tablet that one of the
+// limits below leaves out is considered again by the next plan.
+func (s *Snapshot) planCleaning(table *Table, at Times) (commands []Command) {
+	if table.Schema.Range == nil || s.Rebuilding(table.Name) || IsHidden(table.Name) {
 		return nil
 	}
-	now, due := at.Timestamp, s.Due(t, at)
-	horizon := s.horizon(t, now)
-	var nodes map[string]*AwakeCount // counted for the first candidate, as is coldRewrites
-	var coldRewrites int
-	for _, p := range t.Partitions {
-		for _, id := range p.Tablets {
-			tablet, ok := s.Tablet(id)
-			if !ok || tablet.Asleep == nil || tablet.Asleep.Last+staleAfter >= now {
-				continue
-			}
-			aged := s.Supports(FeatureDeadRows) && tablet.Asleep.hasAgedRows(horizon)
-			if !aged && (p.High <= due || !tablet.Asleep.needsCompaction(horizon)) {
-				continue
-			}
-			if nodes == nil {
-				if s.Crowded(t) {
-					return nil
-				}
-				nodes, _ = s.Awake(at.Now)
-				coldRewrites = s.mayRewriteCold(t, at)
-			}
-			if tablet.Offloaded != nil && coldRewrites <= 0 || !reserveSpare(nodes, tablet) {
-				continue
-			}
-			if tablet.Offloaded != nil {
-				coldRewrites--
-			}
-			commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes})
-			if len(commands) == cleanedAtOnce {
-				return commands
-			}
+
+	// Most plans find no candidate, so the awake tablets are counted only afterwards. A table that
+	// already has many ranges awake gets no more.
+	candidates := s.worthCleaning(table, at)
+	if len(candidates) == 0 || s.Crowded(table) {
+		return nil
+	}
+
+	awakeByNode, _ := s.Awake(at.Now)
+	coldRewritesLeft := s.mayRewriteCold(table, at)
+	for _, tablet := range candidates {
+		// The compaction of a cold tablet writes to the local disks, which may not hold the outputs
+		// of many. This is checked before reserveSpare, which counts the tablet as awake.
+		isCold := tablet.Offloaded != nil
+		if isCold && coldRewritesLeft <= 0 {
+			continue
+		}
+
+		// A node that came near its limit would put other tablets to sleep.
+		if !reserveSpare(awakeByNode, tablet) {
+			continue
+		}
+
+		if isCold {
+			coldRewritesLeft--
+		}
+		commands = append(commands, Wake{Tablet: tablet.ID, Wakes: tablet.Wakes})
+		if len(commands) == cleanedAtOnce {
+			break
 		}
 	}
 	return commands
 }
 
+// worthCleaning lists the sleeping tablets of a table that need a compaction, lowest range first.
+func (s *Snapshot) worthCleaning(table *Table, at Times) (list []*Tablet) {
+	droppedBelow := s.Due(table, at)
+	horizon := s.horizon(table, at.Timestamp) // rows that died before it have left the history
+	for _, partition := range table.Partitions {
+		for _, id := range partition.Tablets {
+			tablet, ok := s.Tablet(id)
+			if !ok || tablet.Asleep == nil || tablet.Asleep.Last+staleAfter >= at.Timestamp {
+				continue
+			}
+
+			// Saving space is pointless in a range that is due to be dropped. But dead rows must
+			// leave the files by their deadline (dead_rows.go) even there, because the drop may be
+			// held up.
+			hasAgedRows := s.Supports(FeatureDeadRows) && tablet.Asleep.hasAgedRows(horizon)
+			savesSpace := partition.High > droppedBelow && tablet.Asleep.needsCompaction(horizon)
+			if hasAgedRows || savesSpace {
+				list = append(list, tablet)
+			}
+		}
+	}
+	return list
+}
+
 const (
-	cleanedAtOnce = 4
-	staleShare    = 0.35 // fraction of dead rows, as in package store
-	// staleAfter keeps a tablet whose compactions fail, or that a backfill keeps evicting, from being
-	// woken continually.
+	cleanedAtOnce = 4    // tablets of a table that one plan wakes for a compaction
+	staleShare    = 0.35 // fraction of dead rows that warrants a compaction, as in package store
+	// staleAfter is how long after Content.Last a tablet is left alone. It keeps a tablet whose
+	// compactions fail, or that a backfill keeps evicting, from being woken continually.
 	staleAfter = 10 * Micros(time.Minute/time.Microsecond)
 )
 
@@ -183,7 +229,9 @@ func (c *Content) needsCompaction(horizon Micros) bool { return c.Uncompacted ||
 // isStale reports whether enough rows are dead to warrant a compaction, and all of them were dead
 // at the horizon.
 func (c *Content) isStale(horizon Micros) bool {
-	return c.Last+staleAfter < horizon && float64(c.Dead) > staleShare*float64(c.Rows+c.Dead)
+	allDeadAtHorizon := c.Last+staleAfter < horizon
+	manyAreDead := float64(c.Dead) > staleShare*float64(c.Rows+c.Dead)
+	return allDeadAtHorizon && manyAreDead
 }
 
 // replicasChange reports whether a replica is joining or leaving.

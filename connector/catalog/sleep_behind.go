@@ -25,7 +25,7 @@ func (t *Tablet) IsBehind(m Member) bool { return t.Asleep != nil && t.Missed.By
 // MayLag reports whether the tablet sleeps, and a member's replica may not have executed its
 // entire log. Its files may then have rows that no other replica stores.
 func (t *Tablet) MayLag(m Member) bool {
-	return t.IsBehind(m) || t.Asleep != nil && t.Asleep.Uncompacted
+	return t.IsBehind(m) || (t.Asleep != nil && t.Asleep.Uncompacted)
 }
 
 func (cmd Sleep) includes(m Member) bool {
@@ -83,7 +83,7 @@ func (s *Snapshot) blocksPurge(t *Table, d DroppedRange) bool {
 		return n.PurgeDue != 0 && n.State != NodeDown && slices.ContainsFunc(d.Tablets, func(id TabletID) bool {
 			tablet, ok := s.Tablet(id)
 			_, purged := s.LastPurge(t.Name)
-			return ok && (tablet.IsBehind(n.Member()) || purged && tablet.MayLag(n.Member()))
+			return ok && (tablet.IsBehind(n.Member()) || (purged && tablet.MayLag(n.Member())))
 		})
 	})
 }

@@ -37,7 +37,8 @@ func (c *change) noteSleepLedger(tablet *Tablet, ledger []Checkpoint) {
 	if !ok || !c.isAhead(t, ledger) {
 		return
 	}
-	next, held := *t, map[offsets.Source]int64{}
+	next := *t
+	held := map[offsets.Source]int64{}
 	next.SleepLedger = &SleepLedger{Low: tablet.Low}
 	t.RaiseToSleepLedger(held)
 	if t.SleepLedger != nil {

@@ -58,16 +58,20 @@ func (s TableSpec) Validate() error {
 		return fmt.Errorf("catalog: table %s: history %s, retain %d or ahead %d (at most %d) is out of bounds",
 			s.Name, s.History, s.Retain, s.Ahead, aheadMax)
 	}
+
+	// The schema is validated before the checks that look up its columns.
 	if err := s.Schema.Validate(); err != nil {
 		return fmt.Errorf("catalog: table %s: %w", s.Name, err)
 	}
+
 	if hasRange := s.Schema.Range != nil; !hasRange && (s.Ahead != 0 || s.Retain != 0 || s.RangesMax != 0) {
 		return fmt.Errorf("catalog: table %s: ahead, retain and a limit of ranges need a range", s.Name)
 	} else if hasRange && (s.RangesMax < 1 || s.RangesMax > rangesMaxLimit) {
 		return fmt.Errorf("catalog: table %s: got a limit of %d ranges, want 1 to %d", s.Name, s.RangesMax, rangesMaxLimit)
 	}
-	for _, c := range s.Schema.Columns {
-		if err := validateDefault(c); err != nil {
+
+	for _, column := range s.Schema.Columns {
+		if err := validateDefault(column); err != nil {
 			return fmt.Errorf("catalog: table %s: %w", s.Name, err)
 		}
 	}

@@ -59,50 +59,70 @@ func (c *Catalog) CheckSums(cmd Seek) error {
 	return state.checkSeekOfSums(k.WithLostOriginals(cmd, state.checkpoints.Get), cmd).Err()
 }
 
-// checkSeekOfSums also checks the sources that do not move, because they too start a new run.
-func (c *change) checkSeekOfSums(k *Connector, cmd Seek) Result {
-	if c.view().SumOf(k.Table) == nil {
+// checkSeekOfSums rejects a seek after which a sum could count a record again, such as a rewind. A
+// seek starts a new run, in which the ledgers do not deduplicate the records of earlier runs. That
+// holds for all sources of the connector, so those that do not move are checked too.
+func (c *change) checkSeekOfSums(connector *Connector, cmd Seek) Result {
+	if c.view().SumOf(connector.Table) == nil {
 		return Result{}
 	}
+
 	to := map[offsets.Source]int64{}
-	for _, m := range cmd.To {
-		to[m.source(k.Name)] = m.Next
+	for _, move := range cmd.To {
+		to[move.source(connector.Name)] = move.Next
 	}
-	for _, same := range cmd.Copies {
-		if next, moves := to[same.source(k.Name)]; moves && next < same.Next {
-			return c.rejectRecount(k, "it already has the records of partition %d below offset %d, but the seek goes to %d. "+
-				"To continue right after them, run nyala connector seek %s --to mirror", same.Partition, same.Next, next, k.Name)
+
+	// Where the stored records were found in a copy of the topic, the seek must continue after
+	// them.
+	for _, inCopy := range cmd.Copies {
+		if next, moves := to[inCopy.source(connector.Name)]; moves && next < inCopy.Next {
+			return c.rejectRecount(connector, "it already has the records of partition %d below offset %d, but the seek goes to %d. "+
+				"To continue right after them, run nyala connector seek %s --to mirror",
+				inCopy.Partition, inCopy.Next, next, connector.Name)
 		}
 	}
-	for _, at := range positionsOf(c.checkpoints, k.Name) {
+
+	// Each other source that is still read must continue after what the sums have counted of it.
+	for _, at := range positionsOf(c.checkpoints, connector.Name) {
 		if _, found := cmd.copyIn(at); found || slices.Contains(cmd.Left, at.Topic) {
 			continue
 		}
-		counted := c.countedBelow(k, at)
-		next, moves := to[at.source(k.Name)]
-		if d, ok := k.DivergenceOf(at.source(k.Name)); ok && (d.Exact || cmd.Force || !moves) {
-			counted.Next = min(counted.Next, d.Next)
+
+		// From a divergence on, Kafka has other records than those that were counted. An estimated
+		// divergence may be too low, so a seek back to it needs force.
+		counted := c.countedBelow(connector, at)
+		next, moves := to[at.source(connector.Name)]
+		if divergence, ok := connector.DivergenceOf(at.source(connector.Name)); ok && (divergence.Exact || cmd.Force || !moves) {
+			counted.Next = min(counted.Next, divergence.Next)
 		}
-		switch topic := k.topic(at.Topic); {
+
+		// From here on, at is where the source continues. The checkpoints of a topic that was left
+		// for a copy lack what was read from that copy, so only the operator can vouch for an
+		// offset.
+		switch topic := connector.topic(at.Topic); {
 		case moves && topic.Moved && !cmd.Force:
-			return c.rejectRecount(k, "connector %s has read a copy of topic %s since it left that topic. Seek with --to mirror, or "+
-				"with --force to the first records that the table has not counted", k.Name, topic.Name)
+			return c.rejectRecount(connector, "connector %s has read a copy of topic %s since it left that topic. Seek with --to mirror, "+
+				"or with --force to the first records that the table has not counted", connector.Name, topic.Name)
 		case moves:
 			at.Next = next
 		case topic.Deleted:
 			continue
 		}
 		if at.Next < counted.Next && !slices.Contains(cmd.Ends, at) {
-			return c.rejectRecount(k, "connector %s has read beyond offset %d. Seek to %s or later, or with --force to the end of a "+
-				"truncated log. To count from an earlier offset, read the topic into a new table", k.Name, at.Next, k.PositionText(counted))
+			return c.rejectRecount(connector, "connector %s has read beyond offset %d. Seek to %s or later, or with --force to the end "+
+				"of a truncated log. To count from an earlier offset, read the topic into a new table",
+				connector.Name, at.Next, connector.PositionText(counted))
 		}
 	}
-	return c.checkNewTopics(k, cmd)
+
+	return c.checkNewTopics(connector, cmd)
 }
 
 // countedBelow returns the position from which the sums have no record of a checkpoint's source.
 func (c *change) countedBelow(k *Connector, checkpoint Position) Position {
-	source, cut, p := checkpoint.source(k.Name), k.InForce(), checkpoint
+	source := checkpoint.source(k.Name)
+	cut := k.InForce()
+	p := checkpoint
 	p.Next = max(p.Next, cut.beginning(source))
 	if first, _ := c.checkpoints.Begun(source); first == p.Next { // this run has read nothing, so a skip can be undone
 		p.Next = min(p.Next, max(c.view().Reached(source), k.copiedBelow(p)))
@@ -144,35 +164,45 @@ func (c *change) checkStartOfSums(connector string, starts []Position) Result {
 //
 // A topic with the same name in another Kafka cluster may be another region's, or a mirror. Only its
 // records can tell, so an owner searches them before it starts (ingest.Positions.Originals).
-func (c *change) checkNewTopics(k *Connector, cmd Seek) Result {
+func (c *change) checkNewTopics(connector *Connector, cmd Seek) Result {
 	const remedy = "Pause connector %s, and run nyala connector seek with --force, to the first records that the table has not counted"
-	t, _ := c.view().Table(k.Table)
-	checked := c.startedTopics(k)
-	kafka := cmp.Or(cmd.Kafka, k.Kafka)
-	for _, m := range cmd.To {
-		if slices.ContainsFunc(checked, func(o KnownTopic) bool { return o.ID == m.Topic }) {
+	table, _ := c.view().Table(connector.Table)
+	checked := c.startedTopics(connector)
+	kafka := cmp.Or(cmd.Kafka, connector.Kafka)
+
+	for _, move := range cmd.To {
+		if slices.ContainsFunc(checked, func(o KnownTopic) bool { return o.ID == move.Topic }) {
 			continue
 		}
-		same := func(o KnownTopic) bool { return o.ID == m.Topic || o.Name == m.Name }
-		for _, other := range c.view().ConnectorsOf(k.Table) {
+
+		// Ledgers deduplicate only within one connector, so a topic must not be new to this one if
+		// another connector of the table has read it. Force does not override that.
+		for _, other := range c.view().ConnectorsOf(connector.Table) {
 			elsewhere := kafka != "" && other.Kafka != "" && other.Kafka != kafka
-			reads := func(o KnownTopic) bool { return o.ID == m.Topic || o.Name == m.Name && !elsewhere }
-			if other.Name != k.Name && !k.HasRead(m.Name) && slices.ContainsFunc(c.startedTopics(other), reads) {
-				return c.rejectRecount(k, "connector %s has read topic %s. Read it with that connector only", other.Name, m.Name)
+			reads := func(o KnownTopic) bool { return o.ID == move.Topic || (o.Name == move.Name && !elsewhere) }
+			if other.Name != connector.Name && !connector.HasRead(move.Name) && slices.ContainsFunc(c.startedTopics(other), reads) {
+				return c.rejectRecount(connector, "connector %s has read topic %s. Read it with that connector only", other.Name, move.Name)
 			}
 		}
-		unfound := slices.ContainsFunc(cmd.To, func(o Move) bool {
+
+		// A topic whose name the table has counted before may be a copy with the same records. It
+		// is accepted only if the stored records were found in each of its partitions, or with
+		// force.
+		hasUnknownPosition := slices.ContainsFunc(cmd.To, func(o Move) bool {
 			_, found := cmd.copyIn(o.Position)
-			return o.Topic == m.Topic && !found
+			return o.Topic == move.Topic && !found
 		})
+		same := func(o KnownTopic) bool { return o.ID == move.Topic || o.Name == move.Name }
 		switch {
-		case cmd.Force || !unfound:
+		case cmd.Force || !hasUnknownPosition:
 		case slices.ContainsFunc(checked, same):
-			return c.rejectRecount(k, "topic %s has another id now, and may be a copy. "+remedy, m.Name, k.Name)
-		case slices.Contains(t.CountedTopics, m.Name):
-			return c.rejectRecount(k, "it has records of topic %s, but no checkpoints. "+remedy, m.Name, k.Name)
+			return c.rejectRecount(connector, "topic %s has another id now, and may be a copy. "+remedy, move.Name, connector.Name)
+		case slices.Contains(table.CountedTopics, move.Name):
+			return c.rejectRecount(connector, "it has records of topic %s, but no checkpoints. "+remedy, move.Name, connector.Name)
 		}
-		checked = append(checked, KnownTopic{ID: m.Topic})
+
+		// The other partitions of this topic need no second check.
+		checked = append(checked, KnownTopic{ID: move.Topic})
 	}
 	return Result{}
 }
@@ -256,7 +286,7 @@ func (c *change) recoverSums(recovered *Tablet) {
 		next := *t
 		if letters {
 			next.LettersRecovered = c.now
-		} else if recovered.ID == SystemTablet || recovered.Table == t.ID && recovered.Asleep == nil {
+		} else if recovered.ID == SystemTablet || (recovered.Table == t.ID && recovered.Asleep == nil) {
 			next.Writers = closedWriters(t.Writers, c.now)
 		}
 		c.withTable(&next)
@@ -270,7 +300,8 @@ func closedWriters(writers []Writer, now Micros) []Writer {
 	for i, w := range writers {
 		if last, wrote := w.Last(); wrote {
 			last.Timestamp, last.Cancelled = now, true
-			writers[i].Writes, writers[i].Closed = []Write{last}, true
+			writers[i].Writes = []Write{last}
+			writers[i].Closed = true
 		}
 	}
 	return writers

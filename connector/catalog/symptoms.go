@@ -151,39 +151,53 @@ func (NoteSymptoms) Kind() Kind { return KindNoteSymptoms }
 
 func (cmd NoteSymptoms) apply(c *change) Result {
 	view := c.view()
-	t, ok := view.TableByID(cmd.Table)
+	table, ok := view.TableByID(cmd.Table)
 	if !ok {
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
 	}
 
 	// Each report also removes what has become obsolete, so the lists stay short.
-	isObsoleteShare := func(s InputShare) bool { return !view.IsCurrent(t, s.Symptom, s.Basis) || s.HasEnded(c.now) }
-	isObsoleteFlaw := func(f StoredFlaw) bool { return slices.Contains(cmd.Cleared, f) }
-	isObsoleteList := func(e EmptyColumns) bool { return !view.IsCurrent(t, Symptom{Connector: e.Connector}, e.Basis) }
+	isObsoleteShare := func(share InputShare) bool {
+		return !view.IsCurrent(table, share.Symptom, share.Basis) || share.HasEnded(c.now)
+	}
+	isObsoleteFlaw := func(flaw StoredFlaw) bool { return slices.Contains(cmd.Cleared, flaw) }
+	isObsoleteList := func(empty EmptyColumns) bool {
+		return !view.IsCurrent(table, Symptom{Connector: empty.Connector}, empty.Basis)
+	}
 	all := Symptoms{
-		Shares:   slices.DeleteFunc(slices.Clone(t.Symptoms.Shares), isObsoleteShare),
-		Stored:   slices.DeleteFunc(slices.Clone(t.Symptoms.Stored), isObsoleteFlaw),
-		Empty:    slices.DeleteFunc(slices.Clone(t.Symptoms.Empty), isObsoleteList),
-		Surveyed: max(t.Symptoms.Surveyed, cmd.Surveyed),
+		Shares:   slices.DeleteFunc(slices.Clone(table.Symptoms.Shares), isObsoleteShare),
+		Stored:   slices.DeleteFunc(slices.Clone(table.Symptoms.Stored), isObsoleteFlaw),
+		Empty:    slices.DeleteFunc(slices.Clone(table.Symptoms.Empty), isObsoleteList),
+		Surveyed: max(table.Symptoms.Surveyed, cmd.Surveyed),
 	}
 
-	for _, s := range cmd.Shares {
-		if !isObsoleteShare(s) {
-			all.addShare(s, c.now)
+	// The report is added after that, so that a flaw that it has again is not cleared. Its counts
+	// may stem from earlier settings, and are then ignored.
+	for _, share := range cmd.Shares {
+		if !isObsoleteShare(share) {
+			all.addShare(share, c.now)
 		}
 	}
-	for _, f := range cmd.Stored {
-		all.addFlaw(f, c.now)
+	for _, flaw := range cmd.Stored {
+		all.addFlaw(flaw, c.now)
 	}
-	for _, e := range cmd.Empty {
-		if !isObsoleteList(e) {
-			all.addEmpty(e)
+	for _, empty := range cmd.Empty {
+		if !isObsoleteList(empty) {
+			all.addEmpty(empty)
 		}
 	}
+
+	// The rows that were just counted may have ended a share.
 	all.Shares = slices.DeleteFunc(all.Shares, isObsoleteShare)
 
-	next := *t
-	next.Symptoms = Symptoms{nilIfEmpty(all.Shares), nilIfEmpty(all.Stored), nilIfEmpty(all.Empty), all.Surveyed}
+	// Empty lists become nil, so that the state is the same as after a save and a restart.
+	next := *table
+	next.Symptoms = Symptoms{
+		Shares:   nilIfEmpty(all.Shares),
+		Stored:   nilIfEmpty(all.Stored),
+		Empty:    nilIfEmpty(all.Empty),
+		Surveyed: all.Surveyed,
+	}
 	return c.withTable(&next)
 }
 
@@ -211,7 +225,8 @@ func (all *Symptoms) EmptyIndex(connector string) int {
 }
 
 func (all *Symptoms) addShare(report InputShare, now Micros) {
-	i, isHigh := all.ShareIndex(report.Symptom), report.Kind.IsHigh(report.Current)
+	i := all.ShareIndex(report.Symptom)
+	isHigh := report.Kind.IsHigh(report.Current)
 	if i < 0 {
 		if isHigh {
 			report.Began, report.LastHigh = now, now
@@ -222,7 +237,9 @@ func (all *Symptoms) addShare(report InputShare, now Micros) {
 
 	s := &all.Shares[i]
 	if now-s.Began >= s.Kind.period() && s.Current.Of >= periodRowsMin {
-		s.Previous, s.Current, s.Began = s.Current, Fraction{}, now
+		s.Previous = s.Current
+		s.Current = Fraction{}
+		s.Began = now
 	}
 	s.Current = s.Current.Plus(report.Current)
 	s.Since += report.Current.Of
@@ -274,24 +291,29 @@ func (t *Table) inheritSymptoms(old *Table) {
 	}
 	all := &t.Symptoms
 
-	for _, f := range old.Symptoms.Stored {
-		id, same := idOf(f.Column)
-		f.Column = id
-		if same && f.Kind != SymptomUnfilled && all.FlawIndex(f.Symptom) < 0 {
-			all.Stored = append(slices.Clip(all.Stored), f)
+	// A rebuild fills the promoted columns of every row, so no row stays unfilled.
+	for _, flaw := range old.Symptoms.Stored {
+		id, same := idOf(flaw.Column)
+		flaw.Column = id
+		if same && flaw.Kind != SymptomUnfilled && all.FlawIndex(flaw.Symptom) < 0 {
+			all.Stored = append(slices.Clip(all.Stored), flaw)
 		}
 	}
-	for _, s := range old.Symptoms.Shares {
-		id, same := idOf(s.Column)
-		s.Column = id
-		ofOtherVersion := s.Connector == "" && t.Schema.VersionColumnName() != old.Schema.VersionColumnName()
-		if same && !ofOtherVersion && all.ShareIndex(s.Symptom) < 0 {
-			all.Shares = append(slices.Clip(all.Shares), s)
+
+	// A share without a connector is about the rows' versions, and ends if the version column
+	// changes.
+	for _, share := range old.Symptoms.Shares {
+		id, same := idOf(share.Column)
+		share.Column = id
+		ofOtherVersion := share.Connector == "" && t.Schema.VersionColumnName() != old.Schema.VersionColumnName()
+		if same && !ofOtherVersion && all.ShareIndex(share.Symptom) < 0 {
+			all.Shares = append(slices.Clip(all.Shares), share)
 		}
 	}
-	for _, e := range old.Symptoms.Empty {
-		inherited := EmptyColumns{Connector: e.Connector, Basis: e.Basis, Schema: t.Schema.Version, Rows: e.Rows}
-		for _, was := range e.Columns {
+
+	for _, empty := range old.Symptoms.Empty {
+		inherited := EmptyColumns{Connector: empty.Connector, Basis: empty.Basis, Schema: t.Schema.Version, Rows: empty.Rows}
+		for _, was := range empty.Columns {
 			if id, same := idOf(was); same {
 				inherited.Columns = append(inherited.Columns, id)
 			}

@@ -63,7 +63,8 @@ func (t *Table) HasDirectWrites() bool { return t.Provenance.Puts == Written || 
 // ProvenanceAt returns the table's Provenance, including the markers that have expired by now. format
 // is that of its catalog or backup. For what an older one did not record, it assumes the worst.
 func (t *Table) ProvenanceAt(format int, now Micros) Provenance {
-	p, versioned := t.Provenance, t.Schema.VersionColumn() >= 0
+	p := t.Provenance
+	versioned := t.Schema.VersionColumn() >= 0
 	if versioned && t.OlderThanHistory(int64(now)) {
 		p.Expired = max(p.Expired, now-Micros(max(t.History, schema.HistoryMin).Microseconds()))
 	}
@@ -172,7 +173,8 @@ func afterLostEntries(t *Table) Provenance {
 
 // afterRebuild returns the Provenance of the table that replaces old.
 func (c *change) afterRebuild(r *Rebuild, old *Table) Provenance {
-	p, to := old.ProvenanceAt(c.view().Format, c.now), r.Spec.Schema
+	p := old.ProvenanceAt(c.view().Format, c.now)
+	to := r.Spec.Schema
 	var positions []int
 	for _, source := range r.Sources {
 		positions = append(positions, slices.IndexFunc(old.Schema.Columns, func(k schema.Column) bool { return k.ID == source.Column }))

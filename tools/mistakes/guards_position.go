@@ -20,14 +20,14 @@ func positionGuards() []guard {
 		one("a log is trusted if its epochs fit", diverged, `fingerprint(record).Hash != tail.Recent[0]`, never,
 			loses+"/and_reuses_its_leader_epochs", "from offset 50"),
 		one("a seek leaves a diverged partition stopped", "connector/catalog/apply_seek.go",
-			`next.Diverged = withoutDivergence(next.Diverged, m.Position)`, "if !$broken {\n$code\n}", loses+"/while_the_node_runs",
+			`next.Diverged = withoutDivergence(next.Diverged, move.Position)`, "if !$broken {\n$code\n}", loses+"/while_the_node_runs",
 			"table events has id,n"),
 		one("a move takes the first of several matches", mirror, `len(match.Ends) > 1`, never, inDoubt, "want mirror_not_found: several times"),
 		one("a move skips what producers wrote to the mirror", mirror, `match.Newer < match.Ends[0]`, never,
 			inDoubt, "want mirror_not_found: Producers wrote"),
 		one("a move ignores the records in flight", "connector/internal/cluster/seek/move.go", `len(unfinished) == 0`, always,
 			"TestRecordsInFlightNeedForce", "want connector_pausing"),
-		one("a sum accepts a position before the stored records of a copy", "connector/catalog/sums.go", `next < same.Next`, never,
+		one("a sum accepts a position before the stored records of a copy", "connector/catalog/sums.go", `next < inCopy.Next`, never,
 			"TestTranslatedCommitIsComparedWithTheStoredRecords", "want may_count_twice"),
 	}
 }

@@ -15,8 +15,8 @@ func rebuildGuards() []guard {
 	}
 	return []guard{
 		one("the final pass precedes the cut", state, `!k.AtCut(c.checkpoints.Get)`, never, steps, "advance_rebuild"),
-		one("a replaced leader sets the progress", state, `r.Pass != cmd.From`, never, steps, "advance_rebuild"),
-		one("a replaced owner raises a checkpoint", state, `moved.Life = v.Version`, skip, steps, "raise_checkpoints"),
+		one("a replaced leader sets the progress", state, `rebuild.Pass != cmd.From`, never, steps, "advance_rebuild"),
+		one("a replaced owner raises a checkpoint", state, `moved.Life = version.Version`, skip, steps, "raise_checkpoints"),
 		one("a connector resumes before the swap", blocks, `r.Pass.Cut`, never, fed, "was resumed"),
 		one("a cancel leaves connectors paused", state, `SetDesired{Connector: name, Desired: Running}.apply(c)`, skip, stops, "want 141"),
 		one("replaced rows stay", "connector/internal/job/rebuild/rebuilder.go", `Inserting: p.Number == 0`, `$code || $broken`,

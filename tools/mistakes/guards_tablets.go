@@ -35,7 +35,7 @@ func tabletGuards() []guard {
 			"connector", offsets, "a backup does not cover"),
 		one("a restored copy forgets an early sleep", "connector/internal/job/restore/plan.go", `t.SleepLedger != nil`, never,
 			"connector/internal/job/restore", "TestRestoreKeepsEarlySleep", "has forgotten the tablets"),
-		one("a minority puts a tablet to sleep", "connector/catalog/sleep.go", `!t.HasQuorum(cmd.includes)`, never,
+		one("a minority puts a tablet to sleep", "connector/catalog/sleep.go", `!tablet.HasQuorum(cmd.includes)`, never,
 			"connector/catalog", quorum, "want conflict"),
 		one("a replica that missed a sleep counts as complete", behind, `!cmd.includes(r.Member)`, never,
 			"connector/catalog", quorum, "is not behind"),
