@@ -12,8 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
-	"nyala/ingest/decode/decodetest"
-	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -62,46 +60,5 @@ func TestExpandedRowsAreReservedFirst(t *testing.T) {
 				t.Errorf("%s: %d bytes stay charged", source, held.Load())
 			}
 		})
-	}
-}
-
-// A batch has the rows of its elements, each sent alone. In quadratic time, the last one would copy
-// and hash 100 GB.
-func TestLongCommonValuesAreTransformedOnce(t *testing.T) {
-	const table = "id int64 key; db string null; k string null; doc json null"
-	record := func(size int, elements string) *kgo.Record {
-		long := strings.Repeat("x", size)
-		return &kgo.Record{Key: []byte("k" + long),
-			Value: []byte(`{"db":"` + long + `","doc":{"a":1,"b":"` + long + `"},"all":[` + elements + "]}")}
-	}
-	settings := func(where string, changes bool) Settings {
-		s := Settings{Options: decode.Options{Rows: "all", Fields: map[string]string{"db": "$.db", "doc": "$.doc"},
-			Add: map[string]string{"k": "key"}, Drop: []string{"$.doc.b"}, Changes: changes}}
-		s.Transforms.Where, s.Transforms.Hash, s.Transforms.Secret = where, []string{"db", "k"}, "secret"
-		return s
-	}
-	elements := []string{`{"id":1}`, `{"id":2}`, `{"id":3,"__deleted":true}`, `{"id":4}`}
-	for _, where := range []string{"", "id != 1", "id != 2 and db > 'xx'", "id = 4 or k < 'kx'"} {
-		for _, changes := range []bool{false, true} {
-			var want []string
-			for _, e := range elements {
-				if row := convertedRows(t, table, settings(where, changes), record(200, e)); row[0] != '!' {
-					want = append(want, row)
-				}
-			}
-			got := convertedRows(t, table, settings(where, changes), record(200, strings.Join(elements, ",")))
-			if got != strings.Join(want, "; ") || strings.Contains(got, "xx") {
-				t.Errorf("where %q, changes %t: got %s, want %s", where, changes, got, want)
-			}
-		}
-	}
-	s := decodetest.Table(table)
-	c, err := newConverter(new(settings("db > 'xx'", false)), s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := batch.NewBuilder(s.Columns, 1)
-	if _, why := c.convert(record(1<<20, strings.Repeat(`{"id":1},`, 33_000)+`{"id":1}`), rows); why != nil || rows.Rows() != 33_001 {
-		t.Errorf("got %d rows and %v", rows.Rows(), why)
 	}
 }

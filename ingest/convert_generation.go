@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 
+	"nyala/ingest/internal/convert"
 	"nyala/internal/codes"
 	"nyala/internal/generation"
 	"nyala/offsets"
@@ -55,7 +56,8 @@ func (d *SettingsVersions) offsetBase(use generation.Use, s offsets.Source, offs
 // useGeneration prepares the converter for a source's records from an offset on. It returns the offset at
 // which it must be called again.
 func (d *converter) useGeneration(versions *SettingsVersions, s offsets.Source, offset int64) (until int64, err error) {
-	d.offsetBase, until, err = versions.offsetBase(d.offsetUse, s, offset)
+	base, until, err := versions.offsetBase(d.offsetUse, s, offset)
+	d.SetOffsetBase(base)
 	return until, err
 }
 
@@ -73,17 +75,17 @@ func (w *worker) useGenerationAt(offset int64) error {
 
 // offsetReused rejects the replay of a dead letter at an offset that two records have had. A dead letter
 // does not say which of them it is, and under the wrong generation it would replace the other's row.
-var offsetReused = rejection{stage: "route", code: "offset_reused",
-	message: "offset_reused: Kafka has lost and reused this offset, which identifies a row or its version: produce the record again"}
+var offsetReused = convert.Rejection{Stage: "route", Code: "offset_reused",
+	Message: "offset_reused: Kafka has lost and reused this offset, which identifies a row or its version: produce the record again"}
 
 // useGenerationOf prepares the converter for a dead letter, or returns why that cannot become a row.
-func (j *Judge) useGenerationOf(l *DeadLetter) *rejection {
+func (j *Judge) useGenerationOf(l *DeadLetter) *convert.Rejection {
 	source := offsets.Source{Topic: l.TopicID, Partition: l.Partition}
 	if logs, _ := j.versions.generations(j.converter.offsetUse); logs.Reused(l.TopicID, l.Partition, l.Offset) {
 		return &offsetReused
 	}
 	if _, err := j.converter.useGeneration(j.versions, source, l.Offset); err != nil {
-		return &rejection{stage: "route", code: "no_generation", message: "no_generation: " + err.Error()}
+		return &convert.Rejection{Stage: "route", Code: "no_generation", Message: "no_generation: " + err.Error()}
 	}
 	return nil
 }

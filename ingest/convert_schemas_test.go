@@ -154,7 +154,7 @@ func TestUnknownSchemaIsRequestedAgain(t *testing.T) {
 		w.send(2, 1)
 		w.decided(0)
 		w.send(2, 3)
-		time.Sleep(registryLag / 2) // like a lagging registry server
+		time.Sleep(2500 * time.Millisecond) // a registry server may lag for twice as long
 		w.registry.Add(2, avroEventSchema)
 		w.decided(0)
 	})

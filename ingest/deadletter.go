@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
@@ -56,18 +57,18 @@ const (
 )
 
 // add adds r as a dead letter with the reason why.
-func (w *deadLetterWriter) add(r *kgo.Record, why *rejection) {
+func (w *deadLetterWriter) add(r *kgo.Record, why *convert.Rejection) {
 	o := w.owner
 	w.skip(r)
 	if at := recordedMicros(r); w.earliest == 0 || at < w.earliest {
 		w.earliest = at
 	}
-	if why.code == string(decode.UnknownSchema) && w.chunk.released == nil {
+	if why.Code == string(decode.UnknownSchema) && w.chunk.released == nil {
 		w.chunk.released = make(chan struct{}) // rows wait for it: see sendDeadLetters
 	}
 	if run := o.session.options.Run; run > 0 {
 		w.chunk.op = batch.Upsert // see deadletter_rewound.go
-		why = why.inRun(run)
+		why = inRun(why, run)
 	}
 	appendDeadLetter(w.chunk.rows, o.source, r, why)
 	w.chunk.offsets = append(w.chunk.offsets, r.Offset)
@@ -86,7 +87,7 @@ func (w *deadLetterWriter) skip(r *kgo.Record) {
 }
 
 // appendDeadLetter appends the row of nyala.dead_letters for r.
-func appendDeadLetter(rows *batch.Builder, source offsets.Source, r *kgo.Record, why *rejection) {
+func appendDeadLetter(rows *batch.Builder, source offsets.Source, r *kgo.Record, why *convert.Rejection) {
 	k := rows.Columns
 	k[letterTopicID].AppendFixed16(source.Topic)
 	k[letterPartition].AppendInt(int64(r.Partition))
@@ -94,14 +95,14 @@ func appendDeadLetter(rows *batch.Builder, source offsets.Source, r *kgo.Record,
 	k[letterConnector].AppendBytes([]byte(source.Connector))
 	k[letterTopic].AppendBytes([]byte(r.Topic))
 	k[letterTimestamp].AppendInt(r.Timestamp.UnixMicro())
-	if kafkaBytes(r) > recordBytesMax { // an entry cannot hold it
+	if convert.KafkaBytes(r) > convert.RecordBytesMax { // an entry cannot hold it
 		r = &kgo.Record{}
 	}
 	appendOrNull(&k[letterKey], r.Key)
 	appendOrNull(&k[letterValue], r.Value)
 	appendOrNull(&k[letterHeaders], headersJSON(r.Headers))
-	k[letterStage].AppendBytes([]byte(why.stage))
-	k[letterReason].AppendBytes([]byte(why.message))
+	k[letterStage].AppendBytes([]byte(why.Stage))
+	k[letterReason].AppendBytes([]byte(why.Message))
 	k[letterTime].AppendInt(time.Now().UnixMicro())
 }
 

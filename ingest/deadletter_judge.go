@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -71,13 +72,13 @@ func (j *Judge) Judge(ctx context.Context, l *DeadLetter, dry bool) (Verdict, er
 	}
 	rejected, err := j.ensureRanges(ctx, dry)
 	if rejected != nil {
-		v = rejected.verdict()
+		v = verdictOf(rejected)
 	}
 	return v, err
 }
 
-func (r *rejection) verdict() Verdict {
-	return Verdict{Stage: r.stage, Code: r.code, Reason: r.message, needs: r.needs}
+func verdictOf(r *convert.Rejection) Verdict {
+	return Verdict{Stage: r.Stage, Code: r.Code, Reason: r.Message, needs: r.Needs}
 }
 
 // Row converts a dead letter to its row, whether or not the table has its range.
@@ -97,21 +98,21 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 		return Verdict{}, fmt.Errorf("ingest: dead letter of topic %s partition %d offset %d: %w", l.Topic, l.Partition, l.Offset, err)
 	}
 	if rejected := j.useGenerationOf(l); rejected != nil {
-		return rejected.verdict(), nil
+		return verdictOf(rejected), nil
 	}
 	j.rows.Reset()
 	op, rejected, err := j.converter.convertWaiting(ctx, r, j.rows)
 	if err != nil {
 		return Verdict{}, err
 	}
-	if former := j.converter.convertFormer(r, rejected, j.rows); rejected != nil && !former {
-		return rejected.verdict(), nil
+	if former := j.converter.ConvertFormer(r, rejected, j.rows); rejected != nil && !former {
+		return verdictOf(rejected), nil
 	} else if rejected != nil {
 		op = batch.Delete // the new row is skipped
 	}
 	view := j.rows.View()
-	ops := j.converter.rowOps(op)
-	if j.converter.batches {
+	ops := j.converter.RowOps(op)
+	if j.converter.Batches() {
 		return Verdict{Op: ops[0], Row: batchClaim(&view, ops, j.schema.Version)}, nil
 	}
 	return Verdict{Op: op, Row: batch.AppendRows(nil, &view, batch.Header{SchemaVersion: j.schema.Version})}, nil
@@ -150,10 +151,10 @@ func (j *Judge) use(s *schema.Schema) error {
 }
 
 // ensureRanges rejects the record if the range of any row is rejected, or those of all were dropped.
-func (j *Judge) ensureRanges(ctx context.Context, dry bool) (*rejection, error) {
+func (j *Judge) ensureRanges(ctx context.Context, dry bool) (*convert.Rejection, error) {
 	column := j.rows.View().Columns[j.schema.Range.Column]
 	outcome := &rangeDropped
-	for row := range j.converter.rowOps(0) {
+	for row := range j.converter.RowOps(0) {
 		if why, err := j.ensureRange(ctx, column.Int(row), dry); err != nil || why == &rangeRejected {
 			return why, err
 		} else if why == nil {
@@ -165,7 +166,7 @@ func (j *Judge) ensureRanges(ctx context.Context, dry bool) (*rejection, error) 
 
 // ensureRange creates the range of v if it is missing. If dry is set, it only checks whether the
 // range was dropped.
-func (j *Judge) ensureRange(ctx context.Context, v int64, dry bool) (*rejection, error) {
+func (j *Judge) ensureRange(ctx context.Context, v int64, dry bool) (*convert.Rejection, error) {
 	if dry && v >= j.layout.Floor {
 		return nil, nil
 	}

@@ -50,7 +50,7 @@ func (p *RefreshProbe) Keys(ctx context.Context, source offsets.Source, l *DeadL
 			continue
 		}
 		for err = p.read(d, r, visit); err == decode.ErrWait; err = p.read(d, r, visit) {
-			if err := awaitBriefly(ctx, d.schemas.waiting(time.UnixMicro(l.Timestamp))); err != nil {
+			if err := awaitBriefly(ctx, d.schemas.Waiting(time.UnixMicro(l.Timestamp))); err != nil {
 				return false, err
 			}
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -28,8 +29,8 @@ import (
 const Overflow = "overflow"
 
 // overflowedBefore is the rejection of such a record when it is read again.
-var overflowedBefore = rejection{stage: "route", code: Overflow,
-	message: Overflow + ": a sum did not fit its column when the record was first read"}
+var overflowedBefore = convert.Rejection{Stage: "route", Code: Overflow,
+	Message: Overflow + ": a sum did not fit its column when the record was first read"}
 
 // ExplainOverflow describes the overflow of the sum with this id.
 func ExplainOverflow(s *schema.Schema, column uint32) string {
@@ -42,7 +43,7 @@ func ExplainOverflow(s *schema.Schema, column uint32) string {
 
 // mayOverflow reports whether the current settings add to a sum.
 func (w *worker) mayOverflow() bool {
-	return w.converter.row.Options.Op == batch.Merge && w.schema.SumColumn() != nil
+	return w.converter.Options().Op == batch.Merge && w.schema.SumColumn() != nil
 }
 
 // recallOverflows implements the second rule, once per owner. It fails as await does.
@@ -59,7 +60,7 @@ func (w *worker) recallOverflows(offset int64) error {
 		w.overflowed = set
 		return nil
 	}
-	return w.await(&rejection{message: "waits to read its dead letters", await: read}, offset)
+	return w.await(&convert.Rejection{Message: "waits to read its dead letters", Await: read}, offset)
 }
 
 // writeOverflows implements the first rule for an applied entry. owners has the owner of each segment.
@@ -92,7 +93,7 @@ func (c *chunk) sendOverflows(rejected []offsets.Rejection) *chunk {
 		i, found := slices.BinarySearchFunc(c.held, r.Offset, func(r *kgo.Record, at int64) int { return cmp.Compare(r.Offset, at) })
 		if found {
 			why := overflowedBefore
-			why.message = Overflow + ": " + ExplainOverflow(c.schema, r.Column)
+			why.Message = Overflow + ": " + ExplainOverflow(c.schema, r.Column)
 			c.owner.counters.letter(&why)
 			w.add(c.held[i], &why)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/registry"
 	"nyala/ingest/transform"
 	"nyala/internal/generation"
@@ -35,7 +36,7 @@ type probeDecoder struct {
 	*transform.Decoder
 	table   *schema.Schema
 	columns []int
-	schemas *schemaSource
+	schemas *convert.Schemas
 	rows    *batch.Builder
 	source  ownSource
 	// offsetUse is zero unless the condition reads a column that includes the generation.
@@ -76,7 +77,7 @@ func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter)
 		}
 		fits, err := d.match(p, r)
 		for err == decode.ErrWait {
-			if err := awaitBriefly(ctx, d.schemas.waiting(time.UnixMicro(l.Timestamp))); err != nil {
+			if err := awaitBriefly(ctx, d.schemas.Waiting(time.UnixMicro(l.Timestamp))); err != nil {
 				return false, false, err
 			}
 			fits, err = d.match(p, r)
@@ -126,7 +127,7 @@ func newProbeDecoder(v *SettingsVersion, schemas *registry.Client, columns []int
 		return nil
 	}
 	o := v.Settings.Options
-	d := &probeDecoder{table: v.Schema, schemas: newSchemaSource(&o, schemas), columns: columns}
+	d := &probeDecoder{table: v.Schema, schemas: convert.NewSchemas(&o, schemas), columns: columns}
 	use := v.Settings.OffsetUse(v.Schema)
 	if slices.ContainsFunc(d.columns, func(i int) bool { return use.Includes(v.Schema.Columns[i].Name) }) {
 		d.offsetUse = use
@@ -135,8 +136,9 @@ func newProbeDecoder(v *SettingsVersion, schemas *registry.Client, columns []int
 	o.Schemas = d.schemas
 	o.Check = &d.source
 	d.source.table = o.Source.Table
+	isRead := func(i int) bool { return slices.Contains(d.columns, i) }
 	var err error
-	d.Decoder, err = transform.NewProbe(v.Settings.Transforms, o, func(i int) bool { return slices.Contains(d.columns, i) }, newFormat)
+	d.Decoder, err = transform.NewProbe(v.Settings.Transforms, o, isRead, convert.NewFormat)
 	if err != nil {
 		return nil
 	}

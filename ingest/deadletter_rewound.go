@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -40,7 +41,7 @@ func (w *worker) recallRewound(offset int64) error {
 	if again.Empty() {
 		return nil
 	}
-	return w.await(&rejection{message: "waits to read its dead letters", await: func(ctx context.Context) error {
+	return w.await(&convert.Rejection{Message: "waits to read its dead letters", Await: func(ctx context.Context) error {
 		if err := w.session.options.DeadLetters(ctx, w.source, again, w.rewound.add); err != nil {
 			return fmt.Errorf("cannot read the partition's dead letters: %w", err)
 		}

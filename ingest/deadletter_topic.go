@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/internal/kafkaclient"
 )
 
@@ -196,15 +197,15 @@ var connectStages = map[string]string{"decode": "VALUE_CONVERTER", "route": "TAS
 // deadLetterRecord builds the record for the dead letter topic. It has the original headers,
 // followed by Kafka Connect's error headers with text values. A record that is too large for the
 // topic loses its key, value and headers, which remain in nyala.dead_letters.
-func (o *owner) deadLetterRecord(topic string, r *kgo.Record, why *rejection) *kgo.Record {
+func (o *owner) deadLetterRecord(topic string, r *kgo.Record, why *convert.Rejection) *kgo.Record {
 	out := &kgo.Record{Topic: topic, Timestamp: r.Timestamp}
-	if kafkaBytes(r) <= deadLetterBytesMax {
+	if convert.KafkaBytes(r) <= deadLetterBytesMax {
 		out.Key, out.Value = slices.Clone(r.Key), slices.Clone(r.Value)
 		for _, h := range r.Headers {
 			out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: slices.Clone(h.Value)})
 		}
 	} else {
-		out.Headers = append(out.Headers, leftOut(kafkaBytes(r)))
+		out.Headers = append(out.Headers, leftOut(convert.KafkaBytes(r)))
 	}
 	for _, h := range [][2]string{
 		{"topic", r.Topic},
@@ -212,10 +213,10 @@ func (o *owner) deadLetterRecord(topic string, r *kgo.Record, why *rejection) *k
 		{"offset", strconv.FormatInt(r.Offset, 10)},
 		{"connector.name", o.source.Connector},
 		{"task.id", strconv.Itoa(int(r.Partition))},
-		{"stage", connectStages[why.stage]},
-		{"class.name", "nyala." + why.stage},
+		{"stage", connectStages[why.Stage]},
+		{"class.name", "nyala." + why.Stage},
 		{"exception.class.name", "nyala.BadRecord"},
-		{"exception.message", why.message},
+		{"exception.message", why.Message},
 		{"exception.stacktrace", ""},
 	} {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: connectHeader + h[0], Value: []byte(h[1])})
@@ -232,7 +233,7 @@ func leftOut(bytes int) kgo.RecordHeader {
 
 // bare returns the record without its original key, value and headers.
 func bare(r *kgo.Record) *kgo.Record {
-	out := &kgo.Record{Topic: r.Topic, Timestamp: r.Timestamp, Headers: []kgo.RecordHeader{leftOut(kafkaBytes(r))}}
+	out := &kgo.Record{Topic: r.Topic, Timestamp: r.Timestamp, Headers: []kgo.RecordHeader{leftOut(convert.KafkaBytes(r))}}
 	for _, h := range r.Headers {
 		if strings.HasPrefix(h.Key, connectHeader) || h.Key == stampHeader {
 			out.Headers = append(out.Headers, h)

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/internal/codes"
 	"nyala/offsets"
 )
@@ -26,12 +27,12 @@ import (
 const UnknownSchemaPrefix = string(decode.UnknownSchema) + ":"
 
 // inRun returns the rejection as a run stores it after a seek. The outcome is final only within a run.
-func (r *rejection) inRun(run uint32) *rejection {
-	if r.code != string(decode.UnknownSchema) && r.code != Overflow {
+func inRun(r *convert.Rejection, run uint32) *convert.Rejection {
+	if r.Code != string(decode.UnknownSchema) && r.Code != Overflow {
 		return r
 	}
 	named := *r
-	named.message = codes.InRun(r.message, run)
+	named.Message = codes.InRun(r.Message, run)
 	return &named
 }
 
@@ -43,9 +44,9 @@ func LackedSchema(reason string, run uint32) bool {
 }
 
 // wasUnknown is the rejection of such a record when it is read again.
-var wasUnknown = rejection{
-	stage: "decode", code: string(decode.UnknownSchema),
-	message: UnknownSchemaPrefix + " the registry did not have the record's schema when it was first read",
+var wasUnknown = convert.Rejection{
+	Stage: "decode", Code: string(decode.UnknownSchema),
+	Message: UnknownSchemaPrefix + " the registry did not have the record's schema when it was first read",
 }
 
 // offsetSet is a bitset of offsets. With the wrong registry, it holds an entire partition.
@@ -76,15 +77,14 @@ func (w *worker) recallUnknown(offset int64) error {
 			w.unknown, err = o.unknownSchemas(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64})
 			return err
 		}
-		if err := w.await(&rejection{message: "waits to read its dead letters", await: read}, offset); err != nil {
+		if err := w.await(&convert.Rejection{Message: "waits to read its dead letters", Await: read}, offset); err != nil {
 			return err
 		}
 	}
-	w.converter.unknown = w.unknown
 	return nil
 }
 
-// recallUnknown implements the second rule for a settings version's converter, once per source.
+// recallUnknown implements the second rule for the records of a settings version, once per source.
 func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, version int) error {
 	o := &c.options.Connector
 	if s.unknown == nil && o.mayLackSchemas(&c.versions.Each[version].Settings) {
@@ -94,9 +94,9 @@ func (c *rereadConverter) recallUnknown(ctx context.Context, s *RereadSource, ve
 		}
 		s.unknown = &unknown
 	}
-	c.converters[version].unknown = nil
+	c.unknown = nil
 	if s.unknown != nil {
-		c.converters[version].unknown = *s.unknown
+		c.unknown = *s.unknown
 	}
 	return nil
 }

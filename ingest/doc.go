@@ -21,7 +21,7 @@
 //	position     the checks that Kafka is still the cluster and the log of the checkpoints
 //	fetch        fetches that fail or stay unanswered; internal/fetch bounds their size and memory
 //	owner        one partition's queue and worker, and what they wait for
-//	convert      one record to its rows, with the formats of package decode
+//	convert      the converter for a record; internal/convert turns it into rows
 //	chunk        the rows of a run of offsets, until they are applied
 //	route        each row's tablet
 //	send         the entries of each tablet

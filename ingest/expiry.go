@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -89,7 +90,7 @@ func (e *Expiry) watermarkOf(connector string) int64 {
 
 // boundAt returns the lowest value of the column that has not expired at a time.
 func (e *Expiry) boundAt(kind schema.Kind, at int64) int64 {
-	if at < recordedFirst*1000 {
+	if at < convert.RecordedFirst*1000 {
 		return batch.NothingExpired
 	}
 	return schema.TimeAs(kind, at-e.After.Microseconds())
@@ -129,7 +130,7 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 	}
 
 	// An upsert that keeps no stored value has the same result whether or not the row has expired.
-	expiry, options := w.layout.Expiry, &w.converter.row.Options
+	expiry, options := w.layout.Expiry, w.converter.Options()
 	if replacesRows := options.Op == batch.Upsert && !c.keeps; expiry == nil || replacesRows {
 		return
 	}
@@ -249,12 +250,12 @@ func (w *worker) holdExpiry(c *chunk) (held int64, _ error) {
 		}
 		return nil
 	}
-	return held, w.await(&rejection{await: hold}, c.first)
+	return held, w.await(&convert.Rejection{Await: hold}, c.first)
 }
 
 // recordedMicros returns a record's timestamp, or the end of time if it has no usable one.
 func recordedMicros(r *kgo.Record) int64 {
-	if at := r.Timestamp.UnixMilli(); at >= recordedFirst && at <= recordedLast {
+	if at := r.Timestamp.UnixMilli(); convert.IsUsable(at) {
 		return at * 1000
 	}
 	return math.MaxInt64

@@ -61,7 +61,7 @@ func (w *worker) orderOf(records []*kgo.Record) recordOrder {
 		return allOrdered
 	}
 	p.check(records)
-	options := &w.converter.row.Options
+	options := w.converter.Options()
 	takesKey := func(position int) bool { return options.Add[w.schema.Columns[position].Name] == "key" }
 	switch {
 	case !slices.Contains(p.refuted[:], false):

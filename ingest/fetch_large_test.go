@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/internal/fetch"
 	"nyala/store/schema"
 )
@@ -65,7 +66,7 @@ func TestLargeRecords(t *testing.T) {
 			&kgo.Record{Topic: "app", Value: event(0, 0)},
 			&kgo.Record{Topic: "app", Value: largeEvent(1, 20<<20)},
 			&kgo.Record{Topic: "app", Value: bytes.Repeat([]byte("g"), 20<<20)},
-			&kgo.Record{Topic: "app", Value: largeEvent(3, recordBytesMax+1)},
+			&kgo.Record{Topic: "app", Value: largeEvent(3, convert.RecordBytesMax+1)},
 			&kgo.Record{Topic: "app", Value: event(0, 4), Headers: []kgo.RecordHeader{{Key: "h", Value: key}}},
 			&kgo.Record{Topic: "app", Value: largeEvent(5, 20<<20), Headers: []kgo.RecordHeader{{Key: "h", Value: key}}},
 			&kgo.Record{Topic: "app", Value: event(0, 6)},
@@ -79,7 +80,8 @@ func TestLargeRecords(t *testing.T) {
 		}
 		letters := w.letters()
 		for at, want := range map[int64]string{
-			2: "bad_syntax: ", 3: fmt.Sprintf("too_large: got a record of %d bytes, want at most %d", recordBytesMax+1, recordBytesMax),
+			2: "bad_syntax: ",
+			3: fmt.Sprintf("too_large: got a record of %d bytes, want at most %d", convert.RecordBytesMax+1, convert.RecordBytesMax),
 			5: "too_large: got a record of ",
 		} {
 			if !strings.HasPrefix(letters[at], want) {

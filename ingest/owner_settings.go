@@ -8,7 +8,6 @@ import (
 	"math"
 
 	"nyala/ingest/decode"
-	"nyala/ingest/registry"
 	"nyala/ingest/transform"
 	"nyala/internal/generation"
 	"nyala/offsets"
@@ -40,7 +39,7 @@ func (s *Settings) AcceptAnyTime() {
 
 // Check returns an error if the settings cannot produce rows of the table.
 func (s *Settings) Check(table *schema.Schema) error {
-	_, err := newConverter(s, table)
+	_, err := newConverter(s, table, nil, nil)
 	return err
 }
 
@@ -76,18 +75,6 @@ func (d *SettingsVersion) schema(l *Layout) *schema.Schema {
 		return d.Schema
 	}
 	return l.Schema
-}
-
-// converter creates a converter for a schema.
-func (d *SettingsVersion) converter(s *schema.Schema, schemas *registry.Client) (*converter, error) {
-	if d.Unknown != nil {
-		return nil, d.Unknown
-	}
-	c, err := newConverter(&d.Settings, s)
-	if err == nil {
-		c.schemas.registry = schemas
-	}
-	return c, err
 }
 
 // at returns the index of the version for an offset, and the offset where the next version starts.
@@ -160,8 +147,7 @@ func (w *worker) useSettingsAt(layout *Layout, offset int64) error {
 	if err != nil {
 		return err
 	}
-	created.source.watch(w.source.Topic)
-	created.source.prepare = w.recordEarlierSources
+	created.Watch(w.source.Topic, w.recordEarlierSources)
 	w.converter = created
 	w.version = index
 	w.schema = rowSchema

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -24,29 +25,17 @@ const (
 	TruncateNever                     // skip it
 )
 
-// truncation is the outcome for such a record. Its message is shown when a replayed dead letter
-// turns out to be a truncation.
-var truncation = rejection{stage: "decode", code: "truncate",
-	message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
-
-func (d *converter) truncationOutcome() *rejection {
-	if d.truncations == TruncateNever {
-		return &noRow
-	}
-	return &truncation
-}
-
 // truncate turns c into a truncation chunk. The first call makes the record wait, which ends the
 // current chunk before it. The record is then retried as the first of a new chunk.
-func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *rejection) {
+func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *convert.Rejection) {
 	offset := r.Offset
-	scope := w.converter.scope()
+	scope := w.converter.Scope()
 	if w.mayTruncate == offset+1 {
 		c.truncates, c.scope = true, scope
 		return nil
 	}
 	record := copyOf(r)
-	return &rejection{message: "a truncation is being prepared", await: func(ctx context.Context) error {
+	return &convert.Rejection{Message: "a truncation is being prepared", Await: func(ctx context.Context) error {
 		err := w.checkTruncation(ctx, kafkaRecord(&record), scope)
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)

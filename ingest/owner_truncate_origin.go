@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/ingest/internal/convert"
 	"nyala/internal/rule"
 	"nyala/internal/translate/envelope"
 	"nyala/offsets"
@@ -41,10 +42,10 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 	if err != nil {
 		return err
 	}
-	if _, why, err := probe.convert(ctx, probe.tables, r); err != nil || why != &truncation {
+	if _, why, err := probe.convert(ctx, probe.tables, r); err != nil || why != &convert.Truncation {
 		return err
 	}
-	truncated := probe.tables.scope()
+	truncated := probe.tables.Scope()
 	if truncated.All() {
 		return nil // the event does not name its table
 	}
@@ -126,18 +127,18 @@ func newOriginProbe(of *SettingsVersion, o *Options) (p *originProbe, err error)
 	}
 
 	p = &originProbe{rows: batch.NewBuilder(s.Columns, 1)}
-	if p.tables, err = v.converter(s, o.Kafka.Registry); err != nil || v.Settings.OriginOnly {
+	if p.tables, err = v.converter(s, o.Kafka.Registry, nil); err != nil || v.Settings.OriginOnly {
 		return p, err
 	}
 
 	// With this primary key, a tombstone becomes a row only if its key names a table.
 	keyed := *s
 	keyed.Key = []int{s.Position("table")}
-	p.keys, err = v.converter(&keyed, o.Kafka.Registry)
+	p.keys, err = v.converter(&keyed, o.Kafka.Registry, nil)
 	return p, err
 }
 
-func (p *originProbe) convert(ctx context.Context, c *converter, r *kgo.Record) (batch.Op, *rejection, error) {
+func (p *originProbe) convert(ctx context.Context, c *converter, r *kgo.Record) (batch.Op, *convert.Rejection, error) {
 	p.rows.Reset()
 	return c.convertWaiting(ctx, r, p.rows)
 }

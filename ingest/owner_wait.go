@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/internal/codes"
 	"nyala/store/batch"
 )
@@ -20,14 +21,14 @@ import (
 // status. The worker holds no chunk meanwhile, so it does not delay a stop or a revocation. await
 // fails if the context is done or the owner must restart: newer settings may not need what it is
 // waiting for.
-func (w *worker) await(why *rejection, offset int64) error {
+func (w *worker) await(why *convert.Rejection, offset int64) error {
 	w.mu.Lock()
-	w.mu.rangeWait, w.mu.rangeWaitSince = codes.Reason{Text: why.message}, time.Now()
+	w.mu.rangeWait, w.mu.rangeWaitSince = codes.Reason{Text: why.Message}, time.Now()
 	w.mu.Unlock()
 	defer w.setRangeWait(codes.Reason{})
-	logged := why.message == "" // in that case setRangeWait logs
+	logged := why.Message == "" // in that case setRangeWait logs
 	return retry(w.ctx, func() error {
-		err := why.await(w.ctx)
+		err := why.Await(w.ctx)
 		if err == nil || w.ctx.Err() != nil {
 			return err
 		}
@@ -58,12 +59,12 @@ func (w *worker) unaccount(c *chunk, records []*kgo.Record) {
 // commandTimeout is how long an interactive command waits for a record to become decidable.
 const commandTimeout = 20 * time.Second
 
-// convertWaiting is convert for `nyala verify` and dead letter replay. It fails if a record cannot
+// convertWaiting is Convert for `nyala verify` and dead letter replay. It fails if a record cannot
 // be decided within commandTimeout.
-func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection, error) {
+func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *batch.Builder) (batch.Op, *convert.Rejection, error) {
 	for {
-		op, why := d.convert(r, rows)
-		if why == nil || why.await == nil {
+		op, why := d.Convert(r, rows)
+		if why == nil || why.Await == nil {
 			return op, why, nil
 		}
 		if err := awaitBriefly(ctx, why); err != nil {
@@ -72,12 +73,12 @@ func (d *converter) convertWaiting(ctx context.Context, r *kgo.Record, rows *bat
 	}
 }
 
-func awaitBriefly(ctx context.Context, why *rejection) error {
+func awaitBriefly(ctx context.Context, why *convert.Rejection) error {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	var first error // the last error may only report the timeout
 	if retry(ctx, func() error {
-		err := why.await(ctx)
+		err := why.Await(ctx)
 		first = cmp.Or(first, err)
 		return err
 	}) != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/ingest/decode"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -45,7 +44,7 @@ func TestPartitionWaitsForRange(t *testing.T) {
 func TestNewSettingsUnblockPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
-		w.addTable("events", timeTable(schema.Timestamp), 0, 0)
+		w.addTable("events", timeTable(), 0, 0)
 		var decisions atomic.Pointer[SettingsVersions]
 		decisions.Store(&SettingsVersions{Version: 1, Each: []SettingsVersion{{}}})
 		n := w.connector(func(o *Options) {
@@ -56,7 +55,7 @@ func TestNewSettingsUnblockPartition(t *testing.T) {
 		w.await("a reason", func() bool { return n.partition(0).Held })
 		source := offsets.Source{Connector: "app", Topic: w.cluster.TopicInfo("app").TopicID}
 		decisions.Store(&SettingsVersions{Version: 2,
-			Each: []SettingsVersion{{}, {Settings: bounded(decode.Milliseconds), From: map[offsets.Source]int64{source: 0}}}})
+			Each: []SettingsVersion{{}, {Settings: boundedSettings(), From: map[offsets.Source]int64{source: 0}}}})
 		w.checkpointed(map[int32]int64{0: 1})
 		if letters := w.rows(schema.DeadLettersTable); len(letters) != 1 || !strings.Contains(letters[0], "|route|too_far_ahead: ") {
 			t.Errorf("got dead letters %q, want one that is too far ahead", letters)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/internal/fetch"
 	"nyala/internal/codes"
 	"nyala/offsets"
@@ -118,7 +119,7 @@ func (w *worker) process(records []*kgo.Record) {
 	}
 
 	if w.converter != nil {
-		w.converter.schemas.forget()
+		w.converter.ForgetSchemas()
 	}
 	fetch.Recycle(records)
 }
@@ -203,15 +204,12 @@ func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 // recordBytes returns the memory charged for a record until it is decided: first its bytes and the
 // client's record, later its values in a chunk and in an entry.
 func recordBytes(r *kgo.Record) int64 {
-	n := int64(kafkaBytes(r) + len(r.Headers)*headerBytes)
-	return n + max(n+rowBytes, fetch.RecordStructBytes)
+	n := int64(convert.KafkaBytes(r) + len(r.Headers)*headerBytes)
+	return n + max(n+convert.RowBytes, fetch.RecordStructBytes)
 }
 
 // headerBytes is the overhead of a header.
 const headerBytes = 40
-
-// rowBytes is the overhead of a row: key, offset and indexes.
-const rowBytes = 64
 
 // prepareFor gets the table's layout and the converter for the record at an offset. It fails if the
 // context is done or the owner must restart.
@@ -252,7 +250,7 @@ func (w *worker) prepareFor(offset int64) error {
 // The chunk may end early. For example, if the third of five records has a schema that is not
 // fetched yet, the chunk has the first two: consumed is 2, and waits says how to fetch the schema.
 // The caller passes the other three again.
-func (w *worker) processChunk(records []*kgo.Record, bytes int64) (consumed int, waits *rejection) {
+func (w *worker) processChunk(records []*kgo.Record, bytes int64) (consumed int, waits *convert.Rejection) {
 	c := w.newChunk(records, bytes)
 	end := w.fillChunk(c, records)
 	included := records[:end.included]
@@ -287,9 +285,8 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (consumed int,
 		failed = earlier
 	}
 
-	if row := w.converter.row; row.MixedKey != "" {
-		w.counters.recentCounts.noteMixedKey(row.MixedKey)
-		row.MixedKey = ""
+	if key := w.converter.TakeMixedKey(); key != "" {
+		w.counters.recentCounts.noteMixedKey(key)
 	}
 
 	// An abandoned chunk may leave dead letters unsent, which must not join those of another chunk.
@@ -326,16 +323,16 @@ func (w *worker) newChunk(records []*kgo.Record, bytes int64) *chunk {
 
 // fillEnd says where fillChunk has stopped, and why.
 type fillEnd struct {
-	included int        // the records that the chunk decides
-	consumed int        // those that no later chunk gets: the included ones, or all after a failure
-	waits    *rejection // why the next record cannot be decided yet, or nil
-	failed   failure    // why the partition must stop at the next record
+	included int                // the records that the chunk decides
+	consumed int                // those that no later chunk gets: the included ones, or all after a failure
+	waits    *convert.Rejection // why the next record cannot be decided yet, or nil
+	failed   failure            // why the partition must stop at the next record
 }
 
 // fillChunk converts records to the rows and dead letters of c, until the chunk is full or a record
 // cannot join it. It shortens the chunk's span to the records that it has included.
 func (w *worker) fillChunk(c *chunk, records []*kgo.Record) fillEnd {
-	w.converter.expansion = expansion{allowed: c.bytes + freeExpansion + w.reserves}
+	w.converter.LimitExpansion(c.bytes + freeExpansion + w.reserves)
 
 	// The records are counted before any of them is rejected, so that the status never sees more dead
 	// letters than records.
@@ -343,14 +340,14 @@ func (w *worker) fillChunk(c *chunk, records []*kgo.Record) fillEnd {
 
 	for i, record := range records {
 		var failed failure
-		var waits *rejection
-		full := w.converter.outgrew(c.bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
+		var waits *convert.Rejection
+		full := w.converter.outgrew(c.bytes) || c.endsAfter(i) || (w.converter.Batches() && c.fullOfBatches(w.session.options.ChunkRows))
 		if !full && !record.Attrs.IsControl() {
 			failed, waits = w.addRecord(c, record, int32(i))
 		}
 
 		// A record whose rows exceed the reservation needs no wait. The next chunk reserves enough.
-		if waits == &outgrown {
+		if waits == &convert.Outgrown {
 			waits, full = nil, true
 		}
 		if !full && waits == nil && failed.Text == "" {
@@ -383,7 +380,7 @@ func (w *worker) dispatch(c *chunk, records []*kgo.Record) (failed failure) {
 	// Routing decides rows, but a record must have one outcome. The delete of a former key does not
 	// count for it, and the rows of a batch count together.
 	left = c.formers.without(left)
-	if w.converter.batches {
+	if w.converter.Batches() {
 		left = c.finalizeBatches(left)
 	}
 
@@ -413,7 +410,7 @@ func (w *worker) dispatch(c *chunk, records []*kgo.Record) (failed failure) {
 // addRecord adds one record to c, as rows or as a dead letter. index is its position among the
 // chunk's records. It adds nothing if it returns failed, which is why the partition must stop, or
 // waits, which is why the record cannot be decided yet.
-func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed failure, waits *rejection) {
+func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed failure, waits *convert.Rejection) {
 	timestamp := record.Timestamp.UnixMilli()
 	c.newest = max(c.newest, timestamp)
 	if c.oldest == 0 || timestamp < c.oldest {
@@ -421,34 +418,37 @@ func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed fa
 	}
 
 	// A record that is already a dead letter must not also become a row, although its sum may fit by
-	// this time.
+	// this time, or the registry may have its schema.
 	if w.overflowed.has(record.Offset) {
 		return w.rejectRecord(record, &overflowedBefore), nil
 	}
+	if w.unknown.has(record.Offset) {
+		return w.rejectRecord(record, &wasUnknown), nil
+	}
 
-	op, why := w.converter.convert(record, c.rows)
-	if w.converter.rowless > 0 && (why == nil || why.skip) {
-		w.counters.rowless.Add(int64(w.converter.rowless))
+	op, why := w.converter.Convert(record, c.rows)
+	if rowless := w.converter.Rowless(); rowless > 0 && (why == nil || why.Skip) {
+		w.counters.rowless.Add(int64(rowless))
 	}
 
 	switch {
 	case why == nil:
-		for _, op := range w.converter.rowOps(op) {
+		for _, op := range w.converter.RowOps(op) {
 			c.offsets = append(c.offsets, record.Offset)
 			c.records = append(c.records, index)
 			c.addOp(op)
 		}
-		if len(w.converter.rescued) > 0 {
-			w.rescued = sumRescued(w.rescued, w.converter.rescued)
+		if rescued := w.converter.Rescued(); len(rescued) > 0 {
+			w.rescued = sumRescued(w.rescued, rescued)
 		}
-	case why == &truncation:
+	case why == &convert.Truncation:
 		waits = w.truncate(c, record)
-	case why.await != nil, why == &outgrown:
+	case why.Await != nil, why == &convert.Outgrown:
 		waits = why
-	case why.needs != nil && w.version == len(w.versions.Each)-1:
+	case why.Needs != nil && w.version == len(w.versions.Each)-1:
 		// Only the newest settings can change the table. Under older ones, the record is a dead letter.
-		waits = w.session.options.tableChange(w.versions.Version, why.needs)
-	case why.skip:
+		waits = w.session.options.tableChange(w.versions.Version, why.Needs)
+	case why.Skip:
 		w.counters.skipped.Add(1)
 		w.letters.skip(record)
 	default:
@@ -456,16 +456,16 @@ func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed fa
 	}
 
 	// An update that changes the primary key also deletes the former row, even if the new one is skipped.
-	if w.converter.convertFormer(record, why, c.rows) {
+	if w.converter.ConvertFormer(record, why, c.rows) {
 		c.addFormer(record.Offset, index)
 	}
 	return failed, waits
 }
 
 // rejectRecord applies the bad record policy.
-func (w *worker) rejectRecord(r *kgo.Record, why *rejection) failure {
+func (w *worker) rejectRecord(r *kgo.Record, why *convert.Rejection) failure {
 	if w.session.options.BadRecords == BadRecordFail {
-		return failure{Reason: codes.Reasonf(codes.BadRecord, "bad record at offset %d: %s", r.Offset, why.message), offset: r.Offset}
+		return failure{Reason: codes.Reasonf(codes.BadRecord, "bad record at offset %d: %s", r.Offset, why.Message), offset: r.Offset}
 	}
 	w.counters.letter(why)
 	w.letters.add(r, why)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/internal/fetch"
 	"nyala/internal/mirror"
 	"nyala/offsets"
@@ -67,6 +68,7 @@ type rereadConverter struct {
 	versions   *SettingsVersions
 	converters []*converter   // by settings version; nil where the settings cannot be read
 	unusable   []error        // by settings version: why there is no converter
+	unknown    offsetSet      // the records of the current source that were rejected for an unknown schema
 	schema     *schema.Schema // the schema of rows
 	source     offsets.Source
 	records    []*kgo.Record
@@ -93,7 +95,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 		s := c.versions.Each[i].schema(&Layout{Schema: o.Schema})
 		d, err := o.Connector.converter(&c.versions.Each[i], s)
 		if err == nil && o.Audit {
-			d.source.audit(audited)
+			d.Audit(audited)
 		}
 		// Unusable settings matter only if a record needs them. A connector that was out of the
 		// definition while its columns changed has a version that names the old ones.
@@ -149,7 +151,7 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		return 0, fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
 	}
 	until := min(versionEnd, generationEnd)
-	converter.expanded = 0
+	converter.LimitExpansion(0)
 	c.beginRun(s.Source, version, next, records)
 
 	limits := &c.options.Connector
@@ -212,13 +214,18 @@ func (c *rereadConverter) beginRun(source offsets.Source, version int, next int6
 	c.from = c.from[:0]
 	c.ops = c.ops[:0]
 	c.formers = c.formers[:0]
-	c.out = Reread{Span: offsets.Range{First: next}, Batches: c.converters[version].batches, chunk: c}
+	c.out = Reread{Span: offsets.Range{First: next}, Batches: c.converters[version].Batches(), chunk: c}
 }
 
 // addRecord adds the outcome of the record at an index of c.records to the result.
 func (c *rereadConverter) addRecord(ctx context.Context, converter *converter, index int) error {
 	record := c.records[index]
 	c.out.Records++
+	if c.unknown.has(record.Offset) {
+		appendDeadLetter(c.letters, c.source, record, &wasUnknown)
+		return nil
+	}
+
 	op, why, err := converter.convertWaiting(ctx, record, c.rows)
 	if err != nil {
 		return err
@@ -226,19 +233,19 @@ func (c *rereadConverter) addRecord(ctx context.Context, converter *converter, i
 
 	switch {
 	case why == nil:
-		for _, op := range converter.rowOps(op) {
+		for _, op := range converter.RowOps(op) {
 			c.addRow(record.Offset, index, op)
 		}
-	case why == &truncation:
+	case why == &convert.Truncation:
 		c.out.Truncations = append(c.out.Truncations, record.Offset)
-		c.out.Scopes = append(c.out.Scopes, converter.scope())
-	case !why.skip:
+		c.out.Scopes = append(c.out.Scopes, converter.Scope())
+	case !why.Skip:
 		appendDeadLetter(c.letters, c.source, record, why)
 	default:
 		c.out.Skipped++
 	}
 
-	if converter.convertFormer(record, why, c.rows) {
+	if converter.ConvertFormer(record, why, c.rows) {
 		c.formers = append(c.formers, uint32(len(c.offsets)))
 		c.addRow(record.Offset, index, batch.Delete)
 	}

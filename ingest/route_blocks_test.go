@@ -26,7 +26,7 @@ func TestBlocks(t *testing.T) {
 	for _, c := range []int{7, 10} {
 		s.Columns[c].Nullable = true
 	}
-	d, err := newConverter(&Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}, s)
+	d, err := newConverter(&Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}, s, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,8 +48,8 @@ func TestBlocks(t *testing.T) {
 					[]string{"a", "bb", ""}[rng.IntN(3)],
 					bytes.Repeat([]byte("x"), rng.IntN(40)), []string{"null", `"no"`}[rng.IntN(2)], rng.IntN(100), rng.Float64(),
 					rng.IntN(2) == 0)
-				if _, rejection := d.convert(&kgo.Record{Value: []byte(event), Offset: offset}, c.rows); rejection != nil {
-					t.Fatal(rejection.message)
+				if _, rejection := d.Convert(&kgo.Record{Value: []byte(event), Offset: offset}, c.rows); rejection != nil {
+					t.Fatal(rejection.Message)
 				}
 				c.offsets = append(c.offsets, offset)
 				c.addOp([]batch.Op{batch.Upsert, batch.Upsert, batch.Delete}[rng.IntN(1+2*int(seed%2))])

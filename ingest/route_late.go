@@ -2,11 +2,15 @@ package ingest
 
 // Records that arrive after their range was dropped.
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/convert"
+)
 
 // rangeDropped is the rejection of a row that arrived after its range was dropped.
-var rangeDropped = rejection{stage: "route", code: "range_dropped",
-	message: "range_dropped: the table no longer keeps rows of this range (retain)"}
+var rangeDropped = convert.Rejection{Stage: "route", Code: "range_dropped",
+	Message: "range_dropped: the table no longer keeps rows of this range (retain)"}
 
 // lateRecords counts the late records of one chunk.
 type lateRecords struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/offsets"
 )
 
@@ -125,7 +126,7 @@ func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]of
 			taken := wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < most
 			if taken && (keep == nil || keep(r.Key, r.Value)) {
 				s.Records = append(s.Records, copyOf(r))
-				size += kafkaBytes(r)
+				size += convert.KafkaBytes(r)
 			}
 			if wanted && r.Offset >= span.Next-1 {
 				delete(left, r.Partition)

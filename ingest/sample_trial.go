@@ -7,6 +7,7 @@ import (
 	"context"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/ingest/registry"
 	"nyala/internal/mirror"
 	"nyala/store/batch"
@@ -56,22 +57,11 @@ func TryEvolving(ctx context.Context, v SettingsVersion, schemas *registry.Clien
 // try is Try. Unless evolves is set, the table's columns alone decide each record.
 func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field),
 	evolves bool) (*Trial, error) {
-	c, err := v.converter(v.Schema, schemas)
+	c, err := v.converter(v.Schema, schemas, nil)
 	if err != nil {
 		return nil, err
 	}
-
-	// Without its follower, the converter accepts a record whose fields have no columns, and calls
-	// visit. The fields must be listed there, because the next row of a batch replaces them.
-	follower := c.follower
-	if !evolves {
-		c.follower = nil
-	}
-	c.visit = func(op batch.Op) {
-		if listed != nil && follower != nil && op != batch.Delete {
-			listed(follower.format.Fields())
-		}
-	}
+	c.Try(evolves, listed)
 
 	trial := &Trial{}
 	rows := batch.NewBuilder(v.Schema.Columns, 16)
@@ -79,17 +69,17 @@ func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 		switch op, why, err := c.convertWaiting(ctx, kafkaRecord(&records[i]), rows); {
 		case err != nil:
 			return nil, err
-		case why != nil && why.needs != nil:
+		case why != nil && why.Needs != nil:
 			// A connector would change the table for the first such record, so that one counts.
-			trial.Needs = cmp.Or(trial.Needs, why.needs)
-		case why != nil && !why.skip:
-			trial.Refused = append(trial.Refused, why.message)
-			trial.RefusedCodes = append(trial.RefusedCodes, why.code)
-		case why != nil && why != &truncation:
+			trial.Needs = cmp.Or(trial.Needs, why.Needs)
+		case why != nil && !why.Skip:
+			trial.Refused = append(trial.Refused, why.Message)
+			trial.RefusedCodes = append(trial.RefusedCodes, why.Code)
+		case why != nil && why != &convert.Truncation:
 			trial.Skipped++
 		case why == nil && op != batch.Truncate:
-			trial.Rescued += min(1, len(c.rescued))
-			for _, op := range c.rowOps(op) {
+			trial.Rescued += min(1, len(c.Rescued()))
+			for _, op := range c.RowOps(op) {
 				trial.Records = append(trial.Records, i)
 				trial.Ops = append(trial.Ops, op)
 			}
@@ -97,6 +87,6 @@ func try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 	}
 
 	trial.Rows = rows.View()
-	trial.Sources = c.source.local.Identities
+	trial.Sources = c.Sources()
 	return trial, nil
 }

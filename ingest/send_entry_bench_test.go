@@ -15,7 +15,7 @@ import (
 // when their entries are built.
 func benchChunks(b *testing.B, chunks, rows int) []*chunk {
 	s := benchSchema()
-	d, err := newConverter(&Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}, s)
+	d, err := newConverter(&Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}, s, nil, nil)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -28,8 +28,8 @@ func benchChunks(b *testing.B, chunks, rows int) []*chunk {
 		c := &chunk{decoded: pool.get(rows), schema: s, packs: true}
 		for range rows {
 			g.Next(&e)
-			if _, rejection := d.convert(&kgo.Record{Value: e.AppendJSON(nil), Offset: offset}, c.rows); rejection != nil {
-				b.Fatal(rejection.message)
+			if _, rejection := d.Convert(&kgo.Record{Value: e.AppendJSON(nil), Offset: offset}, c.rows); rejection != nil {
+				b.Fatal(rejection.Message)
 			}
 			c.offsets = append(c.offsets, offset)
 			offset++

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/ingest/decode"
+	"nyala/ingest/internal/convert"
 	"nyala/internal/codes"
 	"nyala/offsets"
 )
@@ -126,14 +127,14 @@ type counters struct {
 	}
 }
 
-func (c *counters) letter(why *rejection) {
+func (c *counters) letter(why *convert.Rejection) {
 	c.recentCounts.countRejection(why)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.letters == nil {
 		c.mu.letters = map[Letter]int64{}
 	}
-	c.mu.letters[Letter{why.stage, why.code}]++
+	c.mu.letters[Letter{why.Stage, why.Code}]++
 }
 
 func (c *counters) snapshot() Counters {

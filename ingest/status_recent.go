@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"nyala/ingest/internal/convert"
 )
 
 // RecentSpan is the window that Recent covers. It advances by the minute.
@@ -74,15 +76,15 @@ func (r *recentCounts) noteMixedKey(column string) {
 	r.slotLocked().mixedKey = column
 }
 
-func (r *recentCounts) countRejection(why *rejection) {
+func (r *recentCounts) countRejection(why *convert.Rejection) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.slotLocked()
 	if s.rejected == nil {
 		s.rejected = map[Letter]Refusal{}
 	}
-	k := Letter{why.stage, why.code}
-	s.rejected[k] = Refusal{k, s.rejected[k].Records + 1, cmp.Or(s.rejected[k].Example, why.message)}
+	k := Letter{why.Stage, why.Code}
+	s.rejected[k] = Refusal{k, s.rejected[k].Records + 1, cmp.Or(s.rejected[k].Example, why.Message)}
 }
 
 func (r *recentCounts) snapshot() (out Recent) {

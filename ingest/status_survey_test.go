@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/convert"
 )
 
 // A missing topic is reported, alone or among others, and is read once it exists.
@@ -127,9 +129,9 @@ func TestRecentRecords(t *testing.T) {
 		var r recentCounts
 		for range 3 {
 			r.countRecords(100)
-			r.countRejection(&rejection{stage: "decode", code: "bad_type", message: "column a"})
-			r.countRejection(&rejection{stage: "decode", code: "bad_type", message: "column b"})
-			r.countRejection(&rejection{stage: "route", code: "range_refused", message: "no range"})
+			r.countRejection(&convert.Rejection{Stage: "decode", Code: "bad_type", Message: "column a"})
+			r.countRejection(&convert.Rejection{Stage: "decode", Code: "bad_type", Message: "column b"})
+			r.countRejection(&convert.Rejection{Stage: "route", Code: "range_refused", Message: "no range"})
 			time.Sleep(time.Minute)
 		}
 		got := r.snapshot()

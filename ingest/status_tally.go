@@ -59,8 +59,8 @@ type chunkTally struct {
 
 // countChunk adds a sealed chunk to the connector's tally.
 func (w *worker) countChunk(c *chunk) {
-	absences := w.converter.row.Absences()
-	w.counters.tally.add(c.schema, c.settingsVersion, &c.view, chunkTally{w.converter.transforms.TakeMistyped(), w.rescued, absences})
+	absences := w.converter.Absences()
+	w.counters.tally.add(c.schema, c.settingsVersion, &c.view, chunkTally{w.converter.TakeMistyped(), w.rescued, absences})
 	w.rescued = w.rescued[:0]
 	absences.Reset()
 }

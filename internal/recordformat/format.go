@@ -1,5 +1,6 @@
 // Package recordformat declares the properties of the formats of Kafka records. Code consults them
-// instead of comparing names, so a new format needs a row here and a decoder in ingest/convert_formats.go.
+// instead of comparing names, so a new format needs a row here and a decoder in
+// ingest/internal/convert/formats.go.
 //
 // The properties decide what a record becomes. Those of a released format never change.
 package recordformat

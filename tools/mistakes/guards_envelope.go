@@ -8,7 +8,7 @@ func envelopeGuards() []guard {
 		return guard{rule{name, []edit{{file, code, "(" + never + ")"}}}, dir, "TestOutcomesOfEvents", finding}
 	}
 	source := func(name, code, test, finding string) guard {
-		return guard{rule{name, []edit{{"internal/mirror/guard.go", code, "(" + never + ")"}}}, "ingest", test, finding}
+		return guard{rule{name, []edit{{"internal/mirror/guard.go", code, "(" + never + ")"}}}, "ingest/internal/convert", test, finding}
 	}
 	return []guard{
 		event("an envelope takes events of another table", dir+"/envelope.go", `t.Only != ""`, "want !another source table"),

@@ -13,11 +13,11 @@ func expiryGuards() []guard {
 	const times, record, totals = "ingest/expiry.go", "store/delete_record.go", "n of events: got"
 	const backlog, keepDeleted = "TestDeadLetterInABacklogKeepsItsRowFromRestarting", "TestKeepDeletedKnowsEveryDelete"
 	return []guard{
-		one("a record may have any time", "ingest/convert.go", `p.lacksTime(times)`, `($code || $broken)`, "TestImplausibleTimeDeletesNoRow",
-			rows),
+		one("a record may have any time", "ingest/internal/convert/convert.go", `p.lacksTime(times)`, `($code || $broken)`,
+			"TestImplausibleTimeDeletesNoRow", rows),
 		one("a new table has no default bounds", "connector/control/time_bounds.go", `!hasDefaults`, `($code || $broken)`,
 			"TestWrongClockDoesNotFreezeARowOfANewTable", "got"),
-		one("a delete may have any version", "ingest/time_bounds.go", `!p.column.IsVersion`, `($code || $broken)`,
+		one("a delete may have any version", "ingest/internal/convert/time_check.go", `!p.column.IsVersion`, `($code || $broken)`,
 			"TestWrongClockDoesNotFreezeARowOfANewTable", "got"),
 		one("a write adds to an expired row", "store/vector.go", `ok && n < bound`, never,
 			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),

@@ -26,7 +26,7 @@ func ingestGuards() []guard {
 			}
 			$code`}}},
 			"ingest", "TestOffsetJump", `got 10 rows`},
-		{rule{"a rejected batch keeps its other rows", []edit{{"ingest/convert_batches.go", `return hasRejected[c.records[row]]`,
+		{rule{"a rejected batch keeps its other rows", []edit{{"ingest/chunk_batches.go", `return hasRejected[c.records[row]]`,
 			`$code && !$broken`}}},
 			"ingest", "TestBatchesWithRowsThatHaveNoRange", `got the rows`},
 		{rule{"work items are not checked for holes",

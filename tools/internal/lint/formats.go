@@ -11,7 +11,7 @@ import (
 // decoders, and records to names.
 func checkFormats(p *program, report reporter) {
 	field, named := p.lookup("ingest/decode", "Options", "Format"), p.lookup("configs", "Format").Type()
-	for m := range p.matches("ingest/convert_formats.go", "connector/infer/format.go") {
+	for m := range p.matches("ingest/internal/convert/formats.go", "connector/infer/format.go") {
 		text := m.text
 		if conversion, ok := text.(*ast.CallExpr); ok && p.Types[conversion.Fun].IsType() {
 			text = conversion.Args[0]

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -177,7 +177,7 @@ func TestRescueOfProtobuf(t *testing.T) {
 func TestRescuedValuesAreCountedWithTheirRemedy(t *testing.T) {
 	s, table := rescueSettings(""), decodetest.Table(rescueTable)
 	table.Columns[1].Default = &schema.Value{Int: 7}
-	c, err := newConverter(&s, table)
+	c, err := New(&s, table, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestRescuedValuesAreCountedWithTheirRemedy(t *testing.T) {
 		`"at":"2026-01-01 12:00:00"`: "time_zone",
 	} {
 		rows := batch.NewBuilder(table.Columns, 1)
-		c.convert(&kgo.Record{Value: []byte(`{"id":1,` + value + "}")}, rows)
+		c.Convert(&kgo.Record{Value: []byte(`{"id":1,` + value + "}")}, rows)
 		if got := fmt.Sprint(c.rescued); !strings.Contains(got, want) || strings.Contains(got, "secret") || len(c.rescued) != 1 {
 			t.Errorf("%s: got %s, want %s", value, got, want)
 		}
@@ -210,15 +210,15 @@ func TestRescueTakesWhatEvolveCannotAdd(t *testing.T) {
 	}
 	s, table, r := rescueSettings("evolve"), decodetest.Table(rescueTable), &kgo.Record{Value: []byte(value + "}")}
 	for _, rescued := range []int64{300, 44} {
-		c, err := newConverter(&s, table)
+		c, err := New(&s, table, nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, why := c.convert(r, batch.NewBuilder(table.Columns, 1))
+		_, why := c.Convert(r, batch.NewBuilder(table.Columns, 1))
 		if c.rescued[0].Values != rescued || (why == nil) != (rescued == 44) {
 			t.Fatalf("got %v and %v, want %d rescued values", c.rescued, why, rescued)
 		} else if why != nil {
-			table = why.needs
+			table = why.Needs
 		}
 	}
 }
@@ -244,18 +244,18 @@ func FuzzRescue(f *testing.F) {
 	table := decodetest.Table(rescueTable)
 	with, without := rescueSettings("drop=error.card"), rescueSettings("drop=error.card drop=x")
 	without.Rescue = ""
-	rescuing, errRescuing := newConverter(&with, table)
-	plain, errPlain := newConverter(&without, table)
+	rescuing, errRescuing := New(&with, table, nil, nil)
+	plain, errPlain := New(&without, table, nil, nil)
 	if err := errors.Join(errRescuing, errPlain); err != nil {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
 		got, want := batch.NewBuilder(table.Columns, 1), batch.NewBuilder(table.Columns, 1)
-		_, why := rescuing.convert(&kgo.Record{Value: value}, got)
-		_, wantWhy := plain.convert(&kgo.Record{Value: value}, want)
+		_, why := rescuing.Convert(&kgo.Record{Value: value}, got)
+		_, wantWhy := plain.Convert(&kgo.Record{Value: value}, want)
 		if why != nil {
-			if wantWhy == nil && !strings.Contains(why.message, "rescue") {
-				t.Fatalf("a row has become a bad record: %s", why.message)
+			if wantWhy == nil && !strings.Contains(why.Message, "rescue") {
+				t.Fatalf("a row has become a bad record: %s", why.Message)
 			}
 			return
 		}

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -108,11 +108,12 @@ func TestNestedValuesFromJSON(t *testing.T) {
 
 func TestRescuedLeavesAreCountedByTheirField(t *testing.T) {
 	s, table := nestedSettings("rescue"), decodetest.Table(nestedTable)
-	c, err := newConverter(&s, table)
+	c, err := New(&s, table, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.convert(&kgo.Record{Value: []byte(`{"id":1,"props":{"secret":3000000000},"items":[{"qty":0.5}]}`)}, batch.NewBuilder(table.Columns, 1))
+	value := `{"id":1,"props":{"secret":3000000000},"items":[{"qty":0.5}]}`
+	c.Convert(&kgo.Record{Value: []byte(value)}, batch.NewBuilder(table.Columns, 1))
 	want := "[{props out_of_range change its type to int64 with nyala apply --rebuild 1} " +
 		"{items.qty inexact change its type to float64 with nyala apply --rebuild 1}]"
 	if got := fmt.Sprint(c.rescued); got != want {
@@ -226,35 +227,35 @@ func TestEvolveAddsNestedColumnsFromAJSONSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := SettingsVersion{Settings: Settings{Options: decode.Options{Format: "json-schema", Evolve: true, TypedNested: true}}}
+	settings := Settings{Options: decode.Options{Format: "json-schema", Evolve: true, TypedNested: true}}
 	s := decodetest.Table("id int64 key; geo struct{city:string}")
-	converter, err := v.converter(s, client)
+	converter, err := New(&settings, s, client, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01" + `{"id":1,"tree":{},"geo":{"lat":1,"tags":[]}}`)}
-	converter.convert(r, batch.NewBuilder(s.Columns, 1))
+	converter.Convert(r, batch.NewBuilder(s.Columns, 1))
 	converter.schemas.answers = map[decode.SchemaID]*decode.WriterSchema{converter.schemas.missing: {Text: text}}
-	_, why := converter.convert(r, batch.NewBuilder(s.Columns, 1))
-	if why == nil || why.needs == nil || why.needs.Follows(s) != nil {
+	_, why := converter.Convert(r, batch.NewBuilder(s.Columns, 1))
+	if why == nil || why.Needs == nil || why.Needs.Follows(s) != nil {
 		t.Fatalf("got %+v, want a valid next schema", why)
 	}
 	want := "struct<city string, lat float64, tags list<string>> struct<any json, at timestamp, below json, m map<string,float64>>"
-	if got := why.needs.Columns[1].FullTypeText() + " " + why.needs.Columns[2].FullTypeText(); got != want {
+	if got := why.Needs.Columns[1].FullTypeText() + " " + why.Needs.Columns[2].FullTypeText(); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
 func TestUnavailableArrayKeepsTheCell(t *testing.T) {
 	s, table := nestedSettings("format=debezium-json changes"), decodetest.Table(nestedTable)
-	c, err := newConverter(&s, table)
+	c, err := New(&s, table, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := batch.NewBuilder(table.Columns, 1)
 	value := `{"op":"u","source":{},"after":{"id":1,"tags":["__debezium_unavailable_value"],"props":{"a":1}}}`
-	if _, why := c.convert(&kgo.Record{Value: []byte(value)}, rows); why != nil {
-		t.Fatal(why.message)
+	if _, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows); why != nil {
+		t.Fatal(why.Message)
 	}
 	if got := rows.View().Columns; !got[1].IsKept(0) || got[2].IsKept(0) {
 		t.Errorf("tags is kept: %t, props: %t; want only tags", got[1].IsKept(0), got[2].IsKept(0))

@@ -1,18 +1,16 @@
-package ingest
+package convert
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/decodetest"
 	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // convertedRows formats the rows of a record as decodetest.Text does, separated by semicolons. It
@@ -20,21 +18,21 @@ import (
 func convertedRows(t *testing.T, table string, settings Settings, r *kgo.Record) string {
 	t.Helper()
 	s := decodetest.Table(table)
-	c, err := newConverter(&settings, s)
+	c, err := New(&settings, s, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := batch.NewBuilder(s.Columns, 1)
-	c.convert(r, rows)
+	c.Convert(r, rows)
 	above := rows.Rows()
-	op, why := c.convert(r, rows)
+	op, why := c.Convert(r, rows)
 	if why != nil && rows.Rows() == 0 {
 		return convertedText(t, table, settings, r)
-	} else if why != nil || rows.Rows() != 2*above || len(c.rowOps(op)) != above {
-		t.Fatalf("%d rows and then %d, with %d operations and %v", above, rows.Rows(), len(c.rowOps(op)), why)
+	} else if why != nil || rows.Rows() != 2*above || len(c.RowOps(op)) != above {
+		t.Fatalf("%d rows and then %d, with %d operations and %v", above, rows.Rows(), len(c.RowOps(op)), why)
 	}
 	var lines []string
-	for i, op := range c.rowOps(op) {
+	for i, op := range c.RowOps(op) {
 		one := batch.NewBuilder(s.Columns, 1)
 		for k, column := range rows.View().Columns {
 			one.Columns[k].AppendValue(column.Value(above + i))
@@ -269,54 +267,6 @@ func FuzzBatches(f *testing.F) {
 	})
 }
 
-// The ids below 300 are late, and those from 300 to 399 have a rejected range. Chunks are smaller
-// than the batches, and every other response is lost.
-func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := lateWorld(t)
-		w.mu.floor = 400
-		w.setWrite(func(_ uint64, n int) writeFault { return []writeFault{writeWorks, writeUnknown}[n%2] })
-		n := w.connector(func(o *Options) { o.Rows, o.LateLetters, o.Checkpoint, o.ChunkRows = ".", true, w.checkpointOf, 3 })
-		defer n.stop()
-		var want []string
-		batches := [][]int{{400, 401, 402, 403, 404, 500}, {1, 2}, {410, 300, 3, 301, 600}, {4, 420, 5, 520}}
-		for offset, ids := range batches {
-			r := &kgo.Record{Topic: "app"}
-			for _, id := range ids {
-				r.Value = append(r.Value, event(0, id)...)
-				if id >= 400 && offset != 2 {
-					want = append(want, fmt.Sprintf("0|%d|t%[1]d|0|%d", id, offset))
-				}
-			}
-			w.produceRecords(r)
-		}
-		w.checkpointed(map[int32]int64{0: 4})
-		if got := slices.Sorted(slices.Values(w.rows("events"))); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-			t.Errorf("got the rows %q, want %q", got, want)
-		}
-		w.await("one batch that is late in part", func() bool { return n.Status().Counters.Late == 1 })
-		letters := slices.Sorted(slices.Values(w.rows(schema.DeadLettersTable)))
-		if len(letters) != 2 || !strings.Contains(letters[0], "range_dropped") || !strings.Contains(letters[1], "range_refused") {
-			t.Errorf("got the dead letters %q, want a late and a rejected one", letters)
-		}
-	})
-}
-
-func TestElementsWithoutRowsAreCounted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := lateWorld(t)
-		n := w.connector(func(o *Options) { o.Rows, o.Checkpoint = "g[].data", w.checkpointOf })
-		defer n.stop()
-		for _, groups := range []string{`{"data":[]},{"data":[` + string(event(0, 400)) + "]},{}", `{"data":null}`, `{"data":[]},7`} {
-			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"g":[` + groups + "]}")})
-		}
-		w.checkpointed(map[int32]int64{0: 3})
-		if got := n.Status().Counters.Rowless; got != 3 || len(w.rows("events")) != 1 {
-			t.Errorf("got %d elements without rows and the rows %q, want 3 and one row", got, w.rows("events"))
-		}
-	})
-}
-
 func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 	const want = `!bad_syntax rows: "."`
 	expectChanges(t, "id int64 key", Settings{}, changeCase{"", `[{"id":1}]`, want}, changeCase{"", "{\"id\":1}\n{\"id\":2}", want})
@@ -328,13 +278,56 @@ func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
 	value := `{"db":"` + strings.Repeat("x", 6000) + `","in":{"data":[` + strings.Repeat(`{"id":1},`, 8191) + `{"id":1}]}}`
 	for rules, want := range map[decode.Rules]int{decode.FourthRules: 0, decode.FifthRules: 8192} {
-		v := &SettingsVersion{Settings: batchSettings(""), Schema: decodetest.Table(batchTable)}
-		v.Settings.Rules = rules
-		trial, err := Try(t.Context(), v, nil, []decode.Record{{Value: []byte(value)}}, nil)
+		settings, table := batchSettings(""), decodetest.Table(batchTable)
+		settings.Rules = rules
+		c, err := New(&settings, table, nil, nil)
 		if err != nil {
 			t.Fatal(err)
-		} else if trial.Rows.Rows != want {
-			t.Errorf("rules %d: got %d rows, want %d: %v", rules, trial.Rows.Rows, want, trial.Refused)
 		}
+		rows := batch.NewBuilder(table.Columns, 1)
+		if _, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows); rows.Rows() != want {
+			t.Errorf("rules %d: got %d rows, want %d: %v", rules, rows.Rows(), want, why)
+		}
+	}
+}
+
+// A batch has the rows of its elements, each sent alone. In quadratic time, the last one would copy
+// and hash 100 GB.
+func TestLongCommonValuesAreTransformedOnce(t *testing.T) {
+	const table = "id int64 key; db string null; k string null; doc json null"
+	record := func(size int, elements string) *kgo.Record {
+		long := strings.Repeat("x", size)
+		return &kgo.Record{Key: []byte("k" + long),
+			Value: []byte(`{"db":"` + long + `","doc":{"a":1,"b":"` + long + `"},"all":[` + elements + "]}")}
+	}
+	settings := func(where string, changes bool) Settings {
+		s := Settings{Options: decode.Options{Rows: "all", Fields: map[string]string{"db": "$.db", "doc": "$.doc"},
+			Add: map[string]string{"k": "key"}, Drop: []string{"$.doc.b"}, Changes: changes}}
+		s.Transforms.Where, s.Transforms.Hash, s.Transforms.Secret = where, []string{"db", "k"}, "secret"
+		return s
+	}
+	elements := []string{`{"id":1}`, `{"id":2}`, `{"id":3,"__deleted":true}`, `{"id":4}`}
+	for _, where := range []string{"", "id != 1", "id != 2 and db > 'xx'", "id = 4 or k < 'kx'"} {
+		for _, changes := range []bool{false, true} {
+			var want []string
+			for _, e := range elements {
+				if row := convertedRows(t, table, settings(where, changes), record(200, e)); row[0] != '!' {
+					want = append(want, row)
+				}
+			}
+			got := convertedRows(t, table, settings(where, changes), record(200, strings.Join(elements, ",")))
+			if got != strings.Join(want, "; ") || strings.Contains(got, "xx") {
+				t.Errorf("where %q, changes %t: got %s, want %s", where, changes, got, want)
+			}
+		}
+	}
+	s := decodetest.Table(table)
+	c, err := New(new(settings("db > 'xx'", false)), s, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := batch.NewBuilder(s.Columns, 1)
+	if _, why := c.Convert(record(1<<20, strings.Repeat(`{"id":1},`, 33_000)+`{"id":1}`), rows); why != nil || rows.Rows() != 33_001 {
+		t.Errorf("got %d rows and %v", rows.Rows(), why)
 	}
 }

@@ -13,22 +13,8 @@ package ingest
 import (
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"nyala/store/batch"
 )
-
-// convertFormer appends the delete of the former key if the record has one, and reports whether it
-// did. why is the result of convert for r. The old row is deleted even if the new one is skipped.
-func (d *converter) convertFormer(r *kgo.Record, why *rejection, rows *batch.Builder) bool {
-	if !d.row.Event.Moved || (why != nil && why != &noRow) {
-		return false
-	}
-	d.row.Event.Former = true
-	_, err := d.decode(r, rows)
-	d.row.Event.Former = false
-	return err == nil
-}
 
 // formerRows holds the indexes of the rows that delete former keys, in ascending order.
 type formerRows []uint32

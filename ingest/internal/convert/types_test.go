@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -64,18 +64,18 @@ func TestAvroIntegerThatBecomesAFloat(t *testing.T) {
 		settings.Rules, settings.Evolve, settings.Add, settings.Transforms.Where = c.rules, true, map[string]string{"id": "offset"}, c.where
 		s, got := decodetest.Table("id int64 key; v "+c.column), "no end of changes"
 		for range 2 {
-			converter, err := newConverter(&settings, s)
+			converter, err := New(&settings, s, nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			rows := batch.NewBuilder(s.Columns, 1)
-			switch op, why := converter.convert(&kgo.Record{Value: []byte(avroDouble(c.value))}, rows); {
+			switch op, why := converter.Convert(&kgo.Record{Value: []byte(avroDouble(c.value))}, rows); {
 			case why == nil:
 				got = decodetest.Text(s, rows, op, nil)
-			case why.needs == nil:
-				got = "!" + why.message
+			case why.Needs == nil:
+				got = "!" + why.Message
 			default:
-				s = why.needs
+				s = why.Needs
 			}
 		}
 		if !decodetest.Matches(got, c.want) {
@@ -101,23 +101,23 @@ func TestJSONSchemaNumberEvolvesAsAFloat(t *testing.T) {
 		{client, "data", `{"a":1,"e":1,"data":[{"id":1}]}`, "a:float64 e:int64 "},
 		{nil, "", `{"id":1,"a":1}`, "a:int64 "},
 	} {
-		v := SettingsVersion{Settings: Settings{Options: decode.Options{Format: "json-schema", Evolve: true, Rows: c.rows}}}
+		settings := Settings{Options: decode.Options{Format: "json-schema", Evolve: true, Rows: c.rows}}
 		s := decodetest.Table("id int64 key")
-		converter, err := v.converter(s, c.registry)
+		converter, err := New(&settings, s, c.registry, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		r := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01" + c.value)}
-		_, why := converter.convert(r, batch.NewBuilder(s.Columns, 1))
-		if c.registry != nil && why != nil && why.await != nil {
+		_, why := converter.Convert(r, batch.NewBuilder(s.Columns, 1))
+		if c.registry != nil && why != nil && why.Await != nil {
 			converter.schemas.answers = map[decode.SchemaID]*decode.WriterSchema{converter.schemas.missing: {Text: text}}
-			_, why = converter.convert(r, batch.NewBuilder(s.Columns, 1))
+			_, why = converter.Convert(r, batch.NewBuilder(s.Columns, 1))
 		}
-		if why == nil || why.needs == nil {
+		if why == nil || why.Needs == nil {
 			t.Fatalf("%s: got %+v, want new columns", c.value, why)
 		}
 		got := ""
-		for _, column := range why.needs.Columns[1:] {
+		for _, column := range why.Needs.Columns[1:] {
 			got += column.Name + ":" + column.Type.String() + " "
 		}
 		if got != c.want {

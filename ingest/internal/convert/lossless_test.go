@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -12,6 +12,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/decodetest"
+	"nyala/store/batch"
 )
 
 // wayIn is a way for a JSON value to reach column v.
@@ -99,10 +100,12 @@ func TestLossyValuesOfOtherFormatsAndColumns(t *testing.T) {
 func TestVersionMayBePaddedWithZeros(t *testing.T) {
 	table := decodetest.Table("id int64 key; pos int64; x json null")
 	table.Columns[1].IsVersion = true
-	v := &SettingsVersion{Schema: table, Settings: Settings{Options: decode.Options{Rescue: "x"}}}
-	trial, err := Try(t.Context(), v, nil, []decode.Record{{Value: []byte(`{"id":1,"pos":"0007"}`)}}, nil)
-	if err != nil || trial.Refused != nil {
-		t.Errorf("got %v, %v", trial, err)
+	c, err := New(&Settings{Options: decode.Options{Rescue: "x"}}, table, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, why := c.Convert(&kgo.Record{Value: []byte(`{"id":1,"pos":"0007"}`)}, batch.NewBuilder(table.Columns, 1)); why != nil {
+		t.Errorf("got %s, want a row", why.Message)
 	}
 }
 

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 // Fields that are counted or tested, and have no column of their own.
 
@@ -79,7 +79,7 @@ func TestWhereRejectsFieldsThatItCannotTest(t *testing.T) {
 	} {
 		s := Settings{Options: decode.Options{Format: c.format}}
 		s.Transforms.Where = c.where
-		if err := s.Check(decodetest.Table("id int64 key")); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := New(&s, decodetest.Table("id int64 key"), nil, nil); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -33,23 +33,23 @@ func avroText(s string) string { return string(binary.AppendVarint(nil, int64(le
 func convertedText(t *testing.T, table string, settings Settings, r *kgo.Record) string {
 	t.Helper()
 	s := decodetest.Table(table)
-	c, err := newConverter(&settings, s)
+	c, err := New(&settings, s, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := batch.NewBuilder(s.Columns, 1)
-	op, why := c.convert(r, rows)
+	op, why := c.Convert(r, rows)
 	switch {
 	case why == nil:
 		return decodetest.Text(s, rows, op, nil)
-	case why.needs == nil:
-		return "!" + why.message
+	case why.Needs == nil:
+		return "!" + why.Message
 	}
-	if err := why.needs.Follows(s); err != nil && s.Key != nil {
+	if err := why.Needs.Follows(s); err != nil && s.Key != nil {
 		t.Errorf("the next schema is invalid: %v", err)
 	}
 	text := "needs"
-	for _, column := range why.needs.Columns {
+	for _, column := range why.Needs.Columns {
 		text += " " + column.Name + ":" + column.FullTypeText()
 	}
 	return text

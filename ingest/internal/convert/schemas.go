@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 // Resolving the schemas that records refer to.
 
@@ -15,9 +15,9 @@ import (
 	"nyala/internal/wait"
 )
 
-// schemaSource provides a converter with the schemas that are already fetched, and fetches others
+// Schemas provides a converter with the schemas that are already fetched, and fetches others
 // between conversions. No chunk is therefore open while it waits for the registry.
-type schemaSource struct {
+type Schemas struct {
 	registry *registry.Client // nil if none is configured
 	// optional is set for json-schema, and for debezium-json in edition 1, which do not require a
 	// registry. Without one, a schema is unknown instead of blocking its partition.
@@ -29,16 +29,17 @@ type schemaSource struct {
 	missing decode.SchemaID // the last schema that was requested and is not fetched yet
 }
 
-func newSchemaSource(o *decode.Options, client *registry.Client) *schemaSource {
+// NewSchemas returns the schemas for a format with these options. client may be nil.
+func NewSchemas(o *decode.Options, client *registry.Client) *Schemas {
 	format := recordformat.Of(o.Format)
-	return &schemaSource{registry: client, optional: format.JSONSchemas || (format.InlineSchemas && !o.Edition2())}
+	return &Schemas{registry: client, optional: format.JSONSchemas || (format.InlineSchemas && !o.Edition2())}
 }
 
 // answersMax bounds the answers that a converter keeps.
 const answersMax = 64
 
 // Schema implements decode.Schemas.
-func (s *schemaSource) Schema(id decode.SchemaID) (*decode.WriterSchema, error) {
+func (s *Schemas) Schema(id decode.SchemaID) (*decode.WriterSchema, error) {
 	found, answered := s.answers[id]
 	if found == nil && s.registry != nil {
 		found = s.registry.Cached(id)
@@ -53,20 +54,20 @@ func (s *schemaSource) Schema(id decode.SchemaID) (*decode.WriterSchema, error) 
 	return nil, decode.ErrWait
 }
 
-// forget drops the answers. An unknown schema may exist by the time of later records.
-func (s *schemaSource) forget() { s.answers = nil }
+// ForgetSchemas drops the registry's answers. An unknown schema may exist by the time of later records.
+func (c *Converter) ForgetSchemas() { c.schemas.answers = nil }
 
 // registryLag is how long one registry server may lack a schema that another has registered.
 const registryLag = 5 * time.Second
 
-// waiting returns the outcome for a record, written at that time, whose schema is not fetched yet.
-func (s *schemaSource) waiting(written time.Time) *rejection {
+// Waiting returns the outcome for a record, written at that time, whose schema is not fetched yet.
+func (s *Schemas) Waiting(written time.Time) *Rejection {
 	id := s.missing
-	why := &rejection{message: "waits for schema " + id.String()}
+	why := &Rejection{Message: "waits for schema " + id.String()}
 	if s.registry != nil {
-		why.message += " from the schema registry " + s.registry.URL()
+		why.Message += " from the schema registry " + s.registry.URL()
 	}
-	why.await = func(ctx context.Context) error {
+	why.Await = func(ctx context.Context) error {
 		if err := s.fetch(ctx, id, written); err != nil {
 			return fmt.Errorf("waits for schema %s: %w", id, err)
 		}
@@ -76,7 +77,7 @@ func (s *schemaSource) waiting(written time.Time) *rejection {
 }
 
 // fetch tries once to get the schema from the registry.
-func (s *schemaSource) fetch(ctx context.Context, id decode.SchemaID, written time.Time) error {
+func (s *Schemas) fetch(ctx context.Context, id decode.SchemaID, written time.Time) error {
 	if s.registry == nil {
 		return errors.New("the Kafka cluster has no schema_registry in this node's file")
 	}

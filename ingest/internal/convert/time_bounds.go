@@ -1,10 +1,9 @@
-package ingest
+package convert
 
 // Bounds for the time of a row, relative to the timestamp of its record.
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,17 +26,17 @@ type timeBounds struct {
 	rounder *rounding.Rounder // for that timestamp; nil unless the column has round
 }
 
+// Kafka timestamps outside these bounds are ignored: -1, 0, and numbers in seconds or microseconds,
+// all of which Kafka accepts.
 const (
-	// Kafka timestamps outside these bounds are ignored: -1, 0, and numbers in seconds or
-	// microseconds, all of which Kafka accepts.
-	recordedFirst = 946_684_800_000     // the beginning of 2000
+	RecordedFirst = 946_684_800_000     // the beginning of 2000
 	recordedLast  = 253_402_300_799_999 // the end of 9999
 )
 
 // The rejection codes, as they appear in metrics.
 const (
-	tooOld      = "too_old"
-	tooFarAhead = "too_far_ahead"
+	TooOld      = "too_old"
+	TooFarAhead = "too_far_ahead"
 )
 
 // units are the units in which a producer may count time.
@@ -49,14 +48,7 @@ var units = [...]struct {
 
 // newTimeBounds returns the bounds for the deletes among the records, and for all other records.
 func newTimeBounds(o *Settings, s *schema.Schema) (ofDeletes, ofWrites []*timeBounds) {
-	expiry := o.Expiry
-	expiry.Of = BoundsOfExpiry
-	all := append([]ColumnBounds{expiry}, o.Bounds...)
-	if s.Range != nil {
-		all = slices.Insert(all, 0, ColumnBounds{Column: s.Columns[s.Range.Column].Name, Past: o.Past, Future: o.Future, Of: BoundsOfRange})
-	}
-
-	for _, b := range all {
+	for _, b := range o.Bounds {
 		check := b.Check(s)
 		if check == nil {
 			continue
@@ -91,7 +83,7 @@ func (p *TimeCheck) forRecords(o *Settings) *timeBounds {
 // within is the fast path: one comparison accepts nearly all rows. It checks the last row of a
 // timestamp column, which must have a value.
 func (p *timeBounds) within(c *batch.ColumnBuilder, recorded int64) bool {
-	return !p.isDate && isUsable(recorded) && uint64(c.LastInt64()-recorded*1000+p.past) <= uint64(p.past+p.future)
+	return !p.isDate && IsUsable(recorded) && uint64(c.LastInt64()-recorded*1000+p.past) <= uint64(p.past+p.future)
 }
 
 // lacksTime reports whether the last row has no time of its own.
@@ -100,12 +92,12 @@ func (p *timeBounds) lacksTime(c *batch.ColumnBuilder) bool {
 }
 
 // check checks the last row of the column, and corrects a copied time.
-func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
+func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *Rejection {
 	if p.isDate {
 		return p.checkValue(int64(c.LastInt32()), recorded)
 	}
 	why := p.checkValue(c.LastInt64(), recorded)
-	if why == nil || !p.copied || !isUsable(recorded) {
+	if why == nil || !p.copied || !IsUsable(recorded) {
 		return why
 	}
 
@@ -118,12 +110,12 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
 	return p.checkValue(at, recorded)
 }
 
-// isUsable reports whether a record's timestamp is a time in milliseconds.
-func isUsable(recorded int64) bool { return recorded >= recordedFirst && recorded <= recordedLast }
+// IsUsable reports whether a record's timestamp is a time in milliseconds.
+func IsUsable(recorded int64) bool { return recorded >= RecordedFirst && recorded <= recordedLast }
 
 // checkValue checks a value of the column. recorded is the record's timestamp in milliseconds.
-func (p *timeBounds) checkValue(v, recorded int64) *rejection {
-	if isUsable(recorded) {
+func (p *timeBounds) checkValue(v, recorded int64) *Rejection {
+	if IsUsable(recorded) {
 		if low, high := p.limits(recorded * 1000); v < low || v > high {
 			return p.rejection(v, recorded)
 		}
@@ -132,23 +124,23 @@ func (p *timeBounds) checkValue(v, recorded int64) *rejection {
 
 	// Without a usable timestamp, a time is rejected only if it is too old for every usable one. A range
 	// has always accepted those, too.
-	low, _ := p.limits(recordedFirst * 1000)
+	low, _ := p.limits(RecordedFirst * 1000)
 	if p.Of == BoundsOfRange || v >= low {
 		return nil
 	}
-	return &rejection{stage: "route", code: tooOld, message: fmt.Sprintf("%s: column %s is %s, and the record's timestamp in Kafka, %d, "+
+	return &Rejection{Stage: "route", Code: TooOld, Message: fmt.Sprintf("%s: column %s is %s, and the record's timestamp in Kafka, %d, "+
 		"is not a time in milliseconds: want %s or later; if the time is right, %s",
-		tooOld, p.column.Name, p.text(v), recorded, p.text(low), p.advice("past"))}
+		TooOld, p.column.Name, p.text(v), recorded, p.text(low), p.advice("past"))}
 }
 
 // rejection explains to the record's producer what is wrong, and the likely cause.
-func (p *timeBounds) rejection(v, recorded int64) *rejection {
+func (p *timeBounds) rejection(v, recorded int64) *Rejection {
 	at, now := p.micros(v), recorded*1000
-	code, far := tooOld, now-at
+	code, far := TooOld, now-at
 	side := "before"
 	key, bound := "past", p.past
 	if at > now {
-		code, far = tooFarAhead, at-now
+		code, far = TooFarAhead, at-now
 		side = "after"
 		key, bound = "future", p.future
 	}
@@ -160,7 +152,7 @@ func (p *timeBounds) rejection(v, recorded int64) *rejection {
 			unit += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
 		}
 	}
-	return &rejection{stage: "route", code: code, message: fmt.Sprintf(
+	return &Rejection{Stage: "route", Code: code, Message: fmt.Sprintf(
 		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, %s", code, p.column.Name,
 		p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, p.advice(key))}
 }
@@ -178,7 +170,7 @@ func (p *timeBounds) otherUnit(at, now int64) (name string, meant int64) {
 			meant = at * (u.nanos / read)
 		}
 		// Without a bound for the past, any number would fit as a time in 1970.
-		if meant >= now-p.past && meant <= now+p.future && (p.past < spanLimit || meant >= recordedFirst*1000) {
+		if meant >= now-p.past && meant <= now+p.future && (p.past < spanLimit || meant >= RecordedFirst*1000) {
 			return u.name, meant
 		}
 	}

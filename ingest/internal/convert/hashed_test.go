@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"cmp"
@@ -131,11 +131,11 @@ func TestValueLeftOutForItsLetterCaseIsCounted(t *testing.T) {
 	s := Settings{Options: decode.Options{Rescue: "x"}, Transforms: transform.Options{Hash: []string{"mail"}}}
 	table := decodetest.Table("id int64 key; mail string null; x json null")
 	for value, want := range map[string]int{`{"id":1,"Mail":"77"}`: 1, `{"id":1,"mail":"77","mail":"78"}`: 0, `{"id":1,"Mail":null}`: 0} {
-		c, err := newConverter(&s, table)
+		c, err := New(&s, table, nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.convert(&kgo.Record{Value: []byte(value)}, batch.NewBuilder(table.Columns, 1))
+		c.Convert(&kgo.Record{Value: []byte(value)}, batch.NewBuilder(table.Columns, 1))
 		if len(c.rescued) != want || want > 0 && (c.rescued[0].Column != "mail" || !strings.Contains(c.rescued[0].Remedy, "letter case")) {
 			t.Errorf("%s: got %+v, want %d", value, c.rescued, want)
 		}

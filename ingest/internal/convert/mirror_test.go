@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"cmp"
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/decodetest"
@@ -31,25 +33,36 @@ func (m *localMirrors) Record(_ context.Context, n mirror.Note) error {
 	return nil
 }
 
+// decide converts a record until it waits for nothing.
+func decide(t *testing.T, c *Converter, r *kgo.Record) *Rejection {
+	t.Helper()
+	for {
+		_, why := c.Convert(r, batch.NewBuilder(c.Options().Schema.Columns, 1))
+		if why == nil || why.Await == nil {
+			return why
+		}
+		if err := why.Await(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // wantGuarded converts the records twice, which must give the same outcomes and changes.
 func wantGuarded(t *testing.T, s Settings, want string, records ...changeCase) {
 	t.Helper()
 	table, m := decodetest.Table("id int64 key; n int64 null; origin string null"), &localMirrors{}
 	for range 2 {
-		c, err := (&Options{Mirrors: m}).converter(&SettingsVersion{Settings: s}, table)
+		c, err := New(&s, table, nil, m)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.source.watch(offsets.TopicID{})
+		c.Watch(offsets.TopicID{}, nil)
 		var got []string
 		for i, record := range records {
 			r := record.record()
 			r.Offset = int64(i)
-			_, why, err := c.convertWaiting(t.Context(), r, batch.NewBuilder(table.Columns, 1))
-			if err != nil {
-				t.Fatal(err)
-			}
-			got = append(got, cmp.Or(why, &rejection{code: "row"}).code)
+			why := decide(t, c, r)
+			got = append(got, cmp.Or(why, &Rejection{Code: "row"}).Code)
 		}
 		for _, change := range m.history.Changes {
 			got = append(got, "+"+string(change.Kind))
@@ -195,15 +208,13 @@ func FuzzSourceOfEvents(f *testing.F) {
 	f.Fuzz(func(t *testing.T, like, key, value string) {
 		s := enveloped(like)
 		s.Evolve, s.Edition = true, 1 // which needs no registry
-		c, err := (&Options{Mirrors: &localMirrors{}}).converter(&SettingsVersion{Settings: s}, table)
+		c, err := New(&s, table, nil, &localMirrors{})
 		if err != nil {
 			t.Skip(err)
 		}
-		c.source.watch(offsets.TopicID{})
+		c.Watch(offsets.TopicID{}, nil)
 		for _, r := range []changeCase{{key: key}, {key: key, value: value}} {
-			if _, _, err := c.convertWaiting(t.Context(), r.record(), batch.NewBuilder(table.Columns, 1)); err != nil {
-				t.Fatal(err)
-			}
+			decide(t, c, r.record())
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"encoding/binary"
@@ -15,7 +15,7 @@ func longKey(v int64) string { return string(binary.BigEndian.AppendUint64(nil, 
 func tombstoneOutcome(t *testing.T, table string, o decode.Options, key string) string {
 	t.Helper()
 	o.Schema, o.Changes, o.Schemas = decodetest.Table(table), true, decodetest.Schemas{}
-	f, err := newFormat(o)
+	f, err := NewFormat(o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 // The record formats, by their names in the configuration.
 
@@ -18,8 +18,8 @@ import (
 	"nyala/internal/translate/otlp"
 )
 
-// newFormat creates the decoder that the options select.
-func newFormat(o decode.Options) (decode.Format, error) {
+// NewFormat creates the decoder that the options select.
+func NewFormat(o decode.Options) (decode.Format, error) {
 	if o.Envelope != nil {
 		return envelope.New(o)
 	}

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 // The tombstone that Debezium sends after each delete event.
 
@@ -23,6 +23,11 @@ import (
 type repeatedDeletes struct {
 	version int // the position of the version column
 	last    map[topicPartition]deleteEvent
+}
+
+type topicPartition struct {
+	topic     string
+	partition int32
 }
 
 type deleteEvent struct {

@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 // The check of each change event against its table's source. Package mirror has the rules.
 
@@ -21,16 +21,33 @@ import (
 	"nyala/store/schema"
 )
 
-// Mirrors is the cluster's record of what a connector's change events have said of their source. All
-// methods are safe for concurrent use.
+// Mirrors is the cluster's record of the sources of change events. ingest.Mirrors describes its methods.
 type Mirrors interface {
-	// History returns the connector's history, which may be stale.
 	History() mirror.History
-	// Lacks reports whether Record must be called for a note.
 	Lacks(mirror.Note) bool
-	// Record stores a note, and waits until the other methods see it. It is idempotent.
 	Record(context.Context, mirror.Note) error
 }
+
+// Watch makes the converter record the changes of the source that it finds in a topic. prepare is called
+// before the first note is recorded, until it succeeds. It may be nil.
+func (c *Converter) Watch(topic offsets.TopicID, prepare func(context.Context) error) {
+	s := c.source
+	s.reports = s.enforces && s.mirrors != nil
+	s.topic = topic
+	s.prepare = prepare
+}
+
+// Audit makes the converter record the changes that an earlier release has passed unnoticed. The
+// converters of all settings versions must share the history.
+func (c *Converter) Audit(history *mirror.History) {
+	s := c.source
+	s.reports = !s.enforces && s.mirrors != nil
+	s.local = history
+}
+
+// Sources returns the source tables and keys that change events have named to a converter without
+// mirrors.
+func (c *Converter) Sources() []mirror.Identity { return c.source.local.Identities }
 
 // sourceCheck applies a mirror.Guard to the records of one converter.
 type sourceCheck struct {
@@ -42,7 +59,7 @@ type sourceCheck struct {
 	// enforces is false under the rules of earlier releases, whose outcomes must not change.
 	enforces bool
 	reports  bool
-	topic    offsets.TopicID             // set for a worker, which records each source table's first event
+	topic    offsets.TopicID             // set by Watch, to record each source table's first event
 	prepare  func(context.Context) error // likewise; it is called before the first note is recorded
 	prepared bool
 
@@ -52,7 +69,7 @@ type sourceCheck struct {
 
 	// These describe the current record. finish resets them.
 	event   *mirror.Event
-	outcome *rejection // nil: the format's
+	outcome *Rejection // nil: the format's
 }
 
 // knownMax bounds sourceCheck.known.
@@ -153,7 +170,7 @@ func (s *sourceCheck) verdict(e *mirror.Event, at mirror.Position) mirror.Verdic
 }
 
 // awaitNotes returns the wait for the first note of a verdict that the cluster lacks, or nil.
-func (s *sourceCheck) awaitNotes(v mirror.Verdict, at mirror.Position) *rejection {
+func (s *sourceCheck) awaitNotes(v mirror.Verdict, at mirror.Position) *Rejection {
 	if v.Lacks != (mirror.Identity{}) {
 		return s.recording(mirror.Note{Identity: v.Lacks})
 	} else if !s.reports {
@@ -175,9 +192,9 @@ func (s *sourceCheck) awaitNotes(v mirror.Verdict, at mirror.Position) *rejectio
 	return nil
 }
 
-func (s *sourceCheck) recording(n mirror.Note) *rejection {
+func (s *sourceCheck) recording(n mirror.Note) *Rejection {
 	const message = "waits for the catalog to record the source of a change event"
-	return &rejection{message: message, await: func(ctx context.Context) error {
+	return &Rejection{Message: message, Await: func(ctx context.Context) error {
 		if err := s.record(ctx, n); err != nil {
 			return fmt.Errorf("%s: %w", message, err)
 		}
@@ -194,17 +211,17 @@ func (s *sourceCheck) record(ctx context.Context, n mirror.Note) error {
 	return s.mirrors.Record(ctx, n)
 }
 
-func sourceRejection(c mirror.Change) *rejection {
+func sourceRejection(c mirror.Change) *Rejection {
 	code, got := decode.Envelope, "an event of another source table, "+c.Table
 	if c.Kind == mirror.OtherKey {
 		code, got = decode.BadKey, "an event whose source table has the new key ("+c.Columns+"), which the primary key does not cover"
 	}
-	return &rejection{stage: "decode", code: string(code), message: fmt.Sprintf("%s: got %s: nyala status has the remedy", code, got)}
+	return &Rejection{Stage: "decode", Code: string(code), Message: fmt.Sprintf("%s: got %s: nyala status has the remedy", code, got)}
 }
 
 // finish returns the outcome of a record, given that of its format.
-func (s *sourceCheck) finish(r *kgo.Record, why *rejection, table *schema.Schema) *rejection {
-	if why != nil && why.needs != nil && len(why.needs.Columns) > len(table.Columns) && !s.guard.Appends {
+func (s *sourceCheck) finish(r *kgo.Record, why *Rejection, table *schema.Schema) *Rejection {
+	if why != nil && why.Needs != nil && len(why.Needs.Columns) > len(table.Columns) && !s.guard.Appends {
 		at := mirror.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Millis: r.Timestamp.UnixMilli()}
 		s.outcome = s.awaitNotes(mirror.Verdict{Changes: s.absentColumns()}, at)
 	}
@@ -228,26 +245,4 @@ func (s *sourceCheck) absentColumns() (changes []mirror.Change) {
 		}
 	}
 	return changes
-}
-
-// converter creates the converter for one of the connector's settings versions.
-func (o *Options) converter(v *SettingsVersion, s *schema.Schema) (*converter, error) {
-	c, err := v.converter(s, o.Kafka.Registry)
-	if err == nil {
-		c.source.mirrors = o.Mirrors
-	}
-	return c, err
-}
-
-// watch makes a worker's check record what it finds in a topic.
-func (s *sourceCheck) watch(topic offsets.TopicID) {
-	s.reports = s.enforces && s.mirrors != nil
-	s.topic = topic
-}
-
-// audit records the changes that an earlier release has passed unnoticed. All settings versions
-// share the history.
-func (s *sourceCheck) audit(h *mirror.History) {
-	s.reports = !s.enforces && s.mirrors != nil
-	s.local = h
 }

@@ -1,11 +1,10 @@
-package ingest
+package convert
 
 import (
 	"fmt"
 	"math"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,7 +29,11 @@ func timeTable(kind schema.Kind) *schema.Schema {
 
 // bounded returns settings with bounds of ten years and one year.
 func bounded(unit decode.Unit) Settings {
-	return Settings{Options: decode.Options{TimestampUnit: unit}, Past: 3650 * microsPerDay, Future: 366 * microsPerDay}
+	return Settings{Options: decode.Options{TimestampUnit: unit}, Bounds: rangeBounds(3650*microsPerDay, 366*microsPerDay)}
+}
+
+func rangeBounds(past, future int64) []Bounds {
+	return []Bounds{{Column: "at", Past: past, Future: future, Of: BoundsOfRange}}
 }
 
 // TestTimeBounds checks records with near and distant times, and the reasons of the dead letters.
@@ -65,15 +68,15 @@ func TestTimeBounds(t *testing.T) {
 			[]string{"too_far_ahead: ", "as us it would be 2026-12-18"}},
 		{"nanoseconds as us", first(decode.Microseconds), schema.Timestamp, now, inUnit(now, time.Nanosecond),
 			[]string{"too_far_ahead: ", "as ns it would be 2026-12-18"}},
-		{"a column's own unit", Settings{Options: decode.Options{Times: map[string]decode.TimeForm{"at": {Unit: decode.Seconds}}}, Past: 1},
-			schema.Timestamp, now, text(now.Add(-day)), []string{"read as s ", "24h0m0s before"}},
+		{"a column's own unit", Settings{Options: decode.Options{Times: map[string]decode.TimeForm{"at": {Unit: decode.Seconds}}},
+			Bounds: rangeBounds(1, 0)}, schema.Timestamp, now, text(now.Add(-day)), []string{"read as s ", "24h0m0s before"}},
 		{"a backfill with the times of then", bounded(decode.Milliseconds), schema.Timestamp, now.Add(-5000 * day),
 			text(now.Add(-5000 * day)), nil},
 		{"no timestamp", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(-1), text(now.Add(-9000 * day)), nil},
 		{"a timestamp of seconds", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(now.Unix()), text(now), nil},
 		{"a timestamp of microseconds", bounded(decode.Milliseconds), schema.Timestamp, time.UnixMilli(now.UnixMicro()), text(now), nil},
 		{"no bounds", Settings{}, schema.Timestamp, now, inUnit(now, time.Second), nil},
-		{"only one", Settings{Future: microsPerDay}, schema.Timestamp, now, text(now.Add(-70_000 * day)), nil},
+		{"only one", Settings{Bounds: rangeBounds(0, microsPerDay)}, schema.Timestamp, now, text(now.Add(-70_000 * day)), nil},
 		{"a date", bounded(decode.Milliseconds), schema.Date, now, `"2016-12-20"`, nil},
 		{"an old date", bounded(decode.Milliseconds), schema.Date, now,
 			`"2016-12-19"`, []string{"too_old: column at is 2016-12-19, 3651 days before"}},
@@ -82,19 +85,19 @@ func TestTimeBounds(t *testing.T) {
 		{"an integer", bounded(decode.Milliseconds), schema.Int64, now, "5", nil},
 	} {
 		s := timeTable(c.kind)
-		d, err := newConverter(&c.settings, s)
+		d, err := New(&c.settings, s, nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		rows := batch.NewBuilder(s.Columns, 1)
-		_, why := d.convert(&kgo.Record{Value: []byte(`{"at":` + c.at + `,"id":1}`), Timestamp: c.recorded}, rows)
+		_, why := d.Convert(&kgo.Record{Value: []byte(`{"at":` + c.at + `,"id":1}`), Timestamp: c.recorded}, rows)
 		if (why != nil) != (c.want != nil) || rows.Rows() != map[bool]int{true: 1}[why == nil] {
 			t.Errorf("%s: got %v and %d rows, want a dead letter: %t", c.name, why, rows.Rows(), c.want != nil)
 			continue
 		}
 		for _, part := range c.want {
-			if !strings.Contains(why.message, part) {
-				t.Errorf("%s: %s: want %q in it", c.name, why.message, part)
+			if !strings.Contains(why.Message, part) {
+				t.Errorf("%s: %s: want %q in it", c.name, why.Message, part)
 			}
 		}
 	}
@@ -105,7 +108,7 @@ func TestCopiedTimeFallsBackToTheRecords(t *testing.T) {
 	s, settings := timeTable(schema.Timestamp), bounded(decode.Milliseconds)
 	s.Columns = append(s.Columns, schema.Column{ID: 3, Name: "sent", Type: s.Columns[0].Type, Nullable: true})
 	settings.Add = map[string]string{"at": "time.sent"}
-	d, err := newConverter(&settings, s)
+	d, err := New(&settings, s, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,8 +117,8 @@ func TestCopiedTimeFallsBackToTheRecords(t *testing.T) {
 		`{"id":1,"sent":"1970-01-01T00:00:00Z"}`: now,
 	} {
 		rows := batch.NewBuilder(s.Columns, 1)
-		if _, why := d.convert(&kgo.Record{Value: []byte(value), Timestamp: now}, rows); why != nil {
-			t.Errorf("%s: got %s", value, why.message)
+		if _, why := d.Convert(&kgo.Record{Value: []byte(value), Timestamp: now}, rows); why != nil {
+			t.Errorf("%s: got %s", value, why.Message)
 		} else if got := rows.Columns[0].LastInt64(); got != want.UnixMicro() {
 			t.Errorf("%s: got %s, want %s", value, time.UnixMicro(got), want)
 		}
@@ -125,17 +128,17 @@ func TestCopiedTimeFallsBackToTheRecords(t *testing.T) {
 // TestTimeBoundsDoNotOverflow checks extreme values.
 func TestTimeBoundsDoNotOverflow(t *testing.T) {
 	for _, kind := range []schema.Kind{schema.Timestamp, schema.Date} {
-		o := Settings{Past: math.MaxInt64, Future: math.MaxInt64}
+		o := Settings{Bounds: rangeBounds(math.MaxInt64, math.MaxInt64)}
 		_, bounds := newTimeBounds(&o, timeTable(kind))
 		p := bounds[0]
-		for _, recorded := range []int64{recordedFirst, recordedLast} {
+		for _, recorded := range []int64{RecordedFirst, recordedLast} {
 			for v, code := range map[int64]string{math.MinInt64: "too_old", math.MaxInt64: "too_far_ahead"} {
 				rows := batch.NewBuilder(timeTable(kind).Columns, 1)
 				rows.Columns[0].AppendInt(v)
 				if p.within(&rows.Columns[0], recorded) {
 					t.Errorf("kind %v: %d is near %d", kind, v, recorded)
 				}
-				if why := p.checkValue(v, recorded); why == nil || why.code != code {
+				if why := p.checkValue(v, recorded); why == nil || why.Code != code {
 					t.Errorf("kind %v: %d, recorded %d: got %v, want %s", kind, v, recorded, why, code)
 				}
 			}
@@ -146,28 +149,4 @@ func TestTimeBoundsDoNotOverflow(t *testing.T) {
 			}
 		}
 	}
-}
-
-// TestWrongUnit mixes seconds and microseconds from another producer into a topic of milliseconds.
-// They become dead letters, create no range, and block nothing.
-func TestWrongUnit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, map[string]int32{"app": 1})
-		w.addTable("events", timeTable(schema.Timestamp), 0, 0)
-		n := w.connector(func(o *Options) { o.Settings = bounded(decode.Milliseconds) })
-		now := time.Now()
-		for i := range 300 {
-			at := []int64{now.UnixMilli(), now.Unix(), now.UnixMicro()}[i%3]
-			w.produceRecords(&kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"at":%d,"id":%d}`, at+int64(i), i)})
-		}
-		w.checkpointed(map[int32]int64{0: 300})
-		w.noProblems()
-		if l, _ := w.Layout("events"); len(l.Ranges) != 1 || len(w.rows("events")) != 100 {
-			t.Errorf("%d rows in %d ranges, want 100 in one", len(w.rows("events")), len(l.Ranges))
-		}
-		letters := n.Status().Counters.DeadLetters
-		if letters[Letter{"route", "too_old"}] != 100 || letters[Letter{"decode", "out_of_range"}] != 100 {
-			t.Errorf("dead letters %v, want 100 too old and 100 after the year 9999", letters)
-		}
-	})
 }

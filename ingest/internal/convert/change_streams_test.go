@@ -1,4 +1,4 @@
-package ingest
+package convert
 
 import (
 	"strconv"
@@ -85,7 +85,7 @@ func TestChangesAsCloudEvents(t *testing.T) {
 		{"", event("c", "a", `{"before":null,"after":{"id":1}}`), "id=1 origin=a at=2026-11-20T12:00:00Z"},
 		{"", event("d", "a", `{"schema":null,"payload":{"before":{"id":1},"after":null}}`), "delete id=1 origin=a"},
 		{"", event("d", "b", `{"before":{"id":1},"after":null}`), "!no_row"},
-		{"", event("t", "a", `{"before":null,"after":null}`), "!" + truncation.message},
+		{"", event("t", "a", `{"before":null,"after":null}`), "!" + Truncation.Message},
 		{"", `{"specversion":"1.0","data":{"before":{"id":1},"after":null}}`, "!envelope unknown op"},
 	}...)
 }
@@ -117,7 +117,7 @@ func TestJSONSchemaConverter(t *testing.T) {
 		o := changeSettings(edition).Options
 		o.Schema = decodetest.Table(table)
 		for _, o.Schemas = range []decode.Schemas{nil, decodetest.Schemas{{Number: 7}: {Type: decode.JSONSchema, Text: text}}} {
-			f, err := newFormat(o)
+			f, err := NewFormat(o)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,0 +1,61 @@
+package ingest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/store/schema"
+)
+
+// The ids below 300 are late, and those from 300 to 399 have a rejected range. Chunks are smaller
+// than the batches, and every other response is lost.
+func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := lateWorld(t)
+		w.mu.floor = 400
+		w.setWrite(func(_ uint64, n int) writeFault { return []writeFault{writeWorks, writeUnknown}[n%2] })
+		n := w.connector(func(o *Options) { o.Rows, o.LateLetters, o.Checkpoint, o.ChunkRows = ".", true, w.checkpointOf, 3 })
+		defer n.stop()
+		var want []string
+		batches := [][]int{{400, 401, 402, 403, 404, 500}, {1, 2}, {410, 300, 3, 301, 600}, {4, 420, 5, 520}}
+		for offset, ids := range batches {
+			r := &kgo.Record{Topic: "app"}
+			for _, id := range ids {
+				r.Value = append(r.Value, event(0, id)...)
+				if id >= 400 && offset != 2 {
+					want = append(want, fmt.Sprintf("0|%d|t%[1]d|0|%d", id, offset))
+				}
+			}
+			w.produceRecords(r)
+		}
+		w.checkpointed(map[int32]int64{0: 4})
+		if got := slices.Sorted(slices.Values(w.rows("events"))); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+			t.Errorf("got the rows %q, want %q", got, want)
+		}
+		w.await("one batch that is late in part", func() bool { return n.Status().Counters.Late == 1 })
+		letters := slices.Sorted(slices.Values(w.rows(schema.DeadLettersTable)))
+		if len(letters) != 2 || !strings.Contains(letters[0], "range_dropped") || !strings.Contains(letters[1], "range_refused") {
+			t.Errorf("got the dead letters %q, want a late and a rejected one", letters)
+		}
+	})
+}
+
+func TestElementsWithoutRowsAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := lateWorld(t)
+		n := w.connector(func(o *Options) { o.Rows, o.Checkpoint = "g[].data", w.checkpointOf })
+		defer n.stop()
+		for _, groups := range []string{`{"data":[]},{"data":[` + string(event(0, 400)) + "]},{}", `{"data":null}`, `{"data":[]},7`} {
+			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"g":[` + groups + "]}")})
+		}
+		w.checkpointed(map[int32]int64{0: 3})
+		if got := n.Status().Counters.Rowless; got != 3 || len(w.rows("events")) != 1 {
+			t.Errorf("got %d elements without rows and the rows %q, want 3 and one row", got, w.rows("events"))
+		}
+	})
+}
