@@ -31,6 +31,7 @@ type cursor struct {
 	located  columnChunk
 	dict     *batch.Column // nil until it is read
 	slots    []cursorSlot  // the most recently decoded pages
+	current  int           // the slot of the last result of sparsePage
 	buf      []byte        // read-ahead buffer
 	bufOff   int64
 	ahead    int64 // the most to read at once
@@ -138,20 +139,21 @@ func (c *cursor) pageName(i int) string {
 func (c *cursor) page(i, until int) (*page, error) {
 	p, err := c.sparsePage(i, until)
 	if err == nil {
-		c.spread(i)
+		c.spread()
 	}
 	return p, err
 }
 
-// spread gives the nulls of page i their slots. The page must be the last result of sparsePage.
-func (c *cursor) spread(i int) {
-	s := &c.slots[i%len(c.slots)]
+// spread gives the nulls of the last result of sparsePage their slots.
+func (c *cursor) spread() {
+	s := &c.slots[c.current]
 	s.decoder.spread(&s.page)
 }
 
 // sparsePage is like page, but its result may be sparse.
 func (c *cursor) sparsePage(i, until int) (*page, error) {
-	s := &c.slots[i%len(c.slots)]
+	c.current = i % len(c.slots)
+	s := &c.slots[c.current]
 	if s.index == i {
 		return &s.page, nil
 	}

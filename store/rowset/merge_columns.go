@@ -264,7 +264,7 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	if err != nil {
 		return err
 	}
-	p.cursor.spread(p.cursor.chunk.find(page.first))
+	p.cursor.spread()
 	values, err := m.valuesOf(p, page)
 	if err != nil {
 		return err

@@ -88,8 +88,7 @@ func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (ba
 
 	// Each round takes the rows [i, k), which are in one page.
 	for i := 0; i < len(numbers) && (!variable || len(out.values) < limit); {
-		index := c.chunk.find(int(numbers[i]) - base)
-		page, err := c.sparsePage(index, until-base)
+		page, err := c.sparsePage(c.chunk.find(int(numbers[i])-base), until-base)
 		if err != nil {
 			return batch.Column{}, err
 		}
@@ -110,7 +109,7 @@ func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (ba
 		if page.present != nil && k-i <= sparseRowsMax {
 			out.takeSparse(page, c.dict, rows[i:k], len(numbers))
 		} else {
-			c.spread(index)
+			c.spread()
 			out.take(page, c.dict, rows[i:k], len(numbers))
 		}
 		i = k
