@@ -89,27 +89,31 @@ func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) 
 	o.rows += len(rows)
 }
 
-// takeSparse is take for a few rows of a sparse page.
+// takeSparse is take for a few rows of a sparse page. It takes each value on its own, because few
+// of the rows have one, and they are rarely adjacent.
 func (o *columnOut) takeSparse(p *page, dict *batch.Column, rows []uint32, total int) {
 	for _, row := range rows {
 		if at, ok := p.positionOf(int(row)); ok {
 			o.take(p, dict, []uint32{uint32(at)}, total)
 		} else {
-			o.appendNull(total)
+			o.appendNulls(1, total)
 		}
 	}
 }
 
-func (o *columnOut) appendNull(total int) {
+// appendNulls appends n nulls. total is the most rows that the column will have.
+func (o *columnOut) appendNulls(n, total int) {
 	o.allowNulls(total)
 	if o.column.Type.Layout() == schema.Bytes {
 		o.values = slices.Grow(o.values, slack)
-		o.offsets = append(o.offsets, int32(len(o.values)))
+		for range n {
+			o.offsets = append(o.offsets, int32(len(o.values)))
+		}
 	} else if o.column.Type.Layout() != schema.Bits {
-		o.values = append(o.values, make([]byte, o.column.Type.Width())...)
+		o.values = append(o.values, make([]byte, n*o.column.Type.Width())...)
 	}
-	o.rows++
-	o.nulls++
+	o.rows += n
+	o.nulls += n
 }
 
 // allowNulls creates the validity bitmap, unless it exists.

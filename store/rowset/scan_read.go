@@ -80,9 +80,7 @@ func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (ba
 
 	// A column that is known to be null in all these rows needs no page.
 	if s.knowsNull(c.position) {
-		for range numbers {
-			out.appendNull(len(numbers))
-		}
+		out.appendNulls(len(numbers), len(numbers))
 		return out.view(), nil
 	}
 
