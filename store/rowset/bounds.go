@@ -66,10 +66,7 @@ func minMax[T int32 | int64](v []T) (a, b T) {
 }
 
 func boolBounds(data []byte, n int) (lo, hi []byte) {
-	ones := 0
-	for _, b := range data[:n/8] {
-		ones += bits.OnesCount8(b)
-	}
+	ones := countOnes(data[:n/8])
 	if n%8 != 0 {
 		ones += bits.OnesCount8(data[n/8] & (1<<(n%8) - 1))
 	}

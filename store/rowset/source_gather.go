@@ -242,11 +242,7 @@ func (s *source) truncate(sp *span, n int) {
 	if n&7 != 0 {
 		sp.valid[n>>3] &= 1<<(n&7) - 1
 	}
-	set := 0
-	for _, b := range sp.valid {
-		set += bits.OnesCount8(b)
-	}
-	sp.nulls = n - set
+	sp.nulls = n - countOnes(sp.valid)
 	if sp.nulls == 0 {
 		sp.valid = nil
 	}
