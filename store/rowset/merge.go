@@ -155,7 +155,7 @@ type merger struct {
 func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 	m.parquet.begin(out.files[0], m.options.SHA256)
 	m.keys.begin(share, spill)
-	clear(m.order.times.used)
+	m.order.times.used.clear()
 
 	for m.continues(share) {
 		// The keys alone determine the order of a row group. A rank orders like the insert time
@@ -167,7 +167,7 @@ func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 			if err := m.keys.add(next.key, int64(rank), rank); err != nil {
 				return err
 			}
-			m.order.times.use(rank)
+			m.order.times.used.add(rank)
 			m.group.add(next.input, next.row)
 			m.taken++
 

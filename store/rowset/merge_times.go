@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"math"
-	"math/bits"
 )
 
 // mergedTimes ranks the distinct insert times of all inputs. A merge compares and buffers ranks,
@@ -16,8 +15,7 @@ type mergedTimes struct {
 	ctx     context.Context
 	readers []*timeReader // by input
 	ranks   []packedList  // by input, then by id
-	used    []uint64      // a bit for each rank that the current output has
-	before  []uint32      // the number of bits before each word of used; set by seal
+	used    rankedSet     // the ranks that the current output has
 }
 
 // plainRanks is the number of ranks, over all inputs, that are not compressed.
@@ -40,7 +38,7 @@ func newMergedTimes(ctx context.Context, inputs []Input) (*mergedTimes, error) {
 		m.ranks[input].add(uint64(rank))
 		last = rank
 	})
-	m.used = make([]uint64, last/64+1)
+	m.used.reset(last + 1)
 	return m, err
 }
 
@@ -90,24 +88,14 @@ func (m *mergedTimes) ranksOf(input, first, next int) ([]uint64, error) {
 	return ids, err
 }
 
-// use records that the current output has a rank.
-func (m *mergedTimes) use(rank uint32) { m.used[rank/64] |= 1 << (rank % 64) }
-
 // seal implements timeNumbering.
-func (m *mergedTimes) seal() (distinct int) {
-	m.before = grow(m.before, len(m.used))
-	for i, word := range m.used {
-		m.before[i] = uint32(distinct)
-		distinct += bits.OnesCount64(word)
-	}
-	return distinct
-}
+func (m *mergedTimes) seal() (distinct int) { return m.used.seal() }
 
 // each implements timeNumbering.
 func (m *mergedTimes) each(take func(int64)) error {
 	last := -1
 	return m.walk(func(_, rank int, t int64) {
-		if rank != last && m.used[rank/64]>>(rank%64)&1 != 0 {
+		if rank != last && m.used.has(uint32(rank)) {
 			take(t)
 		}
 		last = rank
@@ -117,7 +105,7 @@ func (m *mergedTimes) each(take func(int64)) error {
 // renumber implements timeNumbering.
 func (m *mergedTimes) renumber(numbers []uint64) {
 	for i, rank := range numbers {
-		numbers[i] = uint64(m.before[rank/64]) + uint64(bits.OnesCount64(m.used[rank/64]&(1<<(rank%64)-1)))
+		numbers[i] = uint64(m.used.rank(uint32(rank)))
 	}
 }
 

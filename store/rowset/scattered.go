@@ -4,7 +4,6 @@ package rowset
 
 import (
 	"math"
-	"math/bits"
 	"slices"
 	"sort"
 
@@ -26,8 +25,7 @@ type scattered struct {
 	invertible bool
 
 	// Scratch space of activate.
-	taken  []uint64 // a bit for each position
-	before []uint32 // the number of bits before each word of taken
+	taken  rankedSet // the positions of values
 	sorted []scatteredValue
 }
 
@@ -97,24 +95,19 @@ func (s *scattered) add(input, row int, from Ref) bool {
 	return position != 0
 }
 
-// activate sorts the values of a group with this many rows. Their positions differ, so a value's place is
-// the number of lower ones, which a bitmap of the positions yields without comparisons.
+// activate sorts the values of a group with this many rows. Their positions differ, so a value's
+// index is the rank of its position, which needs no comparisons.
 func (s *scattered) activate(rows int) {
-	s.taken, s.before = grow(s.taken, (rows+63)/64), grow(s.before, (rows+63)/64)
-	clear(s.taken)
+	s.taken.reset(rows)
 	for _, v := range s.values {
-		s.taken[v.position/64] |= 1 << (v.position % 64)
+		s.taken.add(v.position)
 	}
-	count := 0
-	for i, word := range s.taken {
-		s.before[i] = uint32(count)
-		count += bits.OnesCount64(word)
-	}
-	s.sorted = grow(s.sorted, count)
+
+	s.sorted = grow(s.sorted, s.taken.seal())
 	for _, v := range s.values {
-		lower := s.taken[v.position/64] & (1<<(v.position%64) - 1)
-		s.sorted[int(s.before[v.position/64])+bits.OnesCount64(lower)] = v
+		s.sorted[s.taken.rank(v.position)] = v
 	}
+
 	s.values, s.sorted = s.sorted, s.values
 	s.active = true
 }
