@@ -25,8 +25,9 @@ type ScanOptions struct {
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
 	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
 	Cached  bool  // use the RowSet's Cache; for scans of few rows
-	// CachedDictionaries uses the Cache for dictionaries alone. It is for repeated scans of scattered rows,
-	// which rarely need the same page again, but always the dictionary, which may be a hundred times as large.
+	// CachedDictionaries uses the Cache for dictionaries, as Cached does, but not for pages. It is
+	// for repeated scans of scattered rows that are too many for Cached. Each of them needs the
+	// dictionary, which may be a hundred times as large as a page.
 	CachedDictionaries bool
 	// Fields narrows the nested columns that contain any of these ids. Their cells need only have
 	// those subtrees, with the nulls, list lengths and map keys that lead to them.
