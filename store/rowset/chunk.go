@@ -506,14 +506,19 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 	if nulls == 0 || nulls == rows {
 		return append(binary.AppendUvarint(dst, uint64(rows)<<1), oneIf(nulls == 0))
 	}
-	v := valid[:(rows+7)/8]
+
+	// The bytes from packed on are not written yet. They are bit-packed once a run or the end
+	// follows.
+	bitmap := valid[:(rows+7)/8]
 	packed := 0
 	pack := func(to int) {
 		if to > packed {
-			dst = append(binary.AppendUvarint(dst, uint64(to-packed)<<1|1), v[packed:to]...)
+			dst = append(binary.AppendUvarint(dst, uint64(to-packed)<<1|1), bitmap[packed:to]...)
 		}
 	}
-	full := v[:rows/8]
+
+	// Only complete bytes can be part of a run.
+	full := bitmap[:rows/8]
 	for i := 0; i+8 <= len(full); {
 		// A run can only start with the equal bytes at the end of these eight.
 		word := binary.LittleEndian.Uint64(full[i:])
@@ -521,6 +526,7 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 			i += 8 - equal
 			continue
 		}
+
 		end := i + 8
 		for end < len(full) && full[end] == full[i] {
 			end++
@@ -530,6 +536,7 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 		packed = end
 		i = end
 	}
-	pack(len(v)) // a source's bitmaps are zero after the last row
+
+	pack(len(bitmap)) // a source's bitmaps are zero after the last row
 	return dst
 }

@@ -159,12 +159,15 @@ func (h *Handle) EachKey(from, to []byte, descending bool, skip func(row uint32)
 	if err != nil || len(rows) == 0 {
 		return h.keys.named(err)
 	}
+
 	row, end := rows[0].first, rows[0].next
 	step := 1
 	if descending {
 		row, end = end-1, row-1
 		step = -1
 	}
+
+	// A block is decoded only when one of its rows is visited.
 	for block := -1; row != end; row += step {
 		if skip(uint32(row)) {
 			continue

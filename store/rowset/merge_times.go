@@ -53,28 +53,32 @@ func (m *mergedTimes) walk(take func(input, rank int, insertTime int64)) error {
 	ended := make([]bool, len(m.readers))
 	left := len(m.readers)
 	next := int64(math.MaxInt64)
-	for _, r := range m.readers {
-		r.id, r.mark = 0, r.marks[0]
-		next = min(next, r.mark.time)
+	for _, reader := range m.readers {
+		reader.id, reader.mark = 0, reader.marks[0]
+		next = min(next, reader.mark.time)
 	}
+
+	// Each round gives the lowest remaining time a rank, which all inputs with that time share. The
+	// same pass over the inputs finds the time of the next round.
 	for rank := 0; left > 0; rank++ {
 		if rank%scanBatchRows == 0 && m.ctx.Err() != nil {
 			return m.ctx.Err()
 		}
-		t := next
+
+		current := next
 		next = math.MaxInt64
-		for i, r := range m.readers {
-			if r.mark.time == t {
-				take(i, rank, t)
-				if r.id+1 == r.distinct {
+		for i, reader := range m.readers {
+			if reader.mark.time == current {
+				take(i, rank, current)
+				if reader.id+1 == reader.distinct {
 					ended[i] = true
 					left--
-				} else if err := r.advance(r.id + 1); err != nil {
-					return r.keys.named(err)
+				} else if err := reader.advance(reader.id + 1); err != nil {
+					return reader.keys.named(err)
 				}
 			}
 			if !ended[i] {
-				next = min(next, r.mark.time)
+				next = min(next, reader.mark.time)
 			}
 		}
 	}

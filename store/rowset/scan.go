@@ -172,6 +172,7 @@ func (s *Scan) Prefetch() {
 	if len(s.todo) == 0 || len(s.pending) > 0 { // which keep the cursors in their row group
 		return
 	}
+
 	s.enter(s.at)
 	var located columnChunk
 	for _, c := range s.buffers.cursors {
@@ -182,6 +183,9 @@ func (s *Scan) Prefetch() {
 			first := max(s.todo[i].first, s.at)
 			next := min(s.todo[i].next, first+left)
 			left -= next - first
+
+			// The cursors stay in their row group, so the pages of a later one are located without
+			// them.
 			for first < next && first >= s.file.groups[group].first+s.file.groups[group].rows {
 				group++
 				last = -1
@@ -191,6 +195,8 @@ func (s *Scan) Prefetch() {
 			if group != s.group {
 				chunk = g.pagesOf(c.position, &located)
 			}
+
+			// Several intervals may share a page, which is requested only once.
 			for p, end := max(last+1, chunk.find(first-g.first)), chunk.find(next-1-g.first); p <= end; p++ {
 				if s.buffers.cache.peek(chunk.sum+chunk.dictionaryPages()+p) == nil {
 					s.file.prefetch(chunk.pages[p].Offset, int64(chunk.pages[p].CompressedPageSize))

@@ -128,6 +128,9 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 		return Served{}, err
 	}
 	out.Stats = stats
+
+	// The file's schema is shared, so the table's names and defaults go into a copy. Added columns
+	// must come last, where extendTail expects them.
 	full := *p.schema
 	full.Columns = schema.Clone(full.Columns)
 	differs, err := takeNames(full.Columns, s.Columns, func(a, b string) bool { return a == b })
@@ -141,6 +144,8 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 			differs = true
 		}
 	}
+
+	// The stored tail is served unchanged if it already describes the rows as engines need them.
 	if !differs && !slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
 		return out, nil
 	}

@@ -77,6 +77,8 @@ func (s *shredder) add(depth int, item []byte, rep uint8) {
 	case n.children == nil:
 		s.addValue(n, schema.ItemValue(n.Type, item), rep)
 	default:
+		// A list or a map has an item for each element, or two for each entry. Only the first
+		// element has the caller's repetition level, and the others repeat this node.
 		levels := len(s.out.def)
 		isKey := !s.path[depth+1].Nullable
 		for len(item) > 0 {
@@ -94,6 +96,9 @@ func (s *shredder) add(depth int, item []byte, rep uint8) {
 			s.add(depth+1, value, rep)
 			rep = n.rep + 1
 		}
+
+		// An empty list or map still needs a level, whose definition level distinguishes it from a
+		// null.
 		if len(s.out.def) == levels {
 			s.addNull(rep, n.def)
 		}
