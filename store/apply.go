@@ -91,31 +91,45 @@ func (t *Tablet) semanticsOf(kind batch.Kind) batch.Semantics {
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
+
 	t.lockTurn()
-	before := t.mu.usage()
+	charged := t.mu.usage()
 	freezes, commits := false, false
-	for i, e := range entries {
-		frozen, waiting := len(t.mu.frozen), len(t.mu.waiting)
-		r := t.apply(e)
-		if reserved := t.endEntry(); reserved > 0 { // the next entry must see what is left
+	for i, entry := range entries {
+		frozenBefore := len(t.mu.frozen)
+		waitingBefore := len(t.mu.waiting)
+		result := t.apply(entry)
+
+		// An entry that completes rows reserves their memory while it runs. The reservation is
+		// replaced with the actual usage at once, because the next entry must see what is left.
+		if reserved := t.endEntry(); reserved > 0 {
 			used := t.mu.usage()
-			t.manager.budget.add(used.minus(before).minus(usage{rows: reserved}))
-			before = used
+			t.manager.budget.add(used.minus(charged).minus(usage{rows: reserved}))
+			charged = used
 		}
-		at := len(buf)
-		buf = r.Append(buf)
-		results[i] = buf[at:len(buf):len(buf)]
-		freezes, commits = freezes || len(t.mu.frozen) != frozen, commits || len(t.mu.waiting) != waiting
+
+		start := len(buf)
+		buf = result.Append(buf)
+		results[i] = buf[start:len(buf):len(buf)]
+		freezes = freezes || len(t.mu.frozen) != frozenBefore
+		commits = commits || len(t.mu.waiting) != waitingBefore
 	}
+
+	// Reads that wait for a timestamp are woken once for all entries.
 	if t.readers.Load() > 0 {
 		t.mu.Lock()
 		t.notifyLocked()
 		t.mu.Unlock()
 	}
+
+	// The tablet's goroutine may change the state as soon as turn is released.
 	used := t.mu.usage()
 	wake := freezes || commits || t.mu.mem.full()
 	t.unlockTurn()
-	t.manager.budget.add(used.minus(before))
+	t.manager.budget.add(used.minus(charged))
+
+	// A Freeze, a Commit or a full MemRowSet is work for the tablet's goroutine. It may be waiting
+	// for a proposal of its own, which must not delay a Commit.
 	if freezes {
 		t.manager.reached(FreezeApplied)
 	}
@@ -129,90 +143,109 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	return results
 }
 
-func (t *Tablet) apply(e Entry) Result {
-	s := &t.mu.state
-	r := Result{Index: e.Index, Outcome: Applied}
-	if s.failed != nil {
-		r.Outcome = Failed
-		return r
+// apply applies one entry of any kind. The caller holds turn.
+func (t *Tablet) apply(entry Entry) Result {
+	state := &t.mu.state
+	result := Result{Index: entry.Index, Outcome: Applied}
+	if state.failed != nil {
+		result.Outcome = Failed
+		return result
 	}
-	assert.That(e.Index > s.applied, "store: tablet %d: apply of entry %d at or below %d", t.spec.ID, e.Index, s.applied)
-	t.skipReserved(e.Term)
+	assert.That(entry.Index > state.applied, "store: tablet %d: apply of entry %d at or below %d", t.spec.ID, entry.Index, state.applied)
+
+	// An earlier leader may have promised its readers that some timestamps stay unused. They are
+	// skipped before this entry gets its own.
+	t.skipReserved(entry.Term)
 	t.scratch.deletes = deleteRecord{}
-	if e.Membership {
+
+	// The membership is opaque, and is kept only for the manifest. It takes no timestamp.
+	if entry.Membership {
 		t.mu.Lock()
-		s.members, s.membersAt, s.applied, s.term = e.Data, e.Index, e.Index, e.Term
+		state.members = entry.Data
+		state.membersAt = entry.Index
+		state.applied = entry.Index
+		state.term = entry.Term
 		t.mu.Unlock()
-		r.Timestamp = s.last
-		return r
+		result.Timestamp = state.last
+		return result
 	}
-	data := aligned(e.Data)
+
+	// A Write and an Erase may read files, so they take mu themselves, and only to publish their
+	// effect. So does a Drop, which may fail the tablet. A Write also verifies its own checksums.
+	data := aligned(entry.Data)
 	if len(data) >= batch.HeaderSize && batch.Kind(data[4]) == batch.KindWrite {
-		return t.applyEntry(e, data, r)
+		return t.applyEntry(entry, data, result)
 	}
-	h, body, err := batch.Open(data)
+	header, body, err := batch.Open(data)
 	if err != nil {
-		return t.fail(r, err)
+		return t.fail(result, err)
 	}
-	if h.Kind == batch.KindErase {
-		return t.applyErase(e, h, body, r)
+	if header.Kind == batch.KindErase {
+		return t.applyErase(entry, header, body, result)
 	}
-	if h.Kind == batch.KindDrop {
-		return t.applyDrop(e, h, body, r)
+	if header.Kind == batch.KindDrop {
+		return t.applyDrop(entry, header, body, result)
 	}
+
+	// A Freeze needs a new MemRowSet, which is allocated before readers are locked out.
 	var fresh *memRowSet
-	if h.Kind == batch.KindFreeze {
-		fresh = t.manager.nextMemRowSet(s.schema, int(s.mem.rows))
-		fresh.flushAt = t.nextFlush(s.mem)
+	if header.Kind == batch.KindFreeze {
+		fresh = t.manager.nextMemRowSet(state.schema, int(state.mem.rows))
+		fresh.flushAt = t.nextFlush(state.mem)
 		t.scratch.keys = batch.Keys{} // it refers to the last entry
-		if s.mem.read.Load() {
+
+		// Scans have needed the last index, so the first write builds the next one.
+		if state.mem.read.Load() {
 			fresh.counters = nil
 		}
 	}
+
+	// The other commands change only the state in memory. Even a rejected one counts as applied, and
+	// takes a timestamp. That is stored last, because a command such as Advance may raise it.
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r.Timestamp = max(h.Timestamp, s.last+1)
-	s.applied, s.term = e.Index, e.Term
-	switch h.Kind {
+	result.Timestamp = max(header.Timestamp, state.last+1)
+	state.applied, state.term = entry.Index, entry.Term
+	switch header.Kind {
 	case batch.KindFreeze:
-		r = t.freezeLocked(body, fresh, r)
+		result = t.freezeLocked(body, fresh, result)
 	case batch.KindCommit:
-		r = t.commitLocked(body, r)
+		result = t.commitLocked(body, result)
 	case batch.KindCompact:
-		r = t.compactLocked(body, r)
+		result = t.compactLocked(body, result)
 	case batch.KindAdvance:
-		r = t.advanceLocked(body, r)
+		result = t.advanceLocked(body, result)
 	case batch.KindFence:
-		r = t.fenceLocked(body, r)
+		result = t.fenceLocked(body, result)
 	case batch.KindSchema:
-		r = t.schemaLocked(body, r)
+		result = t.schemaLocked(body, result)
 	case batch.KindClose:
-		r = t.closeLocked(body, r)
+		result = t.closeLocked(body, result)
 	case batch.KindOpen:
-		r = t.openLocked(body, r)
+		result = t.openLocked(body, result)
 	case batch.KindOffload:
-		r = t.offloadLocked(body, r)
+		result = t.offloadLocked(body, result)
 	default:
-		r.Outcome = Malformed
+		result.Outcome = Malformed
 	}
-	s.last = r.Timestamp
-	return r
+	state.last = result.Timestamp
+	return result
 }
 
 // fail stops the tablet. This replica's memory or input no longer matches the log, so it must not
 // serve reads. The other replicas are unaffected.
-func (t *Tablet) fail(r Result, err error) Result {
+func (t *Tablet) fail(result Result, err error) Result {
 	if !errors.Is(err, errStoppedWaiting) {
 		assert.That(!errors.Is(err, ErrColdUnavailable), "store: tablet %d: a step of Apply lacks untilRead: %v", t.spec.ID, err)
-		t.log.Error("tablet failed", "index", r.Index, "error", err)
+		t.log.Error("tablet failed", "index", result.Index, "error", err)
 	}
 	t.mu.Lock()
-	t.mu.failed = fmt.Errorf("store: tablet %d: entry %d: %w", t.spec.ID, r.Index, err)
+	t.mu.failed = fmt.Errorf("store: tablet %d: entry %d: %w", t.spec.ID, result.Index, err)
 	t.notifyLocked()
 	t.mu.Unlock()
 	t.reportFailure()
-	r.Outcome = Failed
-	return r
+	result.Outcome = Failed
+	return result
 }
 
 func (t *Tablet) reportFailure() {
@@ -229,220 +262,261 @@ func aligned(data []byte) []byte {
 	return append(make([]byte, 0, len(data)+8), data...)
 }
 
-func (t *Tablet) advanceLocked(body []byte, r Result) Result {
+func (t *Tablet) advanceLocked(body []byte, result Result) Result {
 	to, until, err := parseAdvance(body)
 	if err != nil {
-		r.Outcome = Malformed
-		return r
+		result.Outcome = Malformed
+		return result
 	}
 	if until != 0 {
 		t.mu.reserved.Extend(t.mu.term, until)
 	}
-	r.Timestamp = max(r.Timestamp, to)
-	return r
+	result.Timestamp = max(result.Timestamp, to)
+	return result
 }
 
 // fenceLocked makes the ledger reject a connector's entries with older settings versions.
-func (t *Tablet) fenceLocked(body []byte, r Result) Result {
+func (t *Tablet) fenceLocked(body []byte, result Result) Result {
 	f, forget, err := parseFence(body)
 	if err != nil {
-		r.Outcome = Malformed
-		return r
+		result.Outcome = Malformed
+		return result
 	}
 	if forget {
 		t.mu.ledger.Forget(f)
 	}
 	t.mu.ledger.RaiseFloor(f)
-	return r
+	return result
 }
 
 // schemaLocked changes the columns.
-func (t *Tablet) schemaLocked(body []byte, r Result) Result {
+func (t *Tablet) schemaLocked(body []byte, result Result) Result {
 	s := &t.mu.state
 	next, err := parseSchema(body)
 	switch {
 	case err == nil && next.Version <= s.schema.Version && s.schema.At(next.Version).Equal(next):
 		// The command is a duplicate.
 	case err != nil || next.Follows(s.schema) != nil:
-		r.Outcome = Malformed
+		result.Outcome = Malformed
 	default:
 		s.schema = next
 	}
-	return r
+	return result
 }
 
 // freezeLocked freezes the MemRowSet and replaces it with fresh. The flush's manifest must describe
 // the state as of this entry, so that state is captured now.
-func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, r Result) Result {
+func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, result Result) Result {
 	s := &t.mu.state
 	c, err := parseFreeze(body)
 	switch {
 	case err != nil:
-		r.Outcome = Malformed
-		return r
+		result.Outcome = Malformed
+		return result
 	case c.after != s.lastFreeze: // two Freezes were proposed concurrently
-		r.Outcome = Superseded
-		return r
+		result.Outcome = Superseded
+		return result
 	}
-	s.horizon = max(s.horizon, min(c.horizon, r.Timestamp))
-	s.lastFreeze, s.writes = r.Index, 0
-	s.frozen = append(slices.Clip(s.frozen), &frozenRowSet{memRowSet: s.mem, schema: s.schema, freeze: r.Index, format: c.format,
-		manifest: t.manifestOf(s, r.Timestamp)})
-	s.mem, s.batches = fresh, nil
-	s.pending = append(slices.Clip(s.pending), r.Index)
-	return r
+	s.horizon = max(s.horizon, min(c.horizon, result.Timestamp))
+	s.lastFreeze = result.Index
+	s.writes = 0
+	s.frozen = append(slices.Clip(s.frozen), &frozenRowSet{memRowSet: s.mem, schema: s.schema, freeze: result.Index, format: c.format,
+		manifest: t.manifestOf(s, result.Timestamp)})
+	s.mem = fresh
+	s.batches = nil
+	s.pending = append(slices.Clip(s.pending), result.Index)
+	return result
 }
 
 // commitLocked queues a Commit for the tablet's goroutine. Flushes are committed in Freeze order. A
 // Commit for any but the oldest pending Freeze comes from an earlier leader, and is ignored.
-func (t *Tablet) commitLocked(body []byte, r Result) Result {
+func (t *Tablet) commitLocked(body []byte, result Result) Result {
 	s := &t.mu.state
-	if r.Index <= s.committed {
-		return r // already executed before the restart
+	if result.Index <= s.committed {
+		return result // already executed before the restart
 	}
 	c, err := parseCommit(body)
 	switch {
 	case err != nil, len(c.removed) > 0, len(c.added) > 1, len(c.added) == 1 && c.added[0].id != c.freeze:
-		r.Outcome = Malformed
+		result.Outcome = Malformed
 	case len(s.pending) == 0 || s.pending[0] != c.freeze:
-		r.Outcome = Superseded
+		result.Outcome = Superseded
 	default:
 		s.pending = s.pending[1:]
-		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: r.Index, commitCommand: c})
+		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: result.Index, commitCommand: c})
 	}
-	return r
+	return result
 }
 
 // applyEntry applies a Write atomically. If a segment would leave a gap, or the entry does not
 // match the table, only the tablet's timestamp changes.
-func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
-	s := &t.mu.state
-	p, err := batch.ParseSparse(data)
+func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
+	state := &t.mu.state
+
+	// If an entry with correct checksums cannot be parsed, all replicas reject it alike. A wrong
+	// checksum means that it was corrupted on this node. The others may have an intact copy, so
+	// rejecting it would make this replica diverge.
+	parsed, err := batch.ParseSparse(data)
 	if err != nil {
 		if _, _, broken := batch.Open(data); broken != nil {
-			return t.fail(r, broken) // corrupted on this node; other replicas may have an intact copy
+			return t.fail(result, broken)
 		}
 	} else {
-		r.Timestamp = max(p.Header.Timestamp, s.last+1)
+		result.Timestamp = max(parsed.Header.Timestamp, state.last+1)
 	}
+
+	// The entry is checked before any row is added, because write cannot be undone.
 	switch {
 	case err != nil:
-		r.Outcome, r.Timestamp = Malformed, s.last+1
-	case s.closed != 0: // checked before the columns, because the schema is updated on reopening
-		r.Outcome, r.Next = Closed, int64(s.wakes)
-	case !t.fits(p):
-		r.Outcome = Malformed
+		result.Outcome = Malformed
+		result.Timestamp = state.last + 1
+	case state.closed != 0: // checked before the columns, because the schema is updated on reopening
+		result.Outcome = Closed
+		result.Next = int64(state.wakes)
+	case !t.fits(parsed):
+		result.Outcome = Malformed
 	default:
-		r = t.checkSegments(p, r)
+		result = t.checkSegments(parsed, result)
 	}
-	if r.Outcome == Applied {
-		r, err = t.write(p, r, len(data), hasRecords(p))
-		if err = cmp.Or(s.spillFiles().err(), err); err != nil {
-			return t.fail(r, err)
+
+	// write may read files, so it runs without mu. It does not notice a spilled value that could not
+	// be read back, because only the spill file records that error.
+	if result.Outcome == Applied {
+		result, err = t.write(parsed, result, len(data), hasRecords(parsed))
+		if err = cmp.Or(state.spillFiles().err(), err); err != nil {
+			return t.fail(result, err)
 		}
 	}
+
+	// The rows, the ledger and the timestamp are published together, so that a reader sees all of the
+	// entry or none of it.
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r.Outcome == Applied {
-		s.writes++
-		t.recordDeletesLocked(p.Header.Semantics)
-		if p.Batch.Rows > 0 || p.Truncates() || t.expects { // it may have been woken for a note
-			t.quiet, t.expects = time.Now(), false
+	if result.Outcome == Applied {
+		state.writes++
+		t.recordDeletesLocked(parsed.Header.Semantics)
+		if parsed.Batch.Rows > 0 || parsed.Truncates() || t.expects { // it may have been woken for a note
+			t.quiet = time.Now()
+			t.expects = false
 		}
-		s.progress.note(p, s.ledger, r.Timestamp)
-		for _, g := range p.Segments {
-			s.ledger.Advance(g)
+
+		// The progress is noted first, because it compares the segments with the old ledger.
+		state.progress.note(parsed, state.ledger, result.Timestamp)
+		for _, segment := range parsed.Segments {
+			state.ledger.Advance(segment)
 		}
-		r.Report = t.reportLocked(p)
-		if p.Batch.Rows > 0 {
-			// Completed rows replace the entry in memory, and are counted already. If the entry is larger, it
-			// still counts, because that bounds the log that a restart replays.
-			s.mem.bytes.Add(max(entryBytes(data, &p.Batch)-t.entryMemory.completed, 0))
-			s.batches = s.mem.batches
+		result.Report = t.reportLocked(parsed)
+
+		if parsed.Batch.Rows > 0 {
+			// Completed rows replace the entry in memory, and are counted already. If the entry is
+			// larger, it still counts, because that bounds the log that a restart replays.
+			state.mem.bytes.Add(max(entryBytes(data, &parsed.Batch)-t.entryMemory.completed, 0))
+			state.batches = state.mem.batches
 		}
+
+		// A large entry shows that rows are queuing, so compactions yield (compact_pace.go).
 		if len(data) >= queuedBytes {
 			t.manager.largeEntries.Add(1)
 		}
 	}
-	s.last, s.applied, s.term = r.Timestamp, e.Index, e.Term
-	return r
+	state.last = result.Timestamp
+	state.applied, state.term = entry.Index, entry.Term
+	return result
 }
 
 // fits reports whether an entry's columns match the table's and respect their nullability. The
 // entry may use an older schema version, because a replayed dead letter keeps the row that was
 // decided first.
-func (t *Tablet) fits(p *batch.Parsed) bool {
-	if len(p.Segments) > 0 && p.Segment == nil && !p.Noted && p.Batch.Rows > 0 {
+func (t *Tablet) fits(parsed *batch.Parsed) bool {
+	// Rows that come with segments need their offsets, or the duplicates among them could not be
+	// found. The exception is an entry whose segments only note progress.
+	if len(parsed.Segments) > 0 && parsed.Segment == nil && !parsed.Noted && parsed.Batch.Rows > 0 {
 		return false
 	}
-	if p.Batch.Rows == 0 {
+	if parsed.Batch.Rows == 0 {
 		return true
 	}
-	s := t.mu.schema
-	if p.Header.SchemaVersion < s.Version {
-		s = s.At(p.Header.SchemaVersion)
+
+	expected := t.mu.schema
+	if parsed.Header.SchemaVersion < expected.Version {
+		expected = expected.At(parsed.Header.SchemaVersion)
 	}
-	if p.Segment == nil && p.Has(batch.Merge) && s.SumColumn() != nil { // a resend would count twice
+
+	// Without offsets a resend cannot be recognized, and it would add to the sums twice.
+	if parsed.Segment == nil && parsed.Has(batch.Merge) && expected.SumColumn() != nil {
 		return false
 	}
-	given := p.Batch.Columns
-	mayOmit := p.Header.SchemaVersion <= t.mu.schema.Version && s.CellVersionsColumn() < 0
-	if len(given) != len(s.Columns) && !mayOmit {
+
+	// An entry must have all columns if the table has cell versions, or if its schema version is
+	// ahead of the tablet's.
+	given := parsed.Batch.Columns
+	mayOmit := parsed.Header.SchemaVersion <= t.mu.schema.Version && expected.CellVersionsColumn() < 0
+	if len(given) != len(expected.Columns) && !mayOmit {
 		return false
 	}
-	for i := range s.Columns {
-		want := &s.Columns[i]
+
+	// Both lists have the same order, so a column that is not the next given one is omitted.
+	for i := range expected.Columns {
+		want := &expected.Columns[i]
 		if len(given) == 0 || given[0].ID != want.ID {
 			if !batch.MayOmit(want) {
 				return false
 			}
 			continue
 		}
-		c := &given[0]
+
+		// Keys are encoded from dense columns only.
+		column := &given[0]
 		given = given[1:]
-		if c.Type != want.Type || c.Sparse != nil && slices.Contains(s.Key, i) {
+		if column.Type != want.Type || (column.Sparse != nil && slices.Contains(expected.Key, i)) {
 			return false
 		}
-		if c.Nulls == 0 || want.Nullable {
+
+		// A delete needs only its key, so it may have nulls in any other column.
+		if column.Nulls == 0 || want.Nullable {
 			continue
 		}
-		for row := range c.Rows {
-			if c.IsNull(row) && (p.Op(row) != batch.Delete || slices.Contains(s.Key, i)) {
+		for row := range column.Rows {
+			if column.IsNull(row) && (parsed.Op(row) != batch.Delete || slices.Contains(expected.Key, i)) {
 				return false
 			}
 		}
 	}
-	return len(given) == 0 && hasValidClauses(p, s)
+
+	return len(given) == 0 && hasValidClauses(parsed, expected)
 }
 
 // checkSegments rejects an entry that has an old settings version or would leave a gap. For each
 // segment, it records the offset below which rows are duplicates.
-func (t *Tablet) checkSegments(p *batch.Parsed, r Result) Result {
+func (t *Tablet) checkSegments(parsed *batch.Parsed, result Result) Result {
 	ledger := t.mu.ledger
 	t.scratch.floors = t.scratch.floors[:0]
-	for i, g := range p.Segments {
-		for _, o := range p.Segments[:i] {
-			if o.Source == g.Source { // rare: check the second segment as if the first were applied
+	for i, segment := range parsed.Segments {
+		for _, earlier := range parsed.Segments[:i] {
+			if earlier.Source == segment.Source { // rare: check the second segment as if the first were applied
 				ledger = ledger.Clone()
-				ledger.Advance(o)
+				ledger.Advance(earlier)
 			}
 		}
-		err := ledger.Check(g)
+		err := ledger.Check(segment)
 		var stale *offsets.StaleError
 		if errors.As(err, &stale) {
-			r.Outcome, r.Segment = Stale, uint32(i)
-			return r
+			result.Outcome = Stale
+			result.Segment = uint32(i)
+			return result
 		}
 		var hole *offsets.HoleError
 		if errors.As(err, &hole) {
-			r.Outcome, r.Segment, r.Next = Hole, uint32(i), hole.Ledger
-			return r
+			result.Outcome = Hole
+			result.Segment = uint32(i)
+			result.Next = hole.Ledger
+			return result
 		}
 		if err != nil {
-			r.Outcome = Malformed
-			return r
+			result.Outcome = Malformed
+			return result
 		}
-		t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source))
+		t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.Source))
 	}
-	return r
+	return result
 }

@@ -57,7 +57,8 @@ func (t *Tablet) handle(bytes int64) {
 // retain returns rows that the current entry may keep, and their memory: the given ones if the Budget has
 // room, and otherwise a copy without their large values.
 func (t *Tablet) retain(rows *batch.Batch, bytes int64) (*batch.Batch, int64) {
-	m, budget := &t.entryMemory, t.manager.budget
+	m := &t.entryMemory
+	budget := t.manager.budget
 	perturbed := assert.Invariants && t.mu.applied%4 == 0
 	if perturbed || !budget.hasRoomFor(bytes) {
 		if spilled, err := t.spill(rows); spilled != nil {
@@ -78,7 +79,8 @@ func (t *Tablet) endEntry() (reserved int64) {
 	if t.entryMemory.hasSlot {
 		<-t.manager.largeRowSlots
 	}
-	reserved, t.entryMemory = t.entryMemory.reserved, entryMemory{}
+	reserved = t.entryMemory.reserved
+	t.entryMemory = entryMemory{}
 	return reserved
 }
 
@@ -108,7 +110,7 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 // isWorthSpilling ignores the sizes under the invariants build tag, so that tests with small rows spill too.
 func (t *Tablet) isWorthSpilling(c batch.Column) bool {
 	s := t.mu.schema
-	isLarge := len(c.Stored().Values) >= max(spillColumnMin, spillValueMin*c.Rows) || assert.Invariants && c.Nulls < c.Rows
+	isLarge := len(c.Stored().Values) >= max(spillColumnMin, spillValueMin*c.Rows) || (assert.Invariants && c.Nulls < c.Rows)
 	return isLarge && c.Type.Layout() == schema.Bytes && !slices.Contains(s.Key, s.PositionOf(c.ID))
 }
 
@@ -133,5 +135,5 @@ func (t *Tablet) awaitsFlush() bool {
 	t.mu.RLock()
 	m := t.mu.mem
 	t.mu.RUnlock()
-	return m.spill.Load() != nil && m.full() || t.manager.budget.isOverdrawn()
+	return (m.spill.Load() != nil && m.full()) || t.manager.budget.isOverdrawn()
 }

@@ -24,211 +24,316 @@ func (x *scratch) hash(keys *batch.Keys) {
 }
 
 // isDuplicate reports whether the ledger had passed a row before its entry.
-func (x *scratch) isDuplicate(p *batch.Parsed, row int) bool {
-	return p.Segment != nil && p.Offset(row) < x.floors[p.Segment[row]]
+func (x *scratch) isDuplicate(entry *batch.Parsed, row int) bool {
+	return entry.Segment != nil && entry.Offset(row) < x.floors[entry.Segment[row]]
 }
 
-// ignore records that a row changed nothing, if it is conditional or several puts may share its entry.
-func (x *scratch) ignore(p *batch.Parsed, row int) {
+// ignore records that a row changed nothing. That rejects a conditional row. Several puts may share an
+// entry, so the row of a put also gets a bit in Result.Ignored.
+func (x *scratch) ignore(entry *batch.Parsed, row int) {
 	if fail := x.verdicts.ifIgnored[row]; fail != nil {
 		fail()
 	}
-	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
+	if entry.Segment == nil || !entry.Segments[0].Source.OfPuts() {
 		return
 	}
 	if len(x.ignored) == 0 {
-		x.ignored = append(x.ignored, make([]byte, (p.Batch.Rows+7)/8)...)
+		x.ignored = append(x.ignored, make([]byte, (entry.Batch.Rows+7)/8)...)
 	}
-	if bit := p.Delta[row]; int(bit) < p.Batch.Rows {
+	if bit := entry.Delta[row]; int(bit) < entry.Batch.Rows {
 		x.ignored[bit/8] |= 1 << (bit % 8)
 	}
 }
 
-// write adds the rows of a validated entry to the MemRowSet, and marks the rows that they replace
-// as deleted. Rows are looked up one by one, as of the entry's own timestamp, so the last upsert of
-// a key wins, and the first insert, unless its version is outdated.
+// write applies the rows of a validated entry to the active MemRowSet, and counts them in result.
 //
-// With marksAll, a delete without a version leaves a marker with the version of the row that it deletes.
-func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Result, error) {
-	m, n := t.mu.mem, p.Batch.Rows
-	if p.Truncates() {
-		return t.truncate(p, r)
+// The MemRowSet keeps the entry's columns as they are, so every row is appended, even a duplicate or
+// a delete. A row that readers must not see is then marked deleted at its own insert time. For
+// example, an entry that upserts one key twice appends two rows, and the second deletes the first.
+//
+// With marksAll, a delete without a version leaves a marker with the version of the row that it
+// deletes. The caller holds turn. It must stop the tablet after an error, because the entry may be
+// partly applied.
+func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksAll bool) (Result, error) {
+	if entry.Truncates() {
+		return t.truncate(entry, result)
 	}
-	if n == 0 {
-		return r, nil
+	count := entry.Batch.Rows
+	if count == 0 {
+		return result, nil
 	}
-	r.Timestamp = t.setWriteTimes(p, r.Timestamp)
-	base := m.rows
-	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
-	at := m.footprint()
-	m.hint = max(m.hint, int(base)+max(n, t.rowsAhead(n, bytes)))
-	x := &t.scratch
+
+	// The rows of a rebuild can raise the timestamp, so this precedes every step that uses it.
+	result.Timestamp = t.setWriteTimes(entry, result.Timestamp)
+
+	// The following steps may allocate the keys and the index, which are sized by the hint.
+	mem := t.mu.mem
+	first := mem.rows
+	end := uint64(first) + uint64(count)
+	assert.That(end < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, end)
+	footprintBefore := mem.footprint()
+	mem.hint = max(mem.hint, int(first)+max(count, t.rowsAhead(count, entrySize)))
+
+	// Find the rows that the keys have in frozen MemRowSets and in files. Those do not depend on the
+	// order of the entry's rows, so they are looked up together, before resolve locks scans out.
+	scratch := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
-	if p.UnlessDeleted != nil || p.UnlessWritten != nil || t.needsDeletedVersions(p) {
-		m.buildIndex() // a traceSearch must not build it after allNew is decided
+	keys, allNew := t.prepareKeys(entry, entrySize, byCell)
+	if err := t.findOlder(&entry.Batch, keys); err != nil {
+		return result, err
 	}
-	allNew := !byCell && m.counters.add(&p.Batch, int(base)+n)
-	x.hashes, x.order = x.hashes[:0], x.order[:0]
-	if !allNew {
-		m.buildIndex()
-	}
-	keys := t.appendKeys(&p.Batch, bytes)
-	if !allNew {
-		x.hash(keys)
-	}
-	if err := t.findOlder(&p.Batch, keys); err != nil {
-		return r, err
-	}
-	versions, err := t.beginVersionCheck(p, keys, marksAll)
+
+	// Versions and conditions are compared with the rows that findOlder has found. They refer to the
+	// tablet as it was before the entry, so they are read before its rows are appended.
+	versions, err := t.beginVersionCheck(entry, keys, marksAll)
 	if err != nil {
-		return r, err
+		return result, err
 	}
-	if err := t.rejectRevivals(p, keys); err != nil {
-		return r, err
+	if err := t.rejectRows(entry, keys, result.Timestamp); err != nil {
+		return result, err
 	}
-	if err := t.rejectOverwrites(p, keys); err != nil {
-		return r, err
-	}
-	if p.Clauses != nil {
-		if err := t.checkConditions(p, keys, r.Timestamp); err != nil {
-			return r, err
-		}
-	}
-	m.ranges.join(x.ranges)
-	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
-	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
-	m.rows += uint32(n)
-	var completed int64
+
+	// Append all rows. Readers do not see them until the caller publishes the MemRowSet's batches.
+	mem.ranges.join(scratch.ranges)
+	rows := entry.Batch // a pointer into entry would retain its segments, which can be larger than the rows
+	mem.batches = append(mem.batches, memBatch{
+		rows: &rows, first: first, insertTime: result.Timestamp, sum: entry.Sum, version: entry.Header.SchemaVersion,
+	})
+	mem.rows += uint32(count)
+
+	// Decide the effect of each row. Rows that keep stored values are replaced with complete ones.
+	var completedMemory int64
 	if byCell {
-		completed, err = t.mergeCells(p, &r, keys, marksAll)
+		completedMemory, err = t.mergeCells(entry, &result, keys, marksAll)
 	} else {
-		completed, err = t.mergeRows(p, &r, keys, allNew, versions)
+		completedMemory, err = t.mergeRows(entry, &result, keys, allNew, versions)
 	}
-	produced := t.entryMemory.completed
-	if produced > 0 {
-		m.largestEntry.Store(max(m.largestEntry.Load(), produced))
-		t.expands.Store(produced > expansionMin*int64(bytes))
+
+	// Completed rows can be far larger than their entry (apply_memory.go). The leader must know that
+	// to hold writes back, and the sender of a merge to size its next entry. Unlike completedMemory,
+	// this size includes the values that were spilled.
+	completedSize := t.entryMemory.completed
+	if completedSize > 0 {
+		mem.largestEntry.Store(max(mem.largestEntry.Load(), completedSize))
+		t.expands.Store(completedSize > expansionMin*int64(entrySize))
 	}
-	if p.Has(batch.Merge) {
-		r.Next = max(r.Next, produced)
+	if entry.Has(batch.Merge) {
+		result.Next = max(result.Next, completedSize)
 	}
-	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
-	x.versions.end()
-	clear(x.older) // it would keep flushed rows and deletions in memory
-	m.bytes.Add(m.footprint() - at + completed)
-	return r, err
+
+	// The scratch space outlives the entry, and must not keep rowsets in memory after their flush.
+	result.Ignored = string(scratch.ignored)
+	scratch.ignored = scratch.ignored[:0]
+	scratch.versions.end()
+	clear(scratch.older)
+
+	mem.bytes.Add(mem.footprint() - footprintBefore + completedMemory)
+	return result, err
+}
+
+// prepareKeys encodes the keys of an entry, and prepares the active MemRowSet for their lookups.
+// allNew means that the keys differ from each other and from all keys of the MemRowSet, so that its
+// index is not needed. That is the usual case if the key contains a Kafka offset (key_counters.go).
+func (t *Tablet) prepareKeys(entry *batch.Parsed, entrySize int, byCell bool) (keys *batch.Keys, allNew bool) {
+	mem := t.mu.mem
+	scratch := &t.scratch
+
+	// These entries start a traceSearch, which builds the index. If it did so after allNew is decided,
+	// resolve would leave the entry's rows out of that index. Building it first makes allNew false.
+	if entry.UnlessDeleted != nil || entry.UnlessWritten != nil || t.needsDeletedVersions(entry) {
+		mem.buildIndex()
+	}
+
+	// The index must exist before appendKeys, which reserves its slots for the new keys.
+	allNew = !byCell && mem.counters.add(&entry.Batch, int(mem.rows)+entry.Batch.Rows)
+	if !allNew {
+		mem.buildIndex()
+	}
+	keys = t.appendKeys(&entry.Batch, entrySize)
+
+	// Hashes and the order of the keys are computed on demand, so those of the last entry must go.
+	scratch.hashes = scratch.hashes[:0]
+	scratch.order = scratch.order[:0]
+	if !allNew {
+		scratch.hash(keys)
+	}
+	return keys, allNew
+}
+
+// rejectRows finds the rows whose sender has set a condition that does not hold. It only records them
+// in scratch.verdicts, and resolve or mergeCells then skips them. It follows findOlder.
+func (t *Tablet) rejectRows(entry *batch.Parsed, keys *batch.Keys, at Timestamp) error {
+	if err := t.rejectRevivals(entry, keys); err != nil {
+		return err
+	}
+	if err := t.rejectOverwrites(entry, keys); err != nil {
+		return err
+	}
+	if entry.Clauses == nil {
+		return nil
+	}
+	return t.checkConditions(entry, keys, at)
 }
 
 // mergeRows resolves the rows that write has just appended, and completes the partial ones. It returns
 // the memory of the completed rows.
-func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck) (bytes int64, _ error) {
-	partial, err := t.beginCompletion(p, keys)
+func (t *Tablet) mergeRows(entry *batch.Parsed, result *Result, keys *batch.Keys, allNew bool,
+	versions *versionCheck) (bytes int64, _ error) {
+	// The stored values are read first, because resolve must not wait for a file.
+	partial, err := t.beginCompletion(entry, keys)
 	if err != nil {
 		return 0, err
 	}
 	if partial != nil {
 		defer partial.free()
 	}
-	t.resolve(p, r, keys, allNew, versions, partial)
+
+	t.resolve(entry, result, keys, allNew, versions, partial)
 	if versions != nil {
-		bytes = versions.fillMarkers(&p.Batch, t.mu.schema)
+		bytes = versions.fillMarkers(&entry.Batch, t.mu.schema)
 	}
 	if partial == nil || !partial.rewrites {
 		return bytes, nil
 	}
+
+	// The returned rows are reported first, because newCompletedRows overwrites the results of the
+	// rows that the entry itself has replaced.
 	partial.reportReturned(&t.scratch)
-	return t.rewriteRuns(p.Header.Semantics, newCompletedRows(partial).appendRun)
+	return t.rewriteRuns(entry.Header.Semantics, newCompletedRows(partial).appendRun)
 }
 
-// resolve decides the effect of each row that write has just appended, and counts it in r. allNew
-// means that no key is in the MemRowSet yet, so its index is neither read nor updated.
-func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck, partial *completion) {
-	m, x, n, ts := t.mu.mem, &t.scratch, p.Batch.Rows, r.Timestamp
-	base := m.rows - uint32(n)
-	m.lookups.Lock()
-	for i := range n {
-		row := base + uint32(i)
-		if i%probeGroup == 0 && len(x.older) > 0 {
-			x.prefetchDeletions(i)
+// resolve decides the effect of each row that write has just appended, and counts it in result.
+//
+// Rows are decided in order, and each sees the effect of those before it. So the last upsert of a key
+// wins, and the first insert. A row takes effect unless, in this order:
+//
+//  1. It is a duplicate.
+//  2. Its operation does not apply to the key, or its condition does not hold.
+//  3. Its version is outdated.
+//  4. It would overflow a sum.
+//
+// Such a row is marked deleted at its own insert time, so that no reader sees it.
+//
+// allNew means that no key is in the MemRowSet yet, so its index is neither read nor updated. versions
+// is nil without a version column, and partial is nil if no row needs the values of the row that it
+// replaces. The steps are not functions of their own, because every ingested row passes through them.
+func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, allNew bool, versions *versionCheck, partial *completion) {
+	mem := t.mu.mem
+	scratch := &t.scratch
+	now := result.Timestamp
+	count := entry.Batch.Rows
+	first := mem.rows - uint32(count)
+
+	mem.lookups.Lock()
+	for i := range count {
+		row := first + uint32(i)
+		if i%probeGroup == 0 && len(scratch.older) > 0 {
+			scratch.prefetchDeletions(i)
 		}
+
+		// This lookup cannot be done ahead, because it must find the entry's earlier rows too.
 		var slot uint64
-		var old uint32
+		var inMem uint32 // the key's newest row in the MemRowSet plus one, or 0
 		if !allNew {
-			m.index.prefetch(x.hashes, i)
-			slot, old = m.index.find(m.keys, x.hashes[i], keys.At(i))
+			mem.index.prefetch(scratch.hashes, i)
+			slot, inMem = mem.index.find(mem.keys, scratch.hashes[i], keys.At(i))
 		} else if assert.Invariants {
-			m.checkAbsent(keys.At(i), row)
+			mem.checkAbsent(keys.At(i), row)
 		}
-		if x.isDuplicate(p, i) {
-			m.deletions.set(row, ts)
-			r.Dropped++
+
+		// A duplicate was decided when it first arrived. Deciding it again could undo a later write,
+		// or add to a sum twice.
+		if scratch.isDuplicate(entry, i) {
+			mem.deletions.set(row, now)
+			result.Dropped++
 			continue
 		}
-		var alive bool
-		if old != 0 {
-			alive = m.alive(old-1, ts)
-		} else if len(x.older) > 0 {
-			alive = x.older[i].alive(ts)
+
+		// Only the newest row of a key can be alive, so the older rowsets count only if the MemRowSet
+		// has none. An expired row counts as absent for the operation, but it stays alive here,
+		// because its version still counts and it has yet to be deleted.
+		var alive, expired bool
+		if inMem != 0 {
+			alive = mem.alive(inMem-1, now)
+		} else if len(scratch.older) > 0 {
+			alive = scratch.older[i].alive(now)
 		}
-		expired := false
 		if alive && partial != nil {
-			partial.note(i, old)
+			partial.note(i, inMem)
 			expired = partial.expire(i)
 		}
-		op := p.Op(i)
-		if op.Ignores(alive && !expired) || x.verdicts.rejects(i) {
-			m.deletions.set(row, ts)
-			x.ignore(p, i)
+		fromThisEntry := inMem > first // if so, no reader has seen that row, and no file will get it
+
+		// An insert needs a key without a row, and an update a key with one. This precedes the check
+		// of versions, which would leave a marker for a rejected delete.
+		op := entry.Op(i)
+		if op.Ignores(alive && !expired) || scratch.verdicts.rejects(i) {
+			mem.deletions.set(row, now)
+			scratch.ignore(entry, i)
 			if expired { // its writer has learned that there is no row, so a read must not find one
-				t.deleteReplaced(i, old, keys, ts)
-				x.deletes.note(ts, keyDelete{hadRow: true, unseen: old > base})
+				t.deleteReplaced(i, inMem, keys, now)
+				scratch.deletes.note(now, keyDelete{hadRow: true, unseen: fromThisEntry})
 			}
 			continue
 		}
-		if versions != nil && !versions.admits(t, i, op, old, alive, expired, ts) {
-			m.deletions.set(row, ts)
-			x.ignore(p, i)
-			r.Outdated++
-			if !alive && op != batch.Delete && p.Header.Semantics >= batch.FourthSemantics && versions.isFirst(i) {
-				r.Restarted++
+
+		// A late write must not replace a higher version, or revive a key that one has deleted. If it
+		// has a first version, its source may have recreated the key, so it is also counted apart.
+		if versions != nil && !versions.admits(t, i, op, inMem, alive, expired, now) {
+			mem.deletions.set(row, now)
+			scratch.ignore(entry, i)
+			result.Outdated++
+			if !alive && op != batch.Delete && entry.Header.Semantics >= batch.FourthSemantics && versions.isFirst(i) {
+				result.Restarted++
 			}
 			continue
 		}
+
+		// Merge rules come last, because later rows of the key build on their results. But they
+		// precede the deletion of the stored row, which must survive an overflow.
 		if partial != nil {
 			partial.replaced[i].isOlder = versions != nil && versions.higher
-			if sum := partial.combine(i); sum != 0 {
-				m.deletions.set(row, ts)
-				x.verdicts.reject(i, sum)
+			if overflowed := partial.combine(i); overflowed != 0 {
+				mem.deletions.set(row, now)
+				scratch.verdicts.reject(i, overflowed)
 				continue
 			}
 		}
+
+		// The row takes effect. The old row ends at the timestamp at which the new one begins, so no
+		// reader sees both. The tablet also records deletes, to keep older input from undoing them.
 		if alive {
-			t.deleteReplaced(i, old, keys, ts)
+			t.deleteReplaced(i, inMem, keys, now)
 		}
-		if expired && old > base {
-			x.deletes.unseen = ts
+		if expired && fromThisEntry {
+			scratch.deletes.unseen = now
 		}
 		if op == batch.Delete {
-			x.deletes.note(ts, keyDelete{hadRow: alive, unseen: alive && old > base, marked: m.markers.rows.has(row)})
+			scratch.deletes.note(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.has(row)})
 		}
+
+		// The row of a delete is itself never visible, and stays out of the index. It has changed
+		// something only if it has deleted a row, or if admits has made it a marker.
 		if op == batch.Delete || op == batch.Remember {
-			m.deletions.set(row, ts)
-			if alive || m.markers.rows.has(row) {
-				r.Rows++
+			mem.deletions.set(row, now)
+			if alive || mem.markers.rows.has(row) {
+				result.Rows++
 			} else {
-				x.ignore(p, i)
+				scratch.ignore(entry, i)
 			}
 			continue
 		}
+
 		if !allNew {
-			m.setNewest(slot, x.hashes[i], row, old)
+			mem.setNewest(slot, scratch.hashes[i], row, inMem)
 		}
-		r.Rows++
+		result.Rows++
 	}
-	m.lookups.Unlock()
+	mem.lookups.Unlock()
 }
 
-// deleteReplaced deletes the live row of key i: inMem minus one, or else the older one.
+// deleteReplaced deletes the live row of the entry's key i. inMem is its number in the MemRowSet plus
+// one, or 0 if it is the row that findOlder has found.
 func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timestamp) {
 	if inMem != 0 {
 		t.mu.mem.deletions.set(inMem-1, at)

@@ -80,7 +80,9 @@ func newBudget(limit int64) *Budget {
 func (b *Budget) setAside(cache, compactions int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.cacheMin, b.cacheMax, b.compactionMin = cache, cache+cache/3*2, compactions
+	b.cacheMin = cache
+	b.cacheMax = cache + cache/3*2
+	b.compactionMin = compactions
 	b.fitCacheLocked()
 }
 

@@ -52,7 +52,8 @@ func (r *mergedRow) parse(v schema.Value) {
 		}
 		return
 	}
-	r.untouched, r.versions = cells, batch.CellVersions{Cells: map[string]int64{}, Deleted: map[string]int64{}}
+	r.untouched = cells
+	r.versions = batch.CellVersions{Cells: map[string]int64{}, Deleted: map[string]int64{}}
 	for _, m := range deleted {
 		r.versions.Deleted[m.Name] = m.Version
 	}
@@ -64,7 +65,8 @@ func (r *mergedRow) cells() int { return len(r.versions.Cells) + len(r.untouched
 // touch moves a cell into versions.
 func (r *mergedRow) touch(m *celltext.Member) {
 	if m.Text != "" {
-		r.versions.Cells[m.Name], m.Text = m.Version, ""
+		r.versions.Cells[m.Name] = m.Version
+		m.Text = ""
 		r.changes = append(r.changes, cellChange{m.Name, r.stored})
 		r.touched++
 	}

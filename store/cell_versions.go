@@ -57,7 +57,8 @@ func newCellColumns(s *schema.Schema) *cellColumns {
 	c := &cellColumns{of: s, columns: map[string]int{}, version: s.VersionColumn(), cellVersions: s.CellVersionsColumn()}
 	for i := range s.Columns {
 		if name := s.Columns[i].Cell; name != "" {
-			c.columns[name], c.cells = i, append(c.cells, cellColumn{name, i, s.Columns[i].ID})
+			c.columns[name] = i
+			c.cells = append(c.cells, cellColumn{name: name, position: i, id: s.Columns[i].ID})
 		} else {
 			c.others = append(c.others, i)
 		}
@@ -79,101 +80,139 @@ func (c cellColumn) in(at cell) *batch.Column {
 // cellVersionsMax bounds the cell versions of a row. Beyond it, cells without a column are forgotten.
 const cellVersionsMax = 10_000
 
-// mergeCells applies the rows that write has just appended, and counts them in r. It returns the
-// memory of the merged rows.
-func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksAll bool) (bytes int64, err error) {
-	x, s := &t.scratch, t.mu.schema
-	if x.cells == nil || x.cells.of != s {
-		x.cells = newCellColumns(s)
+// mergeCells applies the rows that write has just appended, and counts them in result. It returns
+// the memory of the merged rows.
+func (t *Tablet) mergeCells(entry *batch.Parsed, result *Result, keys *batch.Keys, marksAll bool) (bytes int64, err error) {
+	scratch := &t.scratch
+	table := t.mu.schema
+	if scratch.cells == nil || scratch.cells.of != table {
+		scratch.cells = newCellColumns(table)
 	}
-	c := &cellMerge{entry: p, writes: batch.NewCellWrites(s, &p.Batch), schema: s, cellColumns: x.cells,
-		sources: make([]cell, len(s.Columns)), expiry: expiryOf(p, s), marksAll: marksAll}
-	if c.deleted, err = t.deletedVersions(p, keys); err != nil {
+	merge := &cellMerge{
+		entry: entry, writes: batch.NewCellWrites(table, &entry.Batch), schema: table, cellColumns: scratch.cells,
+		sources: make([]cell, len(table.Columns)), expiry: expiryOf(entry, table), marksAll: marksAll,
+	}
+
+	// These versions keep out the records that are older than a row that left no marker.
+	if merge.deleted, err = t.deletedVersions(entry, keys); err != nil {
 		return 0, err
 	}
+
+	// Family deletes come before findMerged, so that it does not take the rows that they cover for
+	// alive.
 	var families familyDeletes
-	if s.Qualifiers > 0 {
-		if families, err = t.applyFamilyDeletes(c, keys, r.Timestamp); err != nil {
+	if table.Qualifiers > 0 {
+		if families, err = t.applyFamilyDeletes(merge, keys, result.Timestamp); err != nil {
 			return 0, err
 		}
 	}
-	if c.rows, err = t.findMerged(keys, s.Columns, r.Timestamp); err != nil {
+	if merge.rows, err = t.findMerged(keys, table.Columns, result.Timestamp); err != nil {
 		return 0, err
 	}
-	for i, row := range c.rows {
+
+	// The rows with one key share a mergedRow, so each sees the effect of those before it. Their
+	// effects reach the MemRowSet only after the loop.
+	for i, row := range merge.rows {
 		if row.first == i {
-			c.readVersions(row)
-			row.familyDeleted = families[string(s.RowKey(keys.At(i)))]
+			merge.readVersions(row)
+			row.familyDeleted = families[string(table.RowKey(keys.At(i)))]
 		}
-		if x.isDuplicate(p, i) {
-			r.Dropped++
+		if scratch.isDuplicate(entry, i) {
+			result.Dropped++
 			continue
 		}
-		unseen := row.exists && row.last >= 0
-		c.expire(row, i)
+
+		// An expired row is deleted first, so that the operation finds its key absent.
+		fromThisEntry := row.exists && row.last >= 0
+		merge.expire(row, i)
 		survived := row.exists
-		switch op := p.Op(i); {
-		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
-			x.ignore(p, i)
+
+		// A conditional write succeeds only if all its cells do, so it is rejected if any is
+		// outdated.
+		switch op := entry.Op(i); {
+		case op.Ignores(row.exists), scratch.verdicts.rejects(i),
+			scratch.verdicts.ifIgnored[i] != nil && merge.isPartlyOutdated(row, i, op):
+			scratch.ignore(entry, i)
 		default:
-			prunes := row.pruned && x.verdicts.ifIgnored[i] == nil // a conditional write needs an effect of its own
-			if changed := c.apply(row, i, op); changed || prunes {
-				row.last, row.exists, row.pruned = i, row.cells() > 0, false
-				r.Rows++
+			prunes := row.pruned && scratch.verdicts.ifIgnored[i] == nil // a conditional write needs an effect of its own
+			if changed := merge.apply(row, i, op); changed || prunes {
+				row.last = i
+				row.exists = row.cells() > 0
+				row.pruned = false
+				result.Rows++
 			} else {
-				x.ignore(p, i)
-				r.Outdated++
+				scratch.ignore(entry, i)
+				result.Outdated++
 			}
+
+			// indexMerged records only the deletes that had an effect.
 			if op == batch.Delete && !row.exists && row.last < 0 {
-				x.deletes.note(r.Timestamp, keyDelete{})
+				scratch.deletes.note(result.Timestamp, keyDelete{})
 			}
 		}
-		if unseen && (!survived || !row.exists) {
-			x.deletes.unseen = r.Timestamp
+
+		// No file gets a row that one entry both writes and deletes, or lets expire.
+		if fromThisEntry && (!survived || !row.exists) {
+			scratch.deletes.unseen = result.Timestamp
 		}
 	}
-	t.indexMerged(c, keys, r.Timestamp)
-	bytes, err = t.rewriteRuns(p.Header.Semantics, c.appendRun)
-	if p.Has(batch.Merge) { // the sender sizes its next entry by this, whose rows may not be sparse
-		r.Next += t.entryMemory.dense
+
+	t.indexMerged(merge, keys, result.Timestamp)
+	bytes, err = t.rewriteRuns(entry.Header.Semantics, merge.appendRun)
+	if entry.Has(batch.Merge) { // the sender sizes its next entry by this, whose rows may not be sparse
+		result.Next += t.entryMemory.dense
 	}
 	return bytes, err
 }
 
-// findMerged returns the stored row of each key, after findOlder. It has at least the given columns.
+// findMerged returns a mergedRow for each key, with the key's live row or else its newest marker.
+// That stored row has at least the given columns. It follows findOlder.
 func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timestamp) (rows []*mergedRow, _ error) {
-	m, x, byKey := t.mu.mem, &t.scratch, map[string]*mergedRow{}
+	mem := t.mu.mem
+	scratch := &t.scratch
+	byKey := map[string]*mergedRow{}
 	onDisk := make([]storedRow, keys.Len())
+
+	// Each key is located once. If it has a row in the active MemRowSet, its older rows are dead.
+	// Rows in files are only noted, so that they can be read together.
 	for i := range onDisk {
 		row := byKey[string(keys.At(i))]
 		if row == nil {
 			row = &mergedRow{first: i, last: -1}
 			byKey[string(keys.At(i))] = row
-			switch old := m.find(x.hashes[i], keys.At(i)); {
-			case old != 0 && m.alive(old-1, at):
-				row.alive, row.inMem, row.stored = true, old, m.cell(old-1)
-			case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
-				row.stored = t.mu.newestMarker(x.hashes[i], keys.At(i))
-			case x.older[i].frozen != nil:
-				row.alive, row.stored = true, x.older[i].frozen.cell(x.older[i].row)
+			switch inMem := mem.find(scratch.hashes[i], keys.At(i)); {
+			case inMem != 0 && mem.alive(inMem-1, at):
+				row.alive = true
+				row.inMem = inMem
+				row.stored = mem.cell(inMem - 1)
+			case inMem != 0 || len(scratch.older) == 0 || !scratch.older[i].alive(at):
+				row.stored = t.mu.newestMarker(scratch.hashes[i], keys.At(i))
+			case scratch.older[i].frozen != nil:
+				row.alive = true
+				row.stored = scratch.older[i].frozen.cell(scratch.older[i].row)
 			default:
-				row.alive, onDisk[i] = true, x.older[i]
+				row.alive = true
+				onDisk[i] = scratch.older[i]
 			}
 		}
 		rows = append(rows, row)
 	}
+
+	// A key with neither a live row nor a marker in memory may have markers in several files. The
+	// newest has the deletes that count.
 	unknown := func(i int, _ *diskRowSet) bool {
 		return rows[i].first == i && !rows[i].alive && rows[i].stored.rows == nil
 	}
 	newest := make([]Timestamp, len(onDisk))
-	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, d *diskRowSet, marker diskMarker) {
+	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, disk *diskRowSet, marker diskMarker) {
 		if newest[i] < marker.at {
-			onDisk[i], newest[i] = storedRow{disk: d, row: marker.row}, marker.at
+			onDisk[i], newest[i] = storedRow{disk: disk, row: marker.row}, marker.at
 		}
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	read, err := t.readStored(onDisk, columns)
 	for i, row := range rows {
 		if onDisk[i].disk != nil {
@@ -223,12 +262,18 @@ func (c *cellMerge) value(at cell, column int) schema.Value {
 
 // apply merges row i of the entry, and reports whether it has an effect.
 func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
-	b, own := &c.entry.Batch, cell{&c.entry.Batch, i}
-	version, versions := c.value(own, c.version), row.versions
-	if b.Find(c.version, c.schema.Columns[c.version].ID).IsKept(i) {
+	rows := &c.entry.Batch
+	own := cell{&c.entry.Batch, i}
+	version := c.value(own, c.version)
+	versions := row.versions
+
+	// A write that brings no version must win, so it gets one above all versions of the row.
+	if rows.Find(c.version, c.schema.Columns[c.version].ID).IsKept(i) {
 		row.touchAll()
 		version = schema.Value{Int: versions.Next()}
 	}
+
+	// A delete without a version cannot be compared with the cells, so it removes them all.
 	if version.Null && op == batch.Delete {
 		if row.exists && c.marksAll {
 			row.deleteAtOwnVersion()
@@ -237,24 +282,32 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		}
 		return row.exists
 	}
-	w := c.writes.Of(i, op, version.Int)
-	if len(w.Cells) > 0 && c.isBelowDeletedRow(row, i, version.Int) {
+
+	// A late write must not revive a deleted row, backdate the expiry time, or undo a family
+	// delete.
+	write := c.writes.Of(i, op, version.Int)
+	if len(write.Cells) > 0 && c.isBelowDeletedRow(row, i, version.Int) {
 		return false
 	}
-	c.keepTime(row, i, w)
+	c.keepTime(row, i, write)
 	covered := row.familyDeleted != batch.NoVersion && batch.VersionOf(version.Int) <= row.familyDeleted
-	if _, isFamilyDelete := w.Deleted[batch.AllQualifiers]; covered && !isFamilyDelete && op != batch.Remember {
+	if _, isFamilyDelete := write.Deleted[batch.AllQualifiers]; covered && !isFamilyDelete && op != batch.Remember {
 		return false
 	}
-	row.touchNamed(w.Cells)
-	row.touchNamed(w.Deleted)
-	changed := versions.Apply(w, func(cell string) bool {
+
+	// Apply sees only the touched cells. The values are not copied yet: appendCells takes them from
+	// the rows that the changes name.
+	row.touchNamed(write.Cells)
+	row.touchNamed(write.Deleted)
+	changed := versions.Apply(write, func(cell string) bool {
 		column, ok := c.columns[cell]
 		if ok {
 			row.changes = append(row.changes, cellChange{cell, own})
 		}
 		return !ok || !c.value(own, column).Null // a row that is copied without a column still exists
 	})
+
+	// Cells without a column could otherwise make the row grow without a limit.
 	if row.cells()+len(versions.Deleted) > cellVersionsMax {
 		row.touchAll()
 		c.forgetForeign(versions.Cells)
@@ -301,36 +354,46 @@ func (c *cellMerge) forgetForeign(versions map[string]int64) {
 }
 
 // indexMerged replaces the stored rows in the index and the deletion vectors.
-func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
-	m, x := t.mu.mem, &t.scratch
-	base := m.rows - uint32(len(c.rows))
-	m.lookups.Lock()
-	defer m.lookups.Unlock()
-	for i, row := range c.rows {
-		number := base + uint32(i)
-		switch {
-		case row.last != i:
-		case row.inMem != 0:
-			m.deletions.set(row.inMem-1, at)
-		case row.alive:
-			t.deleteRow(x.older[row.first], at, keys.At(i))
+func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
+	mem := t.mu.mem
+	scratch := &t.scratch
+	first := mem.rows - uint32(len(merge.rows))
+	mem.lookups.Lock()
+	defer mem.lookups.Unlock()
+	for i, row := range merge.rows {
+		number := first + uint32(i)
+
+		// Only the last row that had an effect on a key receives the merged cells.
+		if row.last != i {
+			mem.deletions.set(number, at)
+			continue
 		}
-		if row.last == i && row.cells() > 0 {
-			slot, old := m.index.find(m.keys, x.hashes[i], keys.At(i))
-			m.setNewest(slot, x.hashes[i], number, old)
-			if c.schema.Qualifiers > 0 {
-				m.families.add(c.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.highest())})
+
+		if row.inMem != 0 {
+			mem.deletions.set(row.inMem-1, at)
+		} else if row.alive {
+			t.deleteRow(scratch.older[row.first], at, keys.At(i))
+		}
+
+		// A row with cells becomes the key's live row. Later family deletes find it by its row key.
+		if row.cells() > 0 {
+			slot, inMem := mem.index.find(mem.keys, scratch.hashes[i], keys.At(i))
+			mem.setNewest(slot, scratch.hashes[i], number, inMem)
+			if merge.schema.Qualifiers > 0 {
+				mem.families.add(merge.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.highest())})
 			}
 			continue
 		}
-		m.deletions.set(number, at)
-		if row.last == i && len(row.versions.Deleted) > 0 {
-			m.setPrevious(number, m.addMarker(number, x.hashes[i], at)) // for traceSearch.ownMarker
+
+		// A row without cells is deleted. It stays as a marker if it has the versions of deleted cells.
+		mem.deletions.set(number, at)
+		if len(row.versions.Deleted) > 0 {
+			mem.setPrevious(number, mem.addMarker(number, scratch.hashes[i], at)) // for traceSearch.ownMarker
 		}
-		if row.last == i && c.entry.Op(i) != batch.Remember {
+		if merge.entry.Op(i) != batch.Remember {
 			// The earlier semantics also count a marker that only carries on a family delete.
-			uncovered := row.forgotten && c.entry.Header.Semantics >= batch.FourthSemantics
-			x.deletes.note(at, keyDelete{hadRow: row.alive, marked: m.markers.rows.has(number) && !uncovered})
+			uncovered := row.forgotten && merge.entry.Header.Semantics >= batch.FourthSemantics
+			scratch.deletes.note(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.has(number) && !uncovered})
 		}
 	}
 }
@@ -391,7 +454,8 @@ func (c *cellMerge) appendCells(rows *batch.Builder, i int) {
 	}
 	end := rows.Columns[c.version].Rows()
 	for _, column := range c.cells {
-		k, from := &rows.Columns[column.position], c.sources[column.position]
+		k := &rows.Columns[column.position]
+		from := c.sources[column.position]
 		if values := column.in(from); values != nil {
 			k.Pad(end - 1)
 			k.AppendCell(values, from.row)

@@ -53,10 +53,12 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 	if m.tablet != id {
 		problems = append(problems, fmt.Errorf("store: the manifest belongs to tablet %d", m.tablet))
 	}
-	files, broken := m.files(), map[string]bool{}
+	files := m.files()
+	broken := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := verifyFileAs(fsys, path.Join(dir, name), name, files[name]); err != nil {
-			problems, broken[name] = append(problems, err), true
+			problems = append(problems, err)
+			broken[name] = true
 		}
 	}
 	for _, r := range m.rowsets {
@@ -108,7 +110,7 @@ func (d *diskRowSet) checkDeletions() error {
 	for chunk := range d.chunks() {
 		err := d.eachDeletion(chunk, endOfTime, func(row uint32, inserted, deleted Timestamp) {
 			dead++
-			if deleted < inserted || deleted == inserted && file.Schema().VersionColumn() < 0 {
+			if deleted < inserted || (deleted == inserted && file.Schema().VersionColumn() < 0) {
 				wrong = fmt.Errorf("store: rowset %s: row %d was inserted at %d but deleted at %d: %w",
 					rowSetName(d.id), row, inserted, deleted, rowset.ErrCorrupt)
 			}

@@ -80,7 +80,7 @@ func (a added) coldFiles(directory string) (files [2]ColdFile) {
 func parseObjectName(name string) (id uint64, ok bool) {
 	suffix := path.Ext(name)
 	dash := strings.LastIndexByte(name, '-')
-	if dash < 0 || suffix != rowset.ParquetSuffix && suffix != rowset.KeysSuffix {
+	if dash < 0 || (suffix != rowset.ParquetSuffix && suffix != rowset.KeysSuffix) {
 		return 0, false
 	}
 	hash := strings.TrimSuffix(name[dash+1:], suffix)
@@ -147,7 +147,8 @@ func (c *coldSource) object(f ColdFile) *cold.Object {
 
 // openCold returns the file system of a cold rowset, and completes the options of its Handle.
 func (f *fileSource) openCold(m *manifestRowSet, o *rowset.HandleOptions) *cold.Files {
-	stub, objects := stubName(m.id), m.coldFiles(m.cold.directory)
+	stub := stubName(m.id)
+	objects := m.coldFiles(m.cold.directory)
 	files := &cold.Files{
 		FS: f.fs, Stub: path.Join(f.dir, stub), Objects: [2]*cold.Object{f.cold.object(objects[0]), f.cold.object(objects[1])},
 		Damaged: func(err error) { f.cold.damaged(stub, err) },

@@ -69,7 +69,8 @@ func (d *diskRowSet) deadRuns(at Timestamp) (runs []byte, count int64, _ error) 
 	if !d.anyDeadBy(at) {
 		return nil, 0, nil
 	}
-	dead, end := d.deadAt(at), uint64(0)
+	dead := d.deadAt(at)
+	end := uint64(0)
 	for row := uint64(0); row < d.rows; row++ {
 		first := row
 		for row < d.rows && dead.has(uint32(row)) {
@@ -89,7 +90,8 @@ func (s *StoredRowSet) Mask() (func(first int, selection []uint64), error) {
 	if s.Rows < 0 || s.Rows > rowsMax {
 		return nil, errors.Join(errors.New("store: the number of rows is invalid"), rowset.ErrCorrupt)
 	}
-	bits, r := make([]uint64, (s.Rows+63)/64), &reader{b: s.Dead}
+	bits := make([]uint64, (s.Rows+63)/64)
+	r := &reader{b: s.Dead}
 	for row, rows := uint64(0), uint64(s.Rows); len(r.b) > 0; {
 		live, dead := r.uvarint(), r.uvarint()
 		if r.err != nil || live > rows-row || dead > rows-row-live {

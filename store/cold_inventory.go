@@ -84,5 +84,5 @@ func (i *Inventory) Lists(name string) bool {
 
 // RejectsOffloads reports whether the replica has executed every Offload that is valid up to a wake.
 func (i *Inventory) RejectsOffloads(wakes uint32) bool {
-	return i.Wakes > wakes || i.Wakes == wakes && i.Closed
+	return i.Wakes > wakes || (i.Wakes == wakes && i.Closed)
 }

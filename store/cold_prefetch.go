@@ -53,36 +53,49 @@ func (t *Tablet) Prefetch(entry []byte) error {
 // tablet is no exception, because an Open may be in the log ahead of the entry.
 func (t *Tablet) wantedBy(entry []byte) (keys [][]byte, columns []schema.Column) {
 	t.mu.RLock()
-	s := t.mu.schema
+	table := t.mu.schema
 	t.mu.RUnlock()
+
+	// An entry that cannot be parsed needs nothing, because Apply will look up none of its keys.
 	var wanted func(position int) bool
-	switch h, body, err := batch.Open(entry); {
+	switch header, body, err := batch.Open(entry); {
 	case err != nil:
 		return nil, nil
-	case h.Kind == batch.KindErase:
-		c, err := parseErase(body)
-		if err != nil || !haveWidth(c.Keys, s.KeyWidth()) {
+	case header.Kind == batch.KindErase:
+		erase, err := parseErase(body)
+		if err != nil || !haveWidth(erase.Keys, table.KeyWidth()) {
 			return nil, nil
 		}
-		mayLeaveMarkers := c.Expired != Cutoff{} && s.VersionColumn() >= 0
-		keys = c.Keys
+
+		// An Erase reads values only to expire rows: their times, and the keys and versions from
+		// which it builds their markers.
+		mayLeaveMarkers := erase.Expired != Cutoff{} && table.VersionColumn() >= 0
+		keys = erase.Keys
 		wanted = func(i int) bool {
-			return s.Columns[i].ID == c.Expired.Column || mayLeaveMarkers && (i == s.VersionColumn() || slices.Contains(s.Key, i))
+			if table.Columns[i].ID == erase.Expired.Column {
+				return true
+			}
+			return mayLeaveMarkers && (i == table.VersionColumn() || slices.Contains(table.Key, i))
 		}
 	default:
-		p, err := batch.ParseSparse(entry)
-		if err != nil || p.Truncates() {
+		write, err := batch.ParseSparse(entry)
+		if err != nil || write.Truncates() {
 			return nil, nil
 		}
-		keys = t.keysOf(p)
-		readsRows := p.Partial() || p.Has(batch.Merge) || p.Clauses != nil || p.Expiry.Late || s.CellVersionsColumn() >= 0
+
+		// A Write that keeps or tests stored values may read any column. Otherwise it needs only
+		// the version, and for an insert the time that shows whether the stored row has expired.
+		keys = t.keysOf(write)
+		readsRows := write.Partial() || write.Has(batch.Merge) || write.Clauses != nil || write.Expiry.Late ||
+			table.CellVersionsColumn() >= 0
 		wanted = func(i int) bool {
-			return readsRows || i == s.VersionColumn() || s.Columns[i].ID == p.Expiry.Column && p.Has(batch.Insert)
+			return readsRows || i == table.VersionColumn() || (table.Columns[i].ID == write.Expiry.Column && write.Has(batch.Insert))
 		}
 	}
-	for i := range s.Columns {
+
+	for i := range table.Columns {
 		if wanted(i) {
-			columns = append(columns, s.Columns[i])
+			columns = append(columns, table.Columns[i])
 		}
 	}
 	return keys, columns
@@ -91,7 +104,8 @@ func (t *Tablet) wantedBy(entry []byte) (keys [][]byte, columns []schema.Column)
 // keysOf returns the encoded keys of a Write, or none if Apply will reject it.
 func (t *Tablet) keysOf(p *batch.Parsed) (list [][]byte) {
 	t.mu.RLock()
-	s, fits := t.mu.schema, t.fits(p)
+	s := t.mu.schema
+	fits := t.fits(p)
 	t.mu.RUnlock()
 	if !fits || p.Batch.Rows == 0 {
 		return nil

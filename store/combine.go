@@ -21,7 +21,7 @@ type combinedColumn struct {
 }
 
 func (c *completion) isCombined(position int) bool {
-	return c.schema.Columns[position].Merge != "" || c.expiry != nil && c.expiry.position == position
+	return c.schema.Columns[position].Merge != "" || (c.expiry != nil && c.expiry.position == position)
 }
 
 // loadCombined prepares the combined columns. Those with By come first, because they need the stored
@@ -46,7 +46,9 @@ func (c *completion) loadCombined() {
 // newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
 func (c *completion) newCombinedColumn(position int) *combinedColumn {
 	k := combinedColumns.Get().(*combinedColumn)
-	k.Column, k.position, k.times = &c.schema.Columns[position], position, nil
+	k.Column = &c.schema.Columns[position]
+	k.position = position
+	k.times = nil
 	k.given.reset(c, position)
 	k.results.reset(c, position)
 	k.given.loadGiven()
@@ -57,7 +59,8 @@ func (c *completion) newCombinedColumn(position int) *combinedColumn {
 // combine computes a row's values in the columns that have merge rules. It returns the id of a sum
 // that would overflow, or 0 if the row takes effect.
 func (c *completion) combine(row int) (overflow schema.ColumnID) {
-	merges, r := c.entry.Op(row) == batch.Merge, &c.replaced[row]
+	merges := c.entry.Op(row) == batch.Merge
+	r := &c.replaced[row]
 	late := c.expiry != nil && c.expiry.Late
 	for _, k := range c.ruled {
 		if !r.exists && k.times == nil && k.results.form != asValues { // no rule changes or rejects such a value
@@ -74,7 +77,7 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 			if c.winsByTime(row, k) {
 				k.results.copy(row, &k.given, row)
 			}
-		case r.exists && (c.keeps(row, k.position) || late && c.keepsTime(row, k)):
+		case r.exists && (c.keeps(row, k.position) || (late && c.keepsTime(row, k))):
 		case !merges || k.Merge == "":
 			k.results.copy(row, &k.given, row)
 		case !k.merge(row):

@@ -310,7 +310,8 @@ func (r *reader) end(what string) error {
 
 func parseFreeze(body []byte) (c freezeCommand, err error) {
 	r := &reader{b: body}
-	c.horizon, c.after = int64(r.u64()), r.u64()
+	c.horizon = int64(r.u64())
+	c.after = r.u64()
 	c.format = r.lastFormat()
 	return c, r.end("freeze command")
 }
@@ -318,10 +319,11 @@ func parseFreeze(body []byte) (c freezeCommand, err error) {
 func parseCommit(body []byte) (c commitCommand, err error) {
 	r := &reader{b: body}
 	c.freeze = r.u64()
-	c.sums = sums{r.u64(), r.u64(), r.u64()}
+	c.sums = sums{entries: r.u64(), deletions: r.u64(), before: r.u64()}
 	c.removed, c.added = r.replaced()
 	if len(r.b) == 1 && r.b[0] == deletionsVersion {
-		c.deletionFiles, r.b = true, nil
+		c.deletionFiles = true
+		r.b = nil
 	}
 	return c, r.end("commit command")
 }
@@ -390,11 +392,11 @@ func parseSchema(body []byte) (*schema.Schema, error) {
 // be validated before they are proposed, because an entry with a wrong checksum stops every
 // replica.
 func Validate(entry []byte) error {
-	h, body, err := batch.Open(entry)
+	header, body, err := batch.Open(entry)
 	if err != nil {
 		return err
 	}
-	switch h.Kind {
+	switch header.Kind {
 	case batch.KindWrite:
 		_, err = batch.ParseSparse(aligned(entry))
 	case batch.KindFreeze:
@@ -420,39 +422,39 @@ func Validate(entry []byte) error {
 	case batch.KindDrop:
 		_, err = parseDrop(body)
 	default:
-		err = fmt.Errorf("store: kind %s is not valid in a log entry: %w", h.Kind, batch.ErrCorrupt)
+		err = fmt.Errorf("store: kind %s is not valid in a log entry: %w", header.Kind, batch.ErrCorrupt)
 	}
 	return err
 }
 
 // DumpEntry summarizes a log entry for `nyala dump`.
 func DumpEntry(entry []byte) string {
-	h, body, err := batch.Open(entry)
+	header, body, err := batch.Open(entry)
 	if err != nil {
 		return err.Error()
 	}
-	text, err := dumpBody(h, entry, body)
+	text, err := dumpBody(header, entry, body)
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprintf("%s at %d%s", h.Kind, h.Timestamp, text)
+	return fmt.Sprintf("%s at %d%s", header.Kind, header.Timestamp, text)
 }
 
 // dumpBody describes what follows the header of an entry. The text is meaningless with an error.
-func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
-	switch h.Kind {
+func dumpBody(header batch.Header, entry, body []byte) (text string, err error) {
+	switch header.Kind {
 	case batch.KindWrite:
-		p, err := batch.ParseWrite(aligned(entry))
+		write, err := batch.ParseWrite(aligned(entry))
 		if err != nil {
 			return "", err
 		}
-		text = fmt.Sprintf(" schema %d rows %d bytes %d", h.SchemaVersion, p.Batch.Rows, len(entry))
-		if p.Truncates() {
+		text = fmt.Sprintf(" schema %d rows %d bytes %d", header.SchemaVersion, write.Batch.Rows, len(entry))
+		if write.Truncates() {
 			text += " truncate"
-		} else if p.Partial() {
+		} else if write.Partial() {
 			text += " partial"
 		}
-		for _, s := range p.Segments {
+		for _, s := range write.Segments {
 			text += fmt.Sprintf(" %s%s decision %d", s.Source, s.Range, s.Settings)
 		}
 	case batch.KindFreeze:

@@ -16,44 +16,58 @@ import (
 // rename them and sync the directory, append and sync the manifest, swap the in-memory state, and
 // allow the log to be truncated. If a step before the swap fails, nothing visible has changed, and
 // all steps are retried.
-func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation int) error {
-	s := t.stateNow()
-	if s.generation != generation {
+func (t *Tablet) executeCommit(ctx context.Context, commit waitingCommit, generation int) error {
+	// A Restore since the command was queued has replaced the state that it refers to.
+	state := t.stateNow()
+	if state.generation != generation {
 		return nil
 	}
 	defer t.files.dirty.Store(true) // it may leave temporary files
-	if w.compact != nil {
-		if s.ignoresInputOf(&w) {
-			t.failUntilCopied(w.index)
+
+	// Compacts and Offloads wait in the same queue, so that all manifests are written in log order.
+	if commit.compact != nil {
+		if state.ignoresInputOf(&commit) {
+			t.failUntilCopied(commit.index)
 			return nil
 		}
-		return t.executeCompact(ctx, w, generation)
+		return t.executeCompact(ctx, commit, generation)
 	}
-	if w.offload != nil {
-		return t.executeOffload(ctx, w, generation)
+	if commit.offload != nil {
+		return t.executeOffload(ctx, commit, generation)
 	}
-	i := slices.IndexFunc(s.frozen, func(f *frozenRowSet) bool { return f.freeze == w.freeze })
-	assert.That(i >= 0, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, w.freeze)
-	f := s.frozen[i]
-	if err := t.compare(f, &w); err != nil {
+
+	i := slices.IndexFunc(state.frozen, func(f *frozenRowSet) bool { return f.freeze == commit.freeze })
+	assert.That(i >= 0, "store: tablet %d: commit of freeze %d, which matches no frozen MemRowSet", t.spec.ID, commit.freeze)
+	frozen := state.frozen[i]
+
+	// The checksums are compared first, because obtain relies on the local order of the rows only
+	// if they match.
+	if err := t.compare(frozen, &commit); err != nil {
 		return err
 	}
-	files, err := t.obtain(ctx, f, &w)
+	files, err := t.obtain(ctx, frozen, &commit)
+
+	// After a rowset was given up, a replica that differs may have decided later writes differently
+	// too. So it needs a copy of the tablet, whether or not it has obtained the files.
 	if t.differsWithoutRowSet() {
-		t.failUntilCopied(w.freeze)
+		t.failUntilCopied(commit.freeze)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	done, err := t.commitFlush(f, w, generation, files)
+
+	done, err := t.commitFlush(frozen, commit, generation, files)
 	if err != nil && unusable(err) {
-		f.encoded, f.copied = nil, false // the files are missing or damaged, so recreate them
+		frozen.encoded, frozen.copied = nil, false // the files are missing or damaged, so recreate them
 	}
 	if err != nil || !done {
 		return err
 	}
-	t.log.Info("flush committed", "job", w.freeze, "index", w.index, "rowsets", len(w.added))
+
+	// The log may be truncated only now, because the rows are in files that a durable manifest
+	// lists.
+	t.log.Info("flush committed", "job", commit.freeze, "index", commit.index, "rowsets", len(commit.added))
 	if t.manager.options.Durable != nil {
 		t.manager.options.Durable(t.spec.ID)
 		t.manager.reached(LogReleased)
@@ -63,40 +77,56 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 
 // commitFlush renames the files, and adds them to the manifest and the in-memory state. done is
 // false if a concurrent Restore has replaced the state.
-func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, files obtained) (done bool, err error) {
+func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generation int, files obtained) (done bool, err error) {
+	// Restore also holds disk, so the generation cannot change after this check.
 	t.lockDisk()
 	defer t.unlockDisk()
-	s := t.stateNow()
-	if s.generation != generation {
+	state := t.stateNow()
+	if state.generation != generation {
 		return false, nil
 	}
-	var fresh *diskRowSet
-	disks := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isDroppedBefore(d.id, f.freeze) })
-	if len(disks) < len(s.disks) { // the next record then replaces the file, whose earlier records have keys of the dropped rowset
+
+	// A rowset that was given up before the Freeze leaves the manifest now. Earlier records have
+	// some of its keys, so the manifest's file is closed, which makes the next record replace it.
+	disks := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return state.isDroppedBefore(d.id, frozen.freeze) })
+	if len(disks) < len(state.disks) {
 		if err := t.manifest.close(); err != nil {
 			return false, fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 		}
 	}
-	if len(w.added) > 0 {
-		if fresh, err = t.adopt(f, w.added[0], files); err != nil {
+
+	// The files get their final names before a manifest lists them. A flush may have no rows to
+	// write.
+	var fresh *diskRowSet
+	if len(commit.added) > 0 {
+		if fresh, err = t.adopt(frozen, commit.added[0], files); err != nil {
 			return false, err
 		}
 		defer fresh.release()
 		disks = append(disks, fresh)
 	}
+
+	// Apply keeps deleting rows of the frozen MemRowSet. Carrying those deletions over may read the
+	// new files, so most of it is done here, while Apply can run.
 	t.lockTurn()
-	late := f.late // most deletions; the rest are applied while Apply is blocked
+	late := frozen.late
 	t.unlockTurn()
-	if err := t.applyLateDeletions(f, fresh, late, files.rowOf); err != nil {
+	if err := t.applyLateDeletions(frozen, fresh, late, files.rowOf); err != nil {
 		return false, err
 	}
-	saved := f.manifest // the state as of the Freeze
-	saved.committed, saved.deletionFiles = w.index, s.saved.deletionFiles || w.deletionFiles
-	next, err := t.save(&saved, disks, t.newDeletionJob(w.index, saved.timestamp))
+
+	// The manifest describes the tablet as of the Freeze, because a restart replays the log from
+	// there.
+	saved := frozen.manifest
+	saved.committed = commit.index
+	saved.deletionFiles = state.saved.deletionFiles || commit.deletionFiles
+	next, err := t.save(&saved, disks, t.newDeletionJob(commit.index, saved.timestamp))
 	if err != nil {
 		return false, err
 	}
-	err = t.swapRowSets(next, f, func() error { return t.applyLateDeletions(f, fresh, f.late[len(late):], files.rowOf) })
+
+	// The remaining deletions are carried over while Apply is blocked, so that the swap loses none.
+	err = t.swapRowSets(next, frozen, func() error { return t.applyLateDeletions(frozen, fresh, frozen.late[len(late):], files.rowOf) })
 	return true, err
 }
 
@@ -139,32 +169,48 @@ func (t *Tablet) save(saved *manifest, disks []*diskRowSet, job *deletionJob) (r
 // swapRowSets makes r the state in memory, without the flushed MemRowSet, which may be nil. It first
 // calls carryRest, which carries the last deletions over while Apply is blocked.
 func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest func() error) error {
+	// Apply is blocked until the swap, or it could delete a row in a rowset that is being replaced.
 	t.lockTurn()
 	err := carryRest()
+
+	// The deletions up to the manifest's timestamp are in runs now, so their memory can be freed.
 	for _, d := range r.changed {
 		d.recent = d.recent.after(d.rows, r.saved.timestamp)
 	}
-	s, index := &t.mu.state, r.saved.committed
-	before, old := s.usage(), s.disks
+
+	// Readers keep copies of the state, so its slices are replaced instead of modified. The
+	// manifest is durable, so the swap happens even if a deletion was lost. The tablet then stops,
+	// because it would otherwise serve a deleted row.
+	state := &t.mu.state
+	index := r.saved.committed
+	usageBefore := state.usage()
+	oldDisks := state.disks
 	t.mu.Lock()
-	s.frozen = slices.DeleteFunc(slices.Clone(s.frozen), func(o *frozenRowSet) bool { return o == flushed })
-	s.waiting = slices.DeleteFunc(slices.Clone(s.waiting), func(o waitingCommit) bool { return o.index == index })
-	s.committed, s.durable, s.saved = index, r.saved.durable, r.saved
-	s.setRowSets(r.disks, r.files)
+	state.frozen = slices.DeleteFunc(slices.Clone(state.frozen), func(o *frozenRowSet) bool { return o == flushed })
+	state.waiting = slices.DeleteFunc(slices.Clone(state.waiting), func(o waitingCommit) bool { return o.index == index })
+	state.committed = index
+	state.durable = r.saved.durable
+	state.saved = r.saved
+	state.setRowSets(r.disks, r.files)
 	if err != nil {
-		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over: %w", t.spec.ID, index, err)
+		state.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over: %w", t.spec.ID, index, err)
 	}
 	t.notifyLocked()
 	t.mu.Unlock()
-	t.manager.budget.add(s.usage().minus(before))
+
+	// The usage is read before turn is released, or it would include the next entry.
+	t.manager.budget.add(state.usage().minus(usageBefore))
 	if flushed != nil {
 		flushed.release()
 	}
 	t.unlockTurn()
-	releaseAll(old)
+
+	// Releasing these may close files, which Apply need not wait for.
+	releaseAll(oldDisks)
 	if flushed != nil {
 		flushed.spill.Load().release()
 	}
+
 	t.manager.reached(Swapped)
 	if err != nil {
 		t.reportFailure()
@@ -219,7 +265,8 @@ func (t *Tablet) nameAndOpen(fresh []added, temporary []string) (disks []*diskRo
 
 func (t *Tablet) rename(a added, temporary string) error {
 	for i, name := range a.names() {
-		temp, final := path.Join(t.dir, temporary+path.Ext(name)), path.Join(t.dir, name)
+		temp := path.Join(t.dir, temporary+path.Ext(name))
+		final := path.Join(t.dir, name)
 		if _, err := t.fs.Stat(temp); isMissing(err) { // an earlier attempt may have renamed it
 			if err := verifyFile(t.fs, final, a.files()[i]); err != nil {
 				return err
@@ -238,34 +285,40 @@ func (t *Tablet) rename(a added, temporary string) error {
 // time. A row deleted by the entry that inserted it is not in the file, and must be skipped: its
 // replacement has the same key and insert time. Delete markers are in the file. They precede such
 // a replacement there, and are marked before it.
-func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) error {
+func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion, rowOf []uint32) error {
 	if rowOf != nil {
-		if row := rowOf[k.row]; row != noRow {
-			d.recent.set(row, k.at)
+		if row := rowOf[deleted.row]; row != noRow {
+			d.recent.set(row, deleted.at)
 		}
 		return nil
 	}
-	insertTime := f.insertTime(k.row)
-	if k.at == insertTime && !f.markers.rows.has(k.row) {
+
+	insertTime := f.insertTime(deleted.row)
+	if deleted.at == insertTime && !f.markers.rows.has(deleted.row) {
 		return nil
 	}
-	row, n, err := d.Lookup(f.keyOf(k.row))
-	if err != nil || n == 0 {
+
+	// The versions of a key are adjacent in the file, in the order of their insert times. A read
+	// error ends both the search and the loop, because no row has endOfTime.
+	first, count, err := d.Lookup(f.keyOf(deleted.row))
+	if err != nil || count == 0 {
 		return err
 	}
 	var times []Timestamp
 	inserted := func(i int) Timestamp {
 		if err == nil {
-			times, err = d.AppendInsertTimes(times[:0], row+i, row+i+1)
+			times, err = d.AppendInsertTimes(times[:0], first+i, first+i+1)
 		}
 		if err != nil {
 			return endOfTime
 		}
 		return times[0]
 	}
-	i := sort.Search(n-1, func(i int) bool { return inserted(i) >= insertTime })
-	for ; i < n && inserted(i) == insertTime; i++ {
-		if marked := d.recent.set(uint32(row+i), k.at); marked {
+
+	// A marker and a row may share the insert time, so the first that is not marked yet is the one.
+	i := sort.Search(count-1, func(i int) bool { return inserted(i) >= insertTime })
+	for ; i < count && inserted(i) == insertTime; i++ {
+		if marked := d.recent.set(uint32(first+i), deleted.at); marked {
 			break
 		}
 	}

@@ -81,45 +81,63 @@ func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *compa
 // compact writes the outputs for any versions of these rowsets, under temporary names. It returns
 // nil if the tablet no longer has all of them.
 func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor) (_ *compactCommand, err error) {
-	c := &compaction{compactCommand: compactCommand{removed: idsOf(disks), format: t.format()}}
+	pending := &compaction{compactCommand: compactCommand{removed: idsOf(disks), format: t.format()}}
+
+	// The inputs are held, so that their files stay while they are read. The horizon and the schema
+	// are the durable ones, because entries that a restart replays may need what later ones drop.
 	t.mu.RLock()
-	disks = t.mu.holdRowSets(c.removed)
-	c.horizon, c.schema = t.mu.saved.horizon, max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
+	disks = t.mu.holdRowSets(pending.removed)
+	pending.horizon = t.mu.saved.horizon
+	pending.schema = max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
 	deletionFiles := t.mu.saved.deletionFiles
 	t.mu.RUnlock()
 	if disks == nil {
 		return nil, nil
 	}
 	defer releaseAll(disks)
-	for i, d := range disks {
-		if deletionFiles { // recent deletions are above the horizon, and flushes must be able to free them
+
+	// With deletion files, the recent deletions are all above the horizon, so they drop no row. The
+	// compaction holds versions without them, so that flushes can free their memory meanwhile.
+	if deletionFiles {
+		for i, d := range disks {
 			disks[i] = d.withRuns(d.runs)
 			disks[i].recent = &deletions{}
 			d.release()
 		}
 	}
-	if p := t.policy(c.horizon); p.splits {
-		c.fileRows = p.outputRows(disks)
+
+	// The command records where the outputs are split, so that any replica can write the same
+	// files.
+	if p := t.policy(pending.horizon); p.splits {
+		pending.fileRows = p.outputRows(disks)
 	}
-	begin, job := time.Now(), t.manager.temporaries.Add(1)
-	c.added, err = t.mergeFiles(ctx, disks, &c.compactCommand, w, func(i int) string {
-		if i == len(c.bases) {
-			c.bases = append(c.bases, fmt.Sprintf("%s-%d-%d", compactedName, job, i))
-			t.files.use(temporaryNames(c.bases[i])...)
+
+	// No command names the outputs yet, so each needs a user before it is created, or a sweep would
+	// delete it.
+	begin := time.Now()
+	job := t.manager.temporaries.Add(1)
+	pending.added, err = t.mergeFiles(ctx, disks, &pending.compactCommand, w, func(i int) string {
+		if i == len(pending.bases) {
+			pending.bases = append(pending.bases, fmt.Sprintf("%s-%d-%d", compactedName, job, i))
+			t.files.use(temporaryNames(pending.bases[i])...)
 		}
-		return c.bases[i]
+		return pending.bases[i]
 	})
 	if err != nil {
-		c.release(t.files)
+		pending.release(t.files)
 		return nil, err
 	}
+
+	// The files are kept for the execution of the Compact, which finds them with ownOutputs.
 	t.lockDisk()
 	t.discardCompactedLocked()
-	t.compacted, c.written = c, time.Now()
+	t.compacted = pending
+	pending.written = time.Now()
 	t.unlockDisk()
-	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rowsOf(disks), "bytes", filesOf(disks).total(), "added", c.added,
+
+	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rowsOf(disks), "bytes", filesOf(disks).total(), "added", pending.added,
 		"took", time.Since(begin))
-	return &c.compactCommand, nil
+	return &pending.compactCommand, nil
 }
 
 func rowsOf(disks []*diskRowSet) (n int64) {
@@ -136,11 +154,15 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 	if !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return !d.allDeadBy(c.horizon) }) {
 		return nil, nil
 	}
+
 	begin := time.Now()
 	in, err := openInputs(disks, c.horizon)
 	if err != nil {
 		return nil, err
 	}
+
+	// The outputs' schema follows from the inputs and the command alone, so it is the same on every
+	// replica.
 	if c.schema > in.newest.Version {
 		in.newest = t.Schema().At(c.schema)
 	}
@@ -149,9 +171,13 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 		return nil, err
 	}
 	writer.SetFormat(c.format)
-	taken := rowset.MergeIntoBytes(in.inputs, int(c.fileRows))
-	t.manager.budget.addCompaction(taken)
-	defer t.manager.budget.addCompaction(-taken)
+
+	memory := rowset.MergeIntoBytes(in.inputs, int(c.fileRows))
+	t.manager.budget.addCompaction(memory)
+	defer t.manager.budget.addCompaction(-memory)
+
+	// A failed read of deletions does not stop the writer, but leaves dead rows in its output. So
+	// in.err is checked before each output is accepted, and again at the end.
 	base := func(i int) string { return path.Join(t.dir, name(i)) }
 	err = writer.MergeInto(ctx, t.outputFS(), in.inputs, int(c.fileRows), base, func(i int, written *rowset.Written) error {
 		if err := cmp.Or(written.Sync(), in.err()); err != nil {
@@ -166,6 +192,7 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 	if err := cmp.Or(in.err(), err); err != nil {
 		return nil, fmt.Errorf("store: compaction: %w", err)
 	}
+
 	t.manager.reached(CompactWritten)
 	if t.manager.options.Merged != nil {
 		t.manager.options.Merged(time.Since(begin))
@@ -205,7 +232,8 @@ func openInputs(disks []*diskRowSet, horizon Timestamp) (*mergeInputs, error) {
 		input := rowset.Input{RowSet: file}
 		if d.anyDeadBy(horizon) {
 			dead := d.deadAt(horizon)
-			input.LeftOut, in.cursors = dead.has, append(in.cursors, dead)
+			input.LeftOut = dead.has
+			in.cursors = append(in.cursors, dead)
 		}
 		in.inputs = append(in.inputs, input)
 		if s := file.Schema(); in.newest == nil || s.Version > in.newest.Version {

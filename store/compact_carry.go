@@ -32,7 +32,8 @@ func (c *carry) track(on bool) {
 	c.tablet.lockTurn()
 	defer c.tablet.unlockTurn()
 	for _, d := range c.inputs {
-		d.compacting, d.late = on, nil
+		d.compacting = on
+		d.late = nil
 	}
 }
 
@@ -42,41 +43,57 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 	if len(c.outputs) == 0 || live == rowsOf(c.outputs) { // the outputs have no dead row
 		return nil
 	}
+
+	// With the compaction's horizon, Order visits exactly the rows of the outputs, in their order.
+	// So counting them yields each row's new position, without a lookup.
 	in, err := openInputs(c.inputs, horizon)
 	if err != nil {
 		return err
 	}
-	stored, loaded := make([]chunkTimes, len(c.inputs)), make([]uint32, len(c.inputs))
-	left, row, rows := c.outputs, uint32(0), int64(0)
-	err = rowset.Order(ctx, in.inputs, func(input int, from uint32) error {
-		rows++
-		if len(left) == 0 {
+	stored := make([]chunkTimes, len(c.inputs))
+	loadedChunk := make([]uint32, len(c.inputs)) // plus one, or 0
+	unfilled := c.outputs
+	outputRow := uint32(0)
+	visited := int64(0)
+	err = rowset.Order(ctx, in.inputs, func(input int, inputRow uint32) error {
+		visited++
+		if len(unfilled) == 0 {
 			return nil
 		}
-		d, to := c.inputs[input], left[0]
-		if chunk := from / chunkRows; loaded[input] != chunk+1 && len(d.runs) > 0 {
-			if err := stored[input].load(d, 0, chunk); err != nil {
+
+		// Each input's rows ascend, so one chunk of delete times for each input is enough.
+		source := c.inputs[input]
+		output := unfilled[0]
+		if chunk := inputRow / chunkRows; loadedChunk[input] != chunk+1 && len(source.runs) > 0 {
+			if err := stored[input].load(source, 0, chunk); err != nil {
 				return err
 			}
-			loaded[input] = chunk + 1
+			loadedChunk[input] = chunk + 1
 		}
-		if at := stored[input].at(from); at != 0 {
-			c.job.add(row, at)
-		} else if at := d.recent.at(from); at != 0 && at != c.truncation(d) {
-			to.recent.set(row, at)
+
+		// A deletion stays in its form: a manifest must not get one that is later than its
+		// timestamp. A recent truncation is left to finish, which records it once for all rows.
+		if at := stored[input].at(inputRow); at != 0 {
+			c.job.add(outputRow, at)
+		} else if at := source.recent.at(inputRow); at != 0 && at != c.truncation(source) {
+			output.recent.set(outputRow, at)
 		}
-		row++
-		if uint64(row) == to.rows {
+
+		outputRow++
+		if uint64(outputRow) == output.rows {
 			if runs := c.job.endRun(nil); runs != nil {
-				c.job.changed[to] = runs
+				c.job.changed[output] = runs
 			}
-			left, row = left[1:], 0
+			unfilled = unfilled[1:]
+			outputRow = 0
 		}
 		return nil
 	})
-	if err = cmp.Or(in.err(), err); err == nil && rows != rowsOf(c.outputs) {
-		err = fmt.Errorf("store: tablet %d: compaction %d: got %d rows, want %d: %w", c.tablet.spec.ID, c.job.id, rows, rowsOf(c.outputs),
-			rowset.ErrCorrupt)
+
+	// If the counts differ, the positions were wrong, and the deletions may have hit other rows.
+	if err = cmp.Or(in.err(), err); err == nil && visited != rowsOf(c.outputs) {
+		err = fmt.Errorf("store: tablet %d: compaction %d: got %d rows, want %d: %w", c.tablet.spec.ID, c.job.id, visited,
+			rowsOf(c.outputs), rowset.ErrCorrupt)
 	}
 	return err
 }
@@ -93,7 +110,8 @@ func (c *carry) truncation(d *diskRowSet) Timestamp {
 // takeLate returns the deletions since its last call. The caller holds turn.
 func (c *carry) takeLate() (late []lateDeletion) {
 	for _, d := range c.inputs {
-		late, d.late = append(late, d.late...), nil
+		late = append(late, d.late...)
+		d.late = nil
 	}
 	return late
 }

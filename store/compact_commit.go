@@ -16,24 +16,24 @@ import (
 
 // compactLocked queues a Compact for the tablet's goroutine, if all its inputs exist according to
 // the log.
-func (t *Tablet) compactLocked(body []byte, r Result) Result {
+func (t *Tablet) compactLocked(body []byte, result Result) Result {
 	s := &t.mu.state
-	if r.Index <= s.committed {
-		return r // already executed before the restart
+	if result.Index <= s.committed {
+		return result // already executed before the restart
 	}
 	c, err := parseCompact(body)
 	switch {
 	case err != nil, len(c.removed) == 0, len(c.added) > 1 && c.fileRows == 0, len(c.added) > outputsMax, c.schema > s.schema.Version:
-		r.Outcome = Malformed
+		result.Outcome = Malformed
 	case !s.haveRowSets(c.removed):
-		r.Outcome = Superseded
+		result.Outcome = Superseded
 	default:
 		for i := range c.added {
-			c.added[i].id = outputID(r.Index, i)
+			c.added[i].id = outputID(result.Index, i)
 		}
-		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: r.Index, compact: &c})
+		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: result.Index, compact: &c})
 	}
-	return r
+	return result
 }
 
 // haveRowSets reports whether all these rowsets will exist once the waiting commands are executed.
@@ -64,74 +64,98 @@ func (s *state) haveRowSets(ids []uint64) bool {
 // executeCompact executes a Compact in the same order as executeCommit: write and sync the files,
 // rename them and sync the directory, sync the manifest, and swap the in-memory state. If a step
 // before the swap fails, nothing visible has changed, and all steps are retried.
-func (t *Tablet) executeCompact(ctx context.Context, w waitingCommit, generation int) error {
+func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, generation int) error {
+	// The inputs exist unless a Restore has replaced the state, because compactLocked has checked
+	// them, and all earlier commands are executed.
 	var inputs []*diskRowSet
 	t.mu.RLock()
 	if t.mu.generation == generation {
-		inputs = t.mu.holdRowSets(w.compact.removed)
-		assert.That(inputs != nil, "store: tablet %d: an input of the compaction at %d does not exist", t.spec.ID, w.index)
+		inputs = t.mu.holdRowSets(commit.compact.removed)
+		assert.That(inputs != nil, "store: tablet %d: an input of the compaction at %d does not exist", t.spec.ID, commit.index)
 	}
 	t.mu.RUnlock()
 	if inputs == nil {
 		return nil
 	}
 	defer releaseAll(inputs)
-	bases, release := t.ownOutputs(w.compact)
+
+	// Copying or writing the outputs can take long, so it is done without disk.
+	bases, release := t.ownOutputs(commit.compact)
 	defer release()
 	if bases == nil {
 		var err error
-		if bases, err = t.obtainCompacted(ctx, w, inputs); err != nil {
+		if bases, err = t.obtainCompacted(ctx, commit, inputs); err != nil {
 			return err
 		}
 	}
+
+	// A Restore may have happened meanwhile. It cannot from here on, because it needs disk.
 	t.lockDisk()
 	defer t.unlockDisk()
 	if t.stateNow().generation != generation {
 		return nil
 	}
-	outputs, err := t.nameAndOpen(w.compact.added, bases)
+	outputs, err := t.nameAndOpen(commit.compact.added, bases)
 	if err == nil {
-		err = t.commitCompact(ctx, w, inputs, outputs)
+		err = t.commitCompact(ctx, commit, inputs, outputs)
 		releaseAll(outputs)
 	}
-	if (err == nil || unusable(err)) && t.compacted.matches(w.compact) {
+
+	// This node's own outputs are kept for a retry, unless they are missing or damaged. The retry
+	// then obtains them as a follower does.
+	if (err == nil || unusable(err)) && t.compacted.matches(commit.compact) {
 		t.discardCompactedLocked()
 	}
 	return err
 }
 
 // commitCompact replaces the inputs with the outputs. The caller holds disk.
-func (t *Tablet) commitCompact(ctx context.Context, w waitingCommit, inputs, outputs []*diskRowSet) error {
-	s := t.stateNow()
-	saved := *s.saved
-	saved.committed = w.index
-	c := &carry{tablet: t, inputs: inputs, outputs: outputs, job: t.newDeletionJob(w.index, saved.timestamp)}
-	defer c.job.close()
-	c.track(true)
-	defer c.track(false)
-	if err := c.byPosition(ctx, w.compact.horizon); err != nil {
+func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs, outputs []*diskRowSet) error {
+	// A Compact stores no new rows, so the manifest keeps its durable index and its timestamp.
+	state := t.stateNow()
+	saved := *state.saved
+	saved.committed = commit.index
+
+	// Tracking starts before the pass over the keys, or a row that Apply deletes behind that pass
+	// would be alive in the outputs.
+	carrier := &carry{tablet: t, inputs: inputs, outputs: outputs, job: t.newDeletionJob(commit.index, saved.timestamp)}
+	defer carrier.job.close()
+	carrier.track(true)
+	defer carrier.track(false)
+	if err := carrier.byPosition(ctx, commit.compact.horizon); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(inputs, func(d *diskRowSet) bool { return d.anyDeadBy(w.compact.horizon) }) {
-		// The next record then replaces the file, whose earlier records may have the keys of dropped rows.
+
+	// Earlier records of the manifest may have the keys of dropped rows. Closing its file makes the
+	// next record replace it.
+	if slices.ContainsFunc(inputs, func(d *diskRowSet) bool { return d.anyDeadBy(commit.compact.horizon) }) {
 		if err := t.manifest.close(); err != nil {
 			return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 		}
 	}
-	after := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return slices.Contains(inputs, d) })
-	next, err := t.save(&saved, append(after, outputs...), c.job)
+
+	// save creates new versions of the outputs that get runs, and further deletions must go to
+	// those.
+	kept := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return slices.Contains(inputs, d) })
+	next, err := t.save(&saved, append(kept, outputs...), carrier.job)
 	if err != nil {
 		return err
 	}
-	c.outputs = next.disks[len(after):]
+	carrier.outputs = next.disks[len(kept):]
+
+	// The tracked deletions need lookups, so most are carried over while Apply can run, and only
+	// the rest during the swap. The manifest is durable, so an error must not skip the swap.
 	t.lockTurn()
-	late := c.takeLate() // most deletions; the rest are applied while Apply is blocked
+	late := carrier.takeLate()
 	t.unlockTurn()
-	early := c.byKey(late)
+	earlyErr := carrier.byKey(late)
+
+	// The swap releases the inputs, which a replica that is behind may still have to copy.
 	t.leaseReplaced(inputs)
-	err = t.swapRowSets(next, nil, func() error { return cmp.Or(early, c.finish()) })
+	err = t.swapRowSets(next, nil, func() error { return cmp.Or(earlyErr, carrier.finish()) })
+
 	t.manager.compactedBytes.Add(filesOf(outputs).Bytes)
-	t.log.Info("compaction committed", "index", w.index, "removed", w.compact.removed, "rowsets", len(next.disks))
+	t.log.Info("compaction committed", "index", commit.index, "removed", commit.compact.removed, "rowsets", len(next.disks))
 	return err
 }
 
@@ -183,46 +207,57 @@ func sameFiles(a, b []added) bool {
 // obtainCompacted gets the outputs that another node wrote, and returns their temporary base names.
 // A replica copies them. It writes them itself if it cannot copy them in time, and once in checkEvery
 // compactions to compare them.
-func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, inputs []*diskRowSet) ([]string, error) {
-	want := w.compact.added
+func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inputs []*diskRowSet) ([]string, error) {
+	want := commit.compact.added
 	if len(want) == 0 {
 		return nil, nil
 	}
-	alone, step := t.manager.options.Fetch == nil, t.followerPace(ctx)
+
+	// Copying is far cheaper than compacting, so it is tried first. After one failure the rest is
+	// not tried, because the outputs can only be written all together.
+	alone := t.manager.options.Fetch == nil
+	step := t.followerPace(ctx)
 	var written, copied []string
-	complete := !alone && !t.checks(w.index)
-	for _, a := range want {
-		written, copied = append(written, baseName(a.id)+flushSuffix), append(copied, baseName(a.id)+fetchSuffix)
+	complete := !alone && !t.checks(commit.index)
+	for _, output := range want {
+		written = append(written, baseName(output.id)+flushSuffix)
+		copied = append(copied, baseName(output.id)+fetchSuffix)
 		if complete {
-			complete = t.copyFiles(ctx, w.index, a, step)
+			complete = t.copyFiles(ctx, commit.index, output, step)
 		}
 	}
 	if complete {
 		return copied, nil
 	}
+
+	// A cancellation also ends a copy, but is no reason to compact.
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	if err := acquire(ctx, t.manager.repeatSlot); err != nil {
 		return nil, err
 	}
-	name := func(i int) string { return baseName(outputID(w.index, i)) + flushSuffix }
-	own, err := t.mergeFiles(ctx, inputs, w.compact, &compactor{step: step}, name)
+
+	name := func(i int) string { return baseName(outputID(commit.index, i)) + flushSuffix }
+	own, err := t.mergeFiles(ctx, inputs, commit.compact, &compactor{step: step}, name)
 	<-t.manager.repeatSlot
 	if err != nil || sameFiles(own, want) {
 		return written, err
 	}
+
+	// The manifest must list the leader's files, so different ones are of no use. Another release
+	// may have compressed the same rows differently, so only different rows count as a divergence.
 	if alone {
 		return nil, fmt.Errorf("store: tablet %d: compaction at %d: got files %v, want %v, and there is no other replica to copy them from",
-			t.spec.ID, w.index, own, want)
+			t.spec.ID, commit.index, own, want)
 	}
-	for i, a := range want {
-		if err := t.fetchRowSet(ctx, t.manager.options.Fetch, a); err != nil {
+	for i, output := range want {
+		if err := t.fetchRowSet(ctx, t.manager.options.Fetch, output); err != nil {
 			return nil, err
 		}
 		same, err := rowset.SameRows(t.fs, path.Join(t.dir, written[i]), path.Join(t.dir, copied[i]))
 		if err != nil || !same || len(own) != len(want) {
-			t.differs(w.index, "compacted files", fmt.Sprint(own), fmt.Sprint(want))
+			t.differs(commit.index, "compacted files", fmt.Sprint(own), fmt.Sprint(want))
 		}
 	}
 	return copied, nil

@@ -43,7 +43,8 @@ func newCompactPacer(t *Tablet) compactPacer {
 func (p *compactPacer) busy() bool {
 	m := p.tablet.manager
 	if n := m.largeEntries.Load(); n != p.large {
-		p.large, p.queued = n, time.Now()
+		p.large = n
+		p.queued = time.Now()
 	}
 	return len(m.workers) < cap(m.workers) || time.Since(p.queued) < queuedFor
 }

@@ -109,6 +109,7 @@ func splitByLiveRows(disks []*diskRowSet) (live, dead []*diskRowSet) {
 
 // pickOverlapping selects rowsets over one key.
 func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
+	// Of all stacks that are due, the group that removes overlap most cheaply is merged.
 	var best, highest []*extent
 	for stack := range space.stacks {
 		if len(stack) < heightDue {
@@ -122,12 +123,18 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 			highest = stack
 		}
 	}
+
+	// Without a group of similar files, the height could grow forever. So above heightMax the least
+	// dissimilar ones are merged, and large cold files too if there are not enough others.
 	if best == nil && len(highest) > heightMax {
 		if late := withoutColdBulk(highest); len(late) >= mergeAtLeast-1 {
 			highest = late
 		}
 		best = closestGroup(highest)
 	}
+
+	// The weight is limited, because it decides how long the compaction takes. But a merge needs
+	// two files, so one that is far too heavy is first split by a compaction of its own.
 	var disks []*diskRowSet
 	weight := 0.0
 	for _, e := range best {
@@ -205,9 +212,11 @@ func closestGroup(stack []*extent) []*extent {
 // mergeCost returns the bytes that merging a group writes, relative to the overlap that it removes.
 // It is low for sparse files that cover the same keys.
 func mergeCost(group []*extent) float64 {
-	size, widths, from, to := 0.0, 0.0, math.Inf(1), 0.0
+	var size, widths float64
+	from, to := math.Inf(1), 0.0
 	for _, e := range group {
-		size, widths = size+float64(e.fileBytes()), widths+e.to-e.from
+		size = size + float64(e.fileBytes())
+		widths = widths + e.to - e.from
 		from, to = min(from, e.from), max(to, e.to)
 	}
 	return size / (widths - (to - from))

@@ -50,15 +50,18 @@ func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
 		return nil
 	}
 	for stack := range space.stacks {
-		g, weight := scannedGroup{}, 0.0
+		group := scannedGroup{}
+		weight := 0.0
 		for _, e := range byDensity(stack) {
-			if w := p.weight(e.diskRowSet); weight+w <= fanIn && len(g.ids) < inputsMax {
-				g.ids, g.files, weight = append(g.ids, e.id), append(g.files, e.rowSetFiles), weight+w
+			if w := p.weight(e.diskRowSet); weight+w <= fanIn && len(group.ids) < inputsMax {
+				group.ids = append(group.ids, e.id)
+				group.files = append(group.files, e.rowSetFiles)
+				weight = weight + w
 			}
 		}
-		g.cost = seeksMin + int64(weight*float64(p.fileBytes))/seekBytes
-		if len(g.ids) >= scannedHeight {
-			groups = append(groups, g)
+		group.cost = seeksMin + int64(weight*float64(p.fileBytes))/seekBytes
+		if len(group.ids) >= scannedHeight {
+			groups = append(groups, group)
 		}
 	}
 	return groups

@@ -74,7 +74,7 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 			}
 			continue
 		}
-		if len(t.compaction) > 0 || fault != nil && time.Since(fault.at) < compactRetryDelay {
+		if len(t.compaction) > 0 || (fault != nil && time.Since(fault.at) < compactRetryDelay) {
 			continue
 		}
 		s := t.stateNow()
@@ -92,7 +92,8 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 // debt. Inherited debt counts as 1, or it would take every turn while other tablets' writes are slowed.
 func (t *Tablet) urgency(s *state) float64 {
 	const purge, stalled = 1e9, 2e9
-	debt, th := t.shapeOf(s).debt(), t.throttle.Load()
+	debt := t.shapeOf(s).debt()
+	th := t.throttle.Load()
 	switch {
 	case th != nil && t.isStalled(s):
 		return stalled + float64(th.waited)

@@ -34,7 +34,8 @@ const (
 // newCompletedRows overwrites the results of c's invisible rows. Their merged texts are not needed: of such rows,
 // a flush writes only markers, and a table with merge rules has none.
 func newCompletedRows(c *completion) *completedRows {
-	visible, dropsTexts := c.mem.visibleRows(&c.own), c.entry.Header.Semantics >= batch.ThirdSemantics
+	visible := c.mem.visibleRows(&c.own)
+	dropsTexts := c.entry.Header.Semantics >= batch.ThirdSemantics
 	for _, k := range c.ruled {
 		drops := dropsTexts && k.results.form == asCells
 		for row := range batch.Unselected(visible, c.entry.Batch.Rows) {
@@ -52,7 +53,8 @@ func (c *completedRows) isVisible(row int) bool { return c.visible[row>>6]>>(row
 
 // appendRun appends at least one row, and returns the next.
 func (c *completedRows) appendRun(rows *batch.Builder, first int) (next int) {
-	before, end := rows.Rows(), first+1
+	before := rows.Rows()
+	end := first + 1
 	if before > 0 && first >= c.singleUntil {
 		rowBytes := 1 + rows.Bytes()/before
 		end = min(first+completedRunBytes/rowBytes, first+completedRunRows, c.entry.Batch.Rows)
@@ -89,7 +91,8 @@ func (c *completedRows) appendRows(rows *batch.Builder, first, end, bytesMax int
 
 // appendPlain fills a column that is not combined, until its values exceed limit bytes.
 func (c *completedRows) appendPlain(out *batch.ColumnBuilder, position, first, end, limit int) {
-	given, width := c.given[position], out.Type.Width()
+	given := c.given[position]
+	width := out.Type.Width()
 	isComplete := given != nil && given.Kept == nil && given.Nulls == 0
 	if isComplete && given.Sparse == nil && given.Type == out.Type && width > 0 {
 		out.AppendFixed(given.Values[first*width : end*width])

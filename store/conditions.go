@@ -33,39 +33,52 @@ func hasValidClauses(p *batch.Parsed, s *schema.Schema) bool {
 }
 
 // checkConditions rejects the rows whose conditions do not hold. It follows findOlder.
-func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp) error {
-	x := &t.scratch
+func (t *Tablet) checkConditions(entry *batch.Parsed, keys *batch.Keys, at Timestamp) error {
+	scratch := &t.scratch
+
+	// A duplicate was decided when it first arrived, and its own effect could make its condition
+	// fail now. The stored rows of the others are read together.
 	var clauses []batch.Clause
 	var older []storedRow
-	for _, c := range p.Clauses {
-		if c.If == "" || x.isDuplicate(p, int(c.Row)) {
+	for _, clause := range entry.Clauses {
+		if clause.If == "" || scratch.isDuplicate(entry, int(clause.Row)) {
 			continue
 		}
-		clauses = append(clauses, c)
-		if len(x.older) > 0 {
-			older = append(older, x.older[c.Row])
+		clauses = append(clauses, clause)
+		if len(scratch.older) > 0 {
+			older = append(older, scratch.older[clause.Row])
 		}
 	}
 	read, err := t.readStored(older, t.mu.schema.Columns)
 	if err != nil || clauses == nil {
 		return err
 	}
-	live, expiry := t.findLive(keys, at, read, nil), expiryOf(p, t.mu.schema)
-	x.verdicts.ifIgnored = map[int]func(){}
-	for _, c := range clauses {
-		i, row := int(c.Row), live[c.Row].values(t.mu.schema)
-		stored := live[c.Row] // fail keeps this instead of row, which may have copies of large values
+
+	live := t.findLive(keys, at, read, nil)
+	expiry := expiryOf(entry, t.mu.schema)
+	scratch.verdicts.ifIgnored = map[int]func(){}
+	for _, clause := range clauses {
+		i := int(clause.Row)
+		row := live[clause.Row].values(t.mu.schema)
+		stored := live[clause.Row] // fail keeps this instead of row, which may have copies of large values
+
+		// An expired row counts as absent, whether or not a job has deleted it yet.
 		if row != nil && expiry != nil && expiry.hasExpired(i, row[expiry.position]) {
-			row, stored = nil, cell{}
+			row = nil
+			stored = cell{}
 		}
+
+		// A row whose condition holds may still be ignored later, for example for its version. Its
+		// sender must then see a failure too. Only the delete of an absent row succeeds without an
+		// effect.
 		fail := func() {
-			x.verdicts.reject(i, 0)
-			x.verdicts.report(p.Offset(i), t.mu.schema, stored.values(t.mu.schema))
+			scratch.verdicts.reject(i, 0)
+			scratch.verdicts.report(entry.Offset(i), t.mu.schema, stored.values(t.mu.schema))
 		}
-		if !t.holds(c, &p.Header, row, at) {
+		if !t.holds(clause, &entry.Header, row, at) {
 			fail()
-		} else if row != nil || p.Op(i) != batch.Delete {
-			x.verdicts.ifIgnored[i] = fail
+		} else if row != nil || entry.Op(i) != batch.Delete {
+			scratch.verdicts.ifIgnored[i] = fail
 		}
 	}
 	return nil

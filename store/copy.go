@@ -76,24 +76,30 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 		return 0, err
 	}
 	defer in.Close()
+
 	block := rowset.TakeBlock()
 	defer rowset.ReturnBlock(block)
 	for {
 		buf := block[:min(int64(len(block)), size-off-n+1)] // one extra byte detects an oversized response
-		k, err := io.ReadFull(in, buf)
+		got, err := io.ReadFull(in, buf)
+
+		// A short last block is normal. Whether the response ended too early depends on the size.
 		if err == io.ErrUnexpectedEOF {
 			err = io.EOF
 		}
-		if off+n+int64(k) > size {
+		if off+n+int64(got) > size {
 			return n, fmt.Errorf("got more than the %d bytes of the file", size)
 		}
-		if k > 0 {
-			if _, werr := f.WriteAt(buf[:k], off+n); werr != nil {
-				return n, werr
+
+		// Bytes that arrived before an error are kept, so that the next attempt resumes after them.
+		if got > 0 {
+			if _, writeErr := f.WriteAt(buf[:got], off+n); writeErr != nil {
+				return n, writeErr
 			}
-			hasher.Write(buf[:k])
-			n += int64(k)
+			hasher.Write(buf[:got])
+			n += int64(got)
 		}
+
 		switch {
 		case err == io.EOF && off+n < size:
 			return n, io.ErrUnexpectedEOF
@@ -156,7 +162,8 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch 
 	if _, used := t.prepared[temp]; !used {
 		t.files.use(temp)
 	}
-	t.prepared[temp], t.preparedAt = true, time.Now()
+	t.prepared[temp] = true
+	t.preparedAt = time.Now()
 	return ctx.Err()
 }
 
@@ -225,21 +232,26 @@ func (t *Tablet) durableFiles() map[string]file {
 // compactions that were executed here, which the log then repeats. Rejecting such a manifest could
 // stall the tablet, because a new leader may need this replica before it can execute them itself.
 func (t *Tablet) Restore(d Durable, body []byte) error {
-	m, err := t.parseOwn(body)
+	received, err := t.parseOwn(body)
 	if err != nil {
 		return err
 	}
-	if m.durable.Index != d.Index || m.durable.Term != d.Term {
+	if received.durable.Index != d.Index || received.durable.Term != d.Term {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d term %d, want index %d term %d",
-			t.spec.ID, m.durable.Index, m.durable.Term, d.Index, d.Term)
+			t.spec.ID, received.durable.Index, received.durable.Term, d.Index, d.Term)
 	}
+
+	// The log up to the durable index may be truncated, so an older manifest could not be caught
+	// up. Holding disk keeps a flush from raising that index after the check.
 	t.lockDisk()
 	defer t.unlockDisk()
-	if now := t.Durable().Index; m.durable.Index < now {
+	if now := t.Durable().Index; received.durable.Index < now {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
-			t.spec.ID, m.durable.Index, now)
+			t.spec.ID, received.durable.Index, now)
 	}
-	files := m.files()
+
+	// The files must durably have their final names before a manifest lists them.
+	files := received.files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		want := files[name]
 		if t.hasIntact(name, want) {
@@ -259,16 +271,21 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if err := t.fs.SyncDir(t.dir); err != nil {
 		return fmt.Errorf("store: restore: %w", err)
 	}
-	fresh, err := t.stateOf(m)
+
+	// The rowsets are opened before the manifest is written, so that a failure to open them leaves
+	// the old state active. A failed write may still be durable, so the files of both manifests
+	// then stay.
+	fresh, err := t.stateOf(received)
 	if err != nil {
 		return err
 	}
-	err = t.manifest.install(m, body)
+	err = t.manifest.install(received, body)
 	t.files.list(fresh.files, err)
 	if err != nil {
 		releaseAll(fresh.disks)
 		return err
 	}
+
 	t.replace(fresh)
 	t.manager.reached(Restored)
 	return nil

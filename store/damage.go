@@ -119,7 +119,8 @@ func (t *Tablet) checkFiles(files map[string]file) error {
 	suspects := t.files.mu.suspects
 	t.files.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		full, want := path.Join(t.dir, name), files[name]
+		full := path.Join(t.dir, name)
+		want := files[name]
 		switch size, err := t.fs.Stat(full); {
 		case err != nil:
 			return fmt.Errorf("store: %w", err)
@@ -152,7 +153,8 @@ func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
-		f.retryAt, f.gone = now.Add(recopyDelay), isCompacted(err)
+		f.retryAt = now.Add(recopyDelay)
+		f.gone = isCompacted(err)
 		t.log.Warn("damaged file not copied yet", "file", f.name, "error", err, "again", recopyDelay)
 		return false
 	}
@@ -170,8 +172,12 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 	if t.manager.options.Fetch == nil {
 		return fmt.Errorf("store: tablet %d: file %s is damaged, and there is no other replica to copy it from", t.spec.ID, name)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, recopyTimeout)
 	defer cancel()
+
+	// The temporary file needs a user, or a sweep would delete it. The download can take minutes,
+	// so it runs without disk.
 	temp := name + repairSuffix
 	t.lockDisk()
 	t.files.use(temp)
@@ -180,6 +186,7 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 	if err := download(ctx, t.fs, t.manager.fetcher(t.spec.ID), name, want, path.Join(t.dir, temp)); err != nil {
 		return err
 	}
+
 	t.lockDisk()
 	defer t.unlockDisk()
 	if t.durableFiles()[name] != want {
@@ -191,6 +198,8 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 	if err := t.fs.SyncDir(t.dir); err != nil {
 		return fmt.Errorf("store: replace a damaged file: %w", err)
 	}
+
+	// An open rowset would keep reading the damaged file through its old descriptor.
 	for _, d := range t.diskRowSets() {
 		if names, _ := d.localFiles(); slices.Contains(names, name) {
 			return d.Renew()

@@ -68,13 +68,16 @@ func (d *deleteRecord) note(at Timestamp, k keyDelete) {
 
 // recordDeletesLocked adds the deletes that the current entry has noted in the scratch space.
 func (t *Tablet) recordDeletesLocked(semantics batch.Semantics) {
-	noted, d := t.scratch.deletes, &t.mu.deletes
+	noted := t.scratch.deletes
+	record := &t.mu.deletes
 	if semantics < batch.ThirdSemantics {
 		return
 	}
-	d.last, d.traceless = max(d.last, noted.last), max(d.traceless, noted.traceless)
-	d.unmarked, d.truncated = max(d.unmarked, noted.unmarked), max(d.truncated, noted.truncated)
-	d.unseen = max(d.unseen, noted.unseen)
+	record.last = max(record.last, noted.last)
+	record.traceless = max(record.traceless, noted.traceless)
+	record.unmarked = max(record.unmarked, noted.unmarked)
+	record.truncated = max(record.truncated, noted.truncated)
+	record.unseen = max(record.unseen, noted.unseen)
 }
 
 // deletesForgotten returns the time up to which a key may have been deleted without a trace, or 0.
@@ -108,33 +111,43 @@ type Deletes struct {
 
 // Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
 func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
+	// Apply holds turn while it waits for cold storage, which may last as long as the outage.
 	if err := t.checkNotWaiting(); err != nil {
 		return Deletes{}, err
 	}
 	t.lockTurn()
 	defer t.unlockTurn()
-	s := &t.mu.state
-	if s.failed != nil {
-		return Deletes{}, s.failed
+
+	state := &t.mu.state
+	if state.failed != nil {
+		return Deletes{}, state.failed
 	}
-	if !haveWidth(keys, s.schema.KeyWidth()) {
-		return Deletes{}, fmt.Errorf("store: tablet %d: want keys of %d bytes", t.spec.ID, s.schema.KeyWidth())
+	if !haveWidth(keys, state.schema.KeyWidth()) {
+		return Deletes{}, fmt.Errorf("store: tablet %d: want keys of %d bytes", t.spec.ID, state.schema.KeyWidth())
 	}
-	before := s.usage()
-	defer func() { t.manager.budget.add(s.usage().minus(before)) }() // for the indexes that it builds
-	out, search := Deletes{Last: s.deletes.last}, traceSearch{Tablet: t, after: s.horizon}
+
+	// The search builds the indexes of MemRowSets, which count towards the budget.
+	before := state.usage()
+	defer func() { t.manager.budget.add(state.usage().minus(before)) }()
+
+	// Replicas differ in which traces they still have up to the horizon, so those are ignored.
+	out := Deletes{Last: state.deletes.last}
+	search := traceSearch{Tablet: t, after: state.horizon}
 	for _, key := range keys {
 		until, trace, err := search.deletedUntil(key)
-		if err == nil && s.schema.VersionColumn() >= 0 && s.schema.CellVersionsColumn() < 0 {
+
+		// With cell versions, no single version decides whether a record is ignored.
+		if err == nil && state.schema.VersionColumn() >= 0 && state.schema.CellVersionsColumn() < 0 {
 			var lowest, live batch.Version
 			if trace.alive {
-				live, err = trace.rowVersion(s.schema)
+				live, err = trace.rowVersion(state.schema)
 			} else {
 				lowest, err = search.lowestAdmitted(&trace)
 			}
 			out.Versions = append(out.Versions, lowest)
 			out.LiveVersions = append(out.LiveVersions, live)
 		}
+
 		if err != nil {
 			return Deletes{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
 		}
@@ -203,19 +216,26 @@ func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
 // With cell versions, it leaves out a row whose own marker reaches its version. That marker has a version
 // for each deleted cell, and must not keep the other cells out. A lower marker only carries on an earlier
 // family delete, and says nothing about the row.
-func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
-	if !t.needsDeletedVersions(p) {
+func (t *Tablet) deletedVersions(entry *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
+	if !t.needsDeletedVersions(entry) {
 		return nil, nil
 	}
-	s := &t.mu.state
-	position, search := s.schema.VersionColumn(), traceSearch{Tablet: t, after: max(s.horizon, s.deletes.truncated)}
-	skipsMarked := s.schema.CellVersionsColumn() >= 0 && p.Header.Semantics >= batch.FourthSemantics
+
+	// Rows that were dead at the horizon may be gone on some replicas, and those that were dead at
+	// a truncation keep nothing out.
+	state := &t.mu.state
+	position := state.schema.VersionColumn()
+	search := traceSearch{Tablet: t, after: max(state.horizon, state.deletes.truncated)}
+	skipsMarked := state.schema.CellVersionsColumn() >= 0 && entry.Header.Semantics >= batch.FourthSemantics
 	var highestOnDisk batch.Version
-	for _, d := range s.searched {
+	for _, d := range state.searched {
 		highestOnDisk = max(highestOnDisk, d.versionMax)
 	}
-	given, versions := p.Batch.Find(position, s.schema.Columns[position].ID).Dense(), make([]batch.Version, keys.Len())
+
+	given := entry.Batch.Find(position, state.schema.Columns[position].ID).Dense()
+	versions := make([]batch.Version, keys.Len())
 	for i := range versions {
+		// A key with a live row needs nothing, because that row's own version decides.
 		if older := t.scratch.older; len(older) > 0 && older[i].alive(endOfTime) {
 			continue
 		}
@@ -223,6 +243,10 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 		if trace.alive {
 			continue
 		}
+
+		// The files are searched only if memory has no deleted row, which would be newer, and if
+		// they may have a version above the record's. Each attempt starts from a copy of the trace,
+		// because a failed one may have changed it.
 		mayBeOnDisk := trace.rowDeleted == 0 && given.Version(i) < highestOnDisk
 		err := t.untilRead(func() (err error) {
 			trace := trace
@@ -231,7 +255,7 @@ func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Ver
 					return err
 				}
 			}
-			versions[i], err = trace.version(s.schema)
+			versions[i], err = trace.version(state.schema)
 			if err != nil || !skipsMarked || versions[i] == batch.NoVersion {
 				return err
 			}

@@ -57,7 +57,8 @@ func (s *traceSearch) lastGap(key []byte) (last Timestamp, _ error) {
 	inserts := map[Timestamp]bool{}
 	visit := func(_ uint32, inserted, deleted Timestamp) {
 		if inserted != deleted {
-			inserts[inserted], deletes = true, append(deletes, deleted)
+			inserts[inserted] = true
+			deletes = append(deletes, deleted)
 		}
 	}
 	s.mu.mem.eachVersion(key, visit)
@@ -172,7 +173,8 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 		trace.written = m.insertTime(row1 - 1)
 		trace.inMemory = m.cell(row1 - 1)
 	} else if deleted > max(s.after, trace.rowDeleted) {
-		trace.rowDeleted, trace.inMemory = deleted, m.cell(row1-1)
+		trace.rowDeleted = deleted
+		trace.inMemory = m.cell(row1 - 1)
 	}
 }
 
@@ -195,7 +197,9 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 				trace.marked = max(trace.marked, deleted)
 				markers.each(int(row), int(row)+1, func(m diskMarker) { trace.marker = max(trace.marker, m.version) })
 			case deleted > trace.rowDeleted:
-				trace.rowDeleted, trace.inMemory, trace.onDisk = deleted, cell{}, storedRow{disk: d, row: row}
+				trace.rowDeleted = deleted
+				trace.inMemory = cell{}
+				trace.onDisk = storedRow{disk: d, row: row}
 			}
 		})
 		if err := cmp.Or(err, markers.err); err != nil {
@@ -220,7 +224,8 @@ func (s *traceSearch) eachVersionIn(d *diskRowSet, key []byte, visit func(row ui
 	}
 	dead := d.deadAt(endOfTime)
 	for i := range count {
-		row, deleted := uint32(first+i), Timestamp(0)
+		row := uint32(first + i)
+		deleted := Timestamp(0)
 		if dead.has(row) {
 			if deleted, err = s.deleteTime(d, row); err != nil {
 				return err

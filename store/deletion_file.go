@@ -100,7 +100,8 @@ func (e *chunkEntry) each(data []byte, visit func(row uint32, at Timestamp)) err
 	if got := batch.CountBits(rows[:]); got != int(e.count) {
 		return fmt.Errorf("store: deletions of chunk %d: got %d rows, want %d: %w", e.number, got, e.count, rowset.ErrCorrupt)
 	}
-	times, width := data[e.rowsBytes():], e.timeWidth()
+	times := data[e.rowsBytes():]
+	width := e.timeWidth()
 	rows.each(e.number*chunkRows, func(row uint32) {
 		later := int64(0)
 		for i, b := range times[:width] {
@@ -116,16 +117,22 @@ func (run *deletionRun) indexBytes() int64 { return int64(run.chunks) * chunkEnt
 
 // parseIndex decodes the run's index, for a rowset with this many rows.
 func (run *deletionRun) parseIndex(b []byte, rows uint64) ([]chunkEntry, error) {
-	r, entries := &reader{b: b}, make([]chunkEntry, len(b)/chunkEntryBytes)
-	off, count := int64(0), uint64(0)
+	r := &reader{b: b}
+	entries := make([]chunkEntry, len(b)/chunkEntryBytes)
+	off := int64(0)
+	count := uint64(0)
 	for i := range entries {
-		e := chunkEntry{r.u32(), r.u32(), int64(r.u64()), int64(r.u64()), r.u32(), r.u32(), off}
+		e := chunkEntry{
+			number: r.u32(), count: r.u32(), earliest: int64(r.u64()), latest: int64(r.u64()), rowsCRC: r.u32(), crc: r.u32(), off: off,
+		}
 		ascending := i == 0 || e.number > entries[i-1].number
 		if !ascending || e.count > chunkRows || uint64(e.number)*chunkRows+uint64(e.count) > rows {
 			return nil, fmt.Errorf("got %d deletions in chunk %d, want ascending chunks within %d rows: %w",
 				e.count, e.number, rows, rowset.ErrCorrupt)
 		}
-		entries[i], off, count = e, off+int64(e.size()), count+uint64(e.count)
+		entries[i] = e
+		off += int64(e.size())
+		count += uint64(e.count)
 	}
 	if size := off + int64(len(b)); size != run.size || count != uint64(run.count) {
 		return nil, fmt.Errorf("got %d deletions in %d bytes, want %d in %d: %w", count, size, run.count, run.size, rowset.ErrCorrupt)
@@ -161,33 +168,44 @@ func (w *deletionWriter) add(row uint32, at Timestamp) {
 	w.chunk = append(w.chunk, deletion{row, at})
 }
 
+// endChunk encodes the collected deletions, of which there must be at least one.
 func (w *deletionWriter) endChunk() {
-	le, start := binary.LittleEndian, len(w.buf)
-	e := chunkEntry{number: w.chunk[0].row / chunkRows, count: uint32(len(w.chunk)), earliest: math.MaxInt64}
-	w.buf = append(w.buf, make([]byte, e.rowsBytes())...)
+	le := binary.LittleEndian
+	start := len(w.buf)
+	entry := chunkEntry{number: w.chunk[0].row / chunkRows, count: uint32(len(w.chunk)), earliest: math.MaxInt64}
+
+	// The rows come first and have their own checksum, so that a lookup can read them without the
+	// times.
+	w.buf = append(w.buf, make([]byte, entry.rowsBytes())...)
 	rows := w.buf[start:]
-	for i, k := range w.chunk {
-		e.earliest, e.latest = min(e.earliest, k.at), max(e.latest, k.at)
-		row := k.row % chunkRows
-		if e.isBitmap() {
+	for i, deleted := range w.chunk {
+		entry.earliest, entry.latest = min(entry.earliest, deleted.at), max(entry.latest, deleted.at)
+		row := deleted.row % chunkRows
+		if entry.isBitmap() {
 			rows[row/8] |= 1 << (row % 8)
 		} else {
 			le.PutUint16(rows[2*i:], uint16(row))
 		}
 	}
-	e.rowsCRC = crc32.Checksum(rows, castagnoli)
-	width := e.timeWidth()
-	for _, k := range w.chunk {
-		w.buf = le.AppendUint64(w.buf, uint64(k.at-e.earliest))[:len(w.buf)+width]
-	}
-	e.crc = crc32.Checksum(w.buf[start:], castagnoli)
+	entry.rowsCRC = crc32.Checksum(rows, castagnoli)
 
-	w.index = le.AppendUint32(le.AppendUint32(w.index, e.number), e.count)
-	w.index = le.AppendUint64(le.AppendUint64(w.index, uint64(e.earliest)), uint64(e.latest))
-	w.index = le.AppendUint32(le.AppendUint32(w.index, e.rowsCRC), e.crc)
-	w.run.earliest, w.run.latest = min(cmp.Or(w.run.earliest, e.earliest), e.earliest), max(w.run.latest, e.latest)
-	w.run.count += e.count
+	// The width is known only after the first pass. Each time is appended in 8 bytes and then
+	// truncated, which drops only zeros because the low bytes come first.
+	width := entry.timeWidth()
+	for _, deleted := range w.chunk {
+		w.buf = le.AppendUint64(w.buf, uint64(deleted.at-entry.earliest))[:len(w.buf)+width]
+	}
+	entry.crc = crc32.Checksum(w.buf[start:], castagnoli)
+
+	w.index = le.AppendUint32(le.AppendUint32(w.index, entry.number), entry.count)
+	w.index = le.AppendUint64(le.AppendUint64(w.index, uint64(entry.earliest)), uint64(entry.latest))
+	w.index = le.AppendUint32(le.AppendUint32(w.index, entry.rowsCRC), entry.crc)
+
+	w.run.earliest = min(cmp.Or(w.run.earliest, entry.earliest), entry.earliest)
+	w.run.latest = max(w.run.latest, entry.latest)
+	w.run.count += entry.count
 	w.run.chunks++
+
 	w.chunk = w.chunk[:0]
 	if len(w.buf) >= deletionBufferBytes {
 		w.flush()
@@ -202,9 +220,13 @@ func (w *deletionWriter) endRun(runs []deletionRun) []deletionRun {
 	}
 	w.endChunk()
 	w.buf = append(w.buf, w.index...)
-	run, end := w.run, w.written+int64(len(w.buf))
-	run.in.id, run.size, run.crc = w.id, end-run.off, crc32.Checksum(w.index, castagnoli)
-	w.run, w.index = deletionRun{off: end}, w.index[:0]
+	run := w.run
+	end := w.written + int64(len(w.buf))
+	run.in.id = w.id
+	run.size = end - run.off
+	run.crc = crc32.Checksum(w.index, castagnoli)
+	w.run = deletionRun{off: end}
+	w.index = w.index[:0]
 	return slices.Concat(runs, []deletionRun{run})
 }
 
@@ -217,7 +239,8 @@ func (w *deletionWriter) flush() {
 		_, w.err = w.out.WriteAt(w.buf, w.written)
 	}
 	w.hasher.Write(w.buf)
-	w.written, w.buf = w.written+int64(len(w.buf)), w.buf[:0]
+	w.written = w.written + int64(len(w.buf))
+	w.buf = w.buf[:0]
 }
 
 // finish syncs and closes the file. Without runs, there is no file, and the size is 0.
@@ -232,7 +255,7 @@ func (w *deletionWriter) finish() (deletionFile, error) {
 	if err := cmp.Or(w.err, w.close()); err != nil {
 		return deletionFile{}, fmt.Errorf("store: write %s: %w", w.name, err)
 	}
-	return deletionFile{w.id, file{w.written, w.hasher.Sum()}}, nil
+	return deletionFile{id: w.id, file: file{size: w.written, hash: w.hasher.Sum()}}, nil
 }
 
 // close is idempotent.

@@ -10,6 +10,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -21,6 +22,22 @@ import (
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
+
+// The tables of these tests have an integer key and an integer value. Rows are written as text, in the
+// form that single.want expects: "1=2 2=1" is key 1 with value 2, and key 2 with value 1.
+
+// writeOf returns a Write of the rows in a text.
+func writeOf(op batch.Op, rows string) []byte {
+	var values []int64
+	for row := range strings.FieldsSeq(rows) {
+		var key, value int64
+		if _, err := fmt.Sscanf(row, "%d=%d", &key, &value); err != nil {
+			panic(fmt.Sprintf("got the row %q, want key=value: %v", row, err))
+		}
+		values = append(values, key, value)
+	}
+	return pairs(op, values...)
+}
 
 // compactAll compacts all rowsets.
 func (s *single) compactAll() {
@@ -38,17 +55,25 @@ func (s *single) compactAll() {
 // Deletions in several chunks, as lists and as bitmaps, keep their times through flushes, a split and
 // restarts, with and without a cache.
 func TestDeletionsKeepTheirTimes(t *testing.T) {
-	const rows = 2*chunkRows + 1000
+	const (
+		rows       = 2*chunkRows + 1000
+		insertTime = 100
+		firstKey   = 77 // of the scans, which then start in the middle of a bitmap's word
+	)
 	mem := vfs.NewMem()
 	s := newSingle(t, mem)
-	s.apply(every(batch.Upsert, 1, rows, 0), 100)
+	s.apply(every(batch.Upsert, 1, rows, 0), insertTime)
 	s.flush(0)
-	deleted, times := make([]Timestamp, rows), []Timestamp{100}
+
+	// The model has the first delete time of each key, or 0. A scan at any earlier time must agree
+	// with it.
+	deletedAt := make([]Timestamp, rows)
+	readTimes := []Timestamp{insertTime}
 	check := func(when string) {
 		t.Helper()
-		for _, at := range times {
-			want := len(slices.DeleteFunc(slices.Clone(deleted[77:]), func(d Timestamp) bool { return d != 0 && d <= at }))
-			if got, err := s.count(ScanOptions{At: at, From: schema.AppendKeyInt(nil, 77, 8)}); got != want || err != nil {
+		for _, at := range readTimes {
+			want := len(slices.DeleteFunc(slices.Clone(deletedAt[firstKey:]), func(d Timestamp) bool { return d != 0 && d <= at }))
+			if got, err := s.count(ScanOptions{At: at, From: schema.AppendKeyInt(nil, firstKey, 8)}); got != want || err != nil {
 				t.Fatalf("%s, at %d: got %d rows and %v, want %d", when, at, got, err, want)
 			}
 		}
@@ -56,43 +81,54 @@ func TestDeletionsKeepTheirTimes(t *testing.T) {
 			t.Fatalf("%s: %v", when, problems)
 		}
 	}
+
+	// Each round deletes every step-th key. Small steps produce bitmaps, and large ones lists. The
+	// times grow by a byte in each round, so that they are stored in various widths. The last round
+	// stays in memory.
 	for i, step := range []int64{7, 5000, 11, 997, 40_001, 3} {
 		at := s.apply(every(batch.Delete, step, rows, 0), 1000<<(8*i)).Timestamp
-		for k := int64(0); k < rows; k += step {
-			deleted[k] = cmp.Or(deleted[k], at)
+		for key := int64(0); key < rows; key += step {
+			deletedAt[key] = cmp.Or(deletedAt[key], at)
 		}
-		times = append(times, at)
+		readTimes = append(readTimes, at)
 		if step != 3 {
 			s.flush(0)
 		}
 		check(fmt.Sprint("step ", step))
 	}
+
+	// Outputs of 40,000 rows do not end where a chunk does, so the deletions move to other
+	// positions.
 	s.manager.options.FileBytes = 40_000 * rowBytesMin
 	s.compactAll()
 	if st := s.Status(); st.RowSets != 2 || st.Height != 1 {
 		t.Fatalf("got %+v, want two files side by side", st)
 	}
 	check("after the split")
+
+	// A truncation must not change the times of the rows that are dead already.
 	at := s.apply(truncation(offsets.Source{Connector: "c"}, 0), 0).Timestamp
-	for k := range deleted {
-		deleted[k] = cmp.Or(deleted[k], at)
+	for key := range deletedAt {
+		deletedAt[key] = cmp.Or(deletedAt[key], at)
 	}
-	times = append(times, at)
+	readTimes = append(readTimes, at)
 	check("after a truncation")
+
 	s.flush(0)
 	s = newSingle(t, mem)
-	s.manager.budget.setAside(0, 0)
+	s.manager.budget.setAside(0, 0) // no cache
 	check("after a restart")
 }
 
 func TestDeletionFilesStayFew(t *testing.T) {
+	const otherFiles, deletionFilesMax = 3, 8 // the manifest and one rowset; log2 of the flushes
 	s := newSingle(t, vfs.NewMem())
 	s.apply(every(batch.Upsert, 1, 1000, 0), 0)
-	for k := range int64(200) {
+	for key := range int64(200) {
 		s.flush(0)
-		s.apply(pairs(batch.Delete, k, 0), 0)
-		if names, _ := s.fs.List(s.dir); len(names) > 3+8 {
-			t.Fatalf("after %d flushes: got %v", k, names)
+		s.apply(writeOf(batch.Delete, fmt.Sprintf("%d=0", key)), 0)
+		if names, _ := s.fs.List(s.dir); len(names) > otherFiles+deletionFilesMax {
+			t.Fatalf("after %d flushes: got %v", key, names)
 		}
 	}
 }
@@ -100,11 +136,16 @@ func TestDeletionFilesStayFew(t *testing.T) {
 // A deletion file that one short run would keep is rewritten.
 func TestMostlyUnusedDeletionFileIsReplaced(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
-	for _, write := range [][]byte{every(batch.Upsert, 1, 1000, 0), pairs(batch.Upsert, 1000, 0, 1001, 0),
-		every(batch.Delete, 1, 1001, 0)} {
+	for _, write := range [][]byte{
+		every(batch.Upsert, 1, 1000, 0),        // the first rowset, with the keys 0 to 999
+		writeOf(batch.Upsert, "1000=0 1001=0"), // the second
+		every(batch.Delete, 1, 1001, 0),        // one file with a long run for the first, and a short one for the second
+	} {
 		s.apply(write, 0)
 		s.flush(math.MaxInt64)
 	}
+
+	// Compacting the first rowset away leaves only the short run in use.
 	c, err := s.compact(t.Context(), s.mu.disks[:1], &compactor{})
 	if err != nil {
 		t.Fatal(err)
@@ -113,17 +154,19 @@ func TestMostlyUnusedDeletionFileIsReplaced(t *testing.T) {
 	if err := s.work(); err != nil {
 		t.Fatal(err)
 	}
+
 	if run := s.mu.disks[0].runs[0]; run.size != run.in.size {
 		t.Errorf("a run of %d bytes keeps a file of %d", run.size, run.in.size)
 	}
 	s.want(0, "1001=0 ")
 }
 
-// withDeadRow returns a tablet with the rows 1=2 and 2=1, and a dead one, in one rowset.
+// withDeadRow returns a tablet with the rows 1=2 and 2=1 in one rowset. It also has the dead row 1=1,
+// which was inserted at time 100 and replaced at 200.
 func withDeadRow(t *testing.T) *single {
 	s := newSingle(t, vfs.NewMem())
-	s.apply(pairs(batch.Upsert, 1, 1, 2, 1), 100)
-	s.apply(pairs(batch.Upsert, 1, 2), 200)
+	s.apply(writeOf(batch.Upsert, "1=1 2=1"), 100)
+	s.apply(writeOf(batch.Upsert, "1=2"), 200)
 	s.flush(0)
 	return s
 }
@@ -144,7 +187,7 @@ func TestUnreadableDeletionsReviveNoRow(t *testing.T) {
 			return err
 		},
 		"write": func(s *single) error {
-			s.apply(pairs(batch.Insert, 1, 3), 0)
+			s.apply(writeOf(batch.Insert, "1=3"), 0)
 			return s.Err()
 		},
 		"erase": func(s *single) error {
@@ -153,7 +196,7 @@ func TestUnreadableDeletionsReviveNoRow(t *testing.T) {
 		},
 	} {
 		s := withDeadRow(t)
-		s.flush(200)
+		s.flush(200) // at this horizon, a compaction must read the deletions to drop the row
 		corrupt(t, s.Tablet, deletionsSuffix)
 		if err := use(s); !errors.Is(err, rowset.ErrCorrupt) {
 			t.Errorf("%s: got %v, want an error for the deletion file", name, err)
@@ -167,21 +210,27 @@ func TestUnrepairableFileStopsTheTablet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
-		g.write(1, 1, 2, 1)
-		g.write(1, 2)
 		hurt := g.tablets[1]
-		for i := range 2 {
-			if i == 1 {
-				g.write(2, 2)
-				corrupt(t, hurt, deletionsSuffix)
-				hurt.lockDisk() // until the others have replaced the file
-			}
+		flush := func() {
 			if err := g.managers[0].Flush(t.Context(), 3); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
+
+		// Replacing the row of key 1 gives every replica a deletion file.
+		g.write(1, 1, 2, 1)
+		g.write(1, 2)
+		flush()
+
+		// The next flush merges that file into a new one. One replica is held back, with a damaged
+		// copy, until the others have replaced theirs.
+		g.write(2, 2)
+		corrupt(t, hurt, deletionsSuffix)
+		hurt.lockDisk()
+		flush()
 		synctest.Wait()
+
 		hurt.manager.options.Fetch = func(_ context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
 			return g.managers[0].OpenFile(id, name, off)
 		}
@@ -190,6 +239,7 @@ func TestUnrepairableFileStopsTheTablet(t *testing.T) {
 		if err := hurt.Err(); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("got %v, want ErrDamaged", err)
 		}
+
 		if err := hurt.manager.CloseTablet(3); err != nil {
 			t.Fatal(err)
 		}
@@ -214,12 +264,16 @@ func TestTabletConvertsItself(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Second, FileBytes: 64, FlushBytes: 1 << 20, DeletionFiles: upgraded.Load,
 			SplitCompactions: upgraded.Load})
 		defer g.close()
+
 		past := g.write(1, 1, 2, 1).Timestamp
 		g.write(1, 2)
 		for _, converted := range []bool{false, true} {
 			upgraded.Store(converted)
 			time.Sleep(5 * time.Second)
 			g.equal(1)
+
+			// A converted tablet has the new manifest, a deletion file beside the rowset's two, and
+			// compactions with several outputs.
 			s := &single{g.tablets[2], t}
 			if _, body, _ := s.Manifest(); (body[0] == manifestVersionFiles) != converted || (len(s.durableFiles()) == 3) != converted {
 				t.Errorf("upgraded %t: got version %d with %v", converted, body[0], s.durableFiles())
@@ -227,6 +281,7 @@ func TestTabletConvertsItself(t *testing.T) {
 			if c, err := s.compact(t.Context(), s.diskRowSets(), &compactor{}); err != nil || (len(c.added) > 1) != converted {
 				t.Errorf("upgraded %t: got the compaction %v, %v", converted, c, err)
 			}
+
 			s.want(past, "1=1 2=1 ")
 			s.want(0, "1=2 2=1 ")
 		}
@@ -237,6 +292,8 @@ func TestTabletConvertsItself(t *testing.T) {
 func TestCopyOutlastsCompactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := withDeadRow(t), newSingle(t, vfs.NewMem())
+
+		// Each fetch takes most of a lease, so the copy succeeds only if fetches extend it.
 		d, body, _ := from.Manifest()
 		err := to.Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
 			time.Sleep(copyLease * 2 / 3)
@@ -247,6 +304,7 @@ func TestCopyOutlastsCompactions(t *testing.T) {
 			t.Fatal(err)
 		}
 		to.want(0, "1=2 2=1 ")
+
 		time.Sleep(2 * copyLease)
 		from.sweep()
 		if names, _ := from.fs.List(from.dir); len(names) != 4 {
@@ -256,10 +314,12 @@ func TestCopyOutlastsCompactions(t *testing.T) {
 }
 
 func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
-	const secret = 0x1122334455667788
-	s, key := newSingle(t, vfs.NewMem()), schema.AppendKeyInt(nil, secret, 8)
-	s.apply(pairs(batch.Upsert, 1, 1, secret, 1), 100)
+	const secret = 0x1122334455667788 // the greatest key, which the manifest has as the rowset's bound
+	s := newSingle(t, vfs.NewMem())
+	key := schema.AppendKeyInt(nil, secret, 8)
+	s.apply(writeOf(batch.Upsert, fmt.Sprintf("1=1 %d=1", int64(secret))), 100)
 	s.flush(0)
+
 	hasKey := func() bool {
 		data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifestName))
 		if err != nil {
@@ -274,6 +334,7 @@ func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
 		}
 		return m
 	}
+
 	before := newest()
 	s.apply(Erase{Keys: [][]byte{key}, AsOf: 200, Purge: 200}.Entry(), 200)
 	s.flush(200)
@@ -294,7 +355,8 @@ func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
 
 // A manifest whose write has failed may be durable, so its files stay.
 func TestFilesOfAnUncertainManifestStay(t *testing.T) {
-	from, mem := withDeadRow(t), vfs.NewMem()
+	from := withDeadRow(t)
+	mem := vfs.NewMem()
 	faulty := vfs.NewFaulty(mem)
 	to := newSingle(t, faulty)
 	d, body, _ := from.Manifest()
@@ -304,10 +366,15 @@ func TestFilesOfAnUncertainManifestStay(t *testing.T) {
 	if err := to.Prepare(t.Context(), body, fetch); err != nil {
 		t.Fatal(err)
 	}
+
+	// The first sync of the directory follows the renames. The second, which fails, follows the
+	// manifest.
 	repair := faulty.Add(vfs.Rule{Op: vfs.OpSyncDir, After: 1, Err: errors.New("broken disk")})
 	if to.Restore(d, body) == nil {
 		t.Fatal("the manifest was synced")
 	}
+
+	// A restart finds the new manifest, so the sweep must have left its files.
 	repair()
 	to.sweep()
 	newSingle(t, mem).want(0, "1=2 2=1 ")

@@ -37,7 +37,8 @@ var noRows chunkBitmap
 // readRun returns n bytes of a run, whose checksum from position checked on must be crc. It falls
 // back to another replica.
 func (d *diskRowSet) readRun(run *deletionRun, off int64, n, checked int, crc uint32) ([]byte, error) {
-	b, name := make([]byte, n), run.in.name()
+	b := make([]byte, n)
+	name := run.in.name()
 	check := func(err error) error {
 		if got := crc32.Checksum(b[checked:], castagnoli); err == nil && got != crc {
 			err = fmt.Errorf("got crc %08x, want %08x: %w", got, crc, rowset.ErrCorrupt)
@@ -134,7 +135,8 @@ func (d *diskRowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error
 		return rows, nil
 	}
 	slot := &d.chunk(chunk).dead
-	base, cached := deadRows{rows: &noRows}, slot.Get()
+	base := deadRows{rows: &noRows}
+	cached := slot.Get()
 	at = min(at, d.storedUpTo())
 	superseded := cached != nil && cached.at > at
 	if cached != nil && !superseded {

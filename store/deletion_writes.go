@@ -52,7 +52,8 @@ func (j *deletionJob) store(disks []*diskRowSet) error {
 	}
 	allowance := int64(rewritesMin)
 	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return len(b.runs) - len(a.runs) }) {
-		fresh, kept := d.recentBy(j.upTo), len(d.runs)
+		fresh := d.recentBy(j.upTo)
+		kept := len(d.runs)
 		allowance += rewritesPerDeletion * fresh
 		if allowance > 0 {
 			kept = keptRuns(d.runs, fresh, used)

@@ -165,7 +165,7 @@ func (l *deletionLeaf) page(row uint32) *deletionPage { return &l[row>>pageBits&
 // has reports whether row is deleted.
 func (d *deletions) has(row uint32) bool {
 	l := d.leaf(row)
-	return l != nil && l.page(row).has(byte(row)) || d.truncated.Load() != 0
+	return (l != nil && l.page(row).has(byte(row))) || d.truncated.Load() != 0
 }
 
 // at returns the delete time of row, or 0 if it is alive.
@@ -270,7 +270,9 @@ func (d *deletions) between(first, end uint64, since, upTo Timestamp, f func(row
 
 // after returns a copy with only the deletions after since. The caller must be the writer.
 func (d *deletions) after(rows uint64, since Timestamp) *deletions {
-	out, truncated, upTo := &deletions{}, d.truncated.Load(), Timestamp(math.MaxInt64)
+	out := &deletions{}
+	truncated := d.truncated.Load()
+	upTo := Timestamp(math.MaxInt64)
 	if truncated != 0 {
 		upTo = truncated - 1
 	}

@@ -97,12 +97,12 @@ func (d *directory) unlisted(fsys vfs.FS, writing func(index uint64) bool) (unus
 	names, err := fsys.List(dir)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		_, ok := listed[name]
-		return ok || name == manifestName || writing != nil && writing(idOf(name))
+		return ok || name == manifestName || (writing != nil && writing(idOf(name)))
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, name := range names {
-		if d.mu.users[name] > 0 || !d.mu.open && preparedPattern.MatchString(name) { // the next open adopts it
+		if d.mu.users[name] > 0 || (!d.mu.open && preparedPattern.MatchString(name)) { // the next open adopts it
 			used = append(used, name)
 		} else {
 			unused = append(unused, path.Join(dir, name))
@@ -176,7 +176,8 @@ func (m *Manager) openDirectory(id ID) *directory {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.path, d.mu.open = dir, true
+	d.mu.path = dir
+	d.mu.open = true
 	return d
 }
 

@@ -76,7 +76,8 @@ func (f *fileSource) open(m manifestRowSet, s *schema.Schema) (*diskRowSet, erro
 		m.summary = &summary
 	}
 	files := &rowSetFiles{source: f, ranges: rangesOfDisk(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
-	fsys, options := f.fs, rowset.HandleOptions{
+	fsys := f.fs
+	options := rowset.HandleOptions{
 		Rows: int(m.rows), ParquetSize: m.parquet.size, KeysSize: m.keys.size, Checksum: m.summary.Checksum, Cache: f.cache,
 		OtherParquet: f.otherCopy(parquetName(m.id)), OtherKeys: f.otherCopy(keysName(m.id)),
 	}
@@ -236,7 +237,7 @@ func (d *diskRowSet) firstDeletion() Timestamp {
 
 // anyDeadBy reports whether a row was dead at a time.
 func (d *diskRowSet) anyDeadBy(at Timestamp) bool {
-	return len(d.runs) > 0 && d.runs[0].earliest <= at || d.recent.anyBy(at)
+	return (len(d.runs) > 0 && d.runs[0].earliest <= at) || d.recent.anyBy(at)
 }
 
 // allDeadBy reports whether all rows were dead at a time.

@@ -61,38 +61,47 @@ type obtained struct {
 	rowOf  []uint32 // maps MemRowSet rows to file rows or noRow; if nil, rows are looked up by key
 }
 
-// obtain encodes or copies the files of w, under temporary names.
-func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) (o obtained, err error) {
-	if len(w.added) == 0 {
-		return o, nil
+// obtain encodes or copies the files of a Commit, under temporary names. It records its progress in
+// frozen, so that a retry does not repeat a step that has succeeded.
+func (t *Tablet) obtain(ctx context.Context, frozen *frozenRowSet, commit *waitingCommit) (obtained, error) {
+	if len(commit.added) == 0 {
+		return obtained{}, nil
 	}
-	if f.encoded == nil && !f.copied && !t.encodes(f) {
-		f.copied = t.copyFiles(ctx, w.index, w.added[0], nil)
-		if !f.copied && ctx.Err() != nil {
-			return o, ctx.Err()
+
+	// Copying is cheaper, so it is tried first. Encoding is the fallback that needs no other
+	// replica.
+	if frozen.encoded == nil && !frozen.copied && !t.encodes(frozen) {
+		frozen.copied = t.copyFiles(ctx, commit.index, commit.added[0], nil)
+		if !frozen.copied && ctx.Err() != nil {
+			return obtained{}, ctx.Err()
 		}
-		f.copyFailed = !f.copied
+		frozen.copyFailed = !frozen.copied
 	}
-	if f.encoded == nil && !f.copied {
-		if err := t.encode(ctx, f); err != nil {
-			return o, err
-		}
-	}
-	if !f.copied && len(f.encoded.added) == 1 && f.encoded.added[0] == w.added[0] {
-		return obtained{flushSuffix, f.encoded.rowOf}, nil
-	}
-	if !f.copied {
-		if err := t.fetchRowSet(ctx, t.manager.options.Fetch, w.added[0]); err != nil {
-			return o, err
-		}
-		f.copied = true
-		if !t.sameRows(f, w.added[0]) {
-			t.differs(f.freeze, "files", fmt.Sprint(f.encoded.added), fmt.Sprint(w.added))
-			f.same = false
+	if frozen.encoded == nil && !frozen.copied {
+		if err := t.encode(ctx, frozen); err != nil {
+			return obtained{}, err
 		}
 	}
-	rowOf, err := t.rowsOf(ctx, f, w.added[0])
-	return obtained{fetchSuffix, rowOf}, err
+
+	// The manifest must list the leader's files, so the local ones serve only if they are
+	// identical. Otherwise the leader's are needed after all, and their rows show whether this
+	// replica has diverged.
+	if !frozen.copied && len(frozen.encoded.added) == 1 && frozen.encoded.added[0] == commit.added[0] {
+		return obtained{suffix: flushSuffix, rowOf: frozen.encoded.rowOf}, nil
+	}
+	if !frozen.copied {
+		if err := t.fetchRowSet(ctx, t.manager.options.Fetch, commit.added[0]); err != nil {
+			return obtained{}, err
+		}
+		frozen.copied = true
+		if !t.sameRows(frozen, commit.added[0]) {
+			t.differs(frozen.freeze, "files", fmt.Sprint(frozen.encoded.added), fmt.Sprint(commit.added))
+			frozen.same = false
+		}
+	}
+
+	rowOf, err := t.rowsOf(ctx, frozen, commit.added[0])
+	return obtained{suffix: fetchSuffix, rowOf: rowOf}, err
 }
 
 // sameRows reports whether the locally encoded files contain the same rows as the copied ones.
@@ -120,6 +129,8 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 	if index <= t.noCopiesTo {
 		return false
 	}
+
+	// The timeout includes the wait for a slot, because the flush is delayed either way.
 	begin := time.Now()
 	t.manager.reached(Copying)
 	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.fileBytes())*time.Second/copyBytesMin)
@@ -129,6 +140,9 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		return false
 	}
 	defer func() { <-t.manager.copies }()
+
+	// A download repeats a failed fetch at once, but the leader may not have renamed its files yet.
+	// So the pause is a part of the fetch.
 	pauses := wait.Doubling(copyPauseMin, copyPauseMax)
 	fetch := func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := t.manager.options.Fetch(ctx, id, name, off)
@@ -140,6 +154,9 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		}
 		return in, err
 	}
+
+	// Waiting cannot bring back files that were compacted away. Any other failure is retried until
+	// the timeout.
 	for {
 		err := t.fetchRowSet(ctx, fetch, a)
 		if err == nil {
@@ -155,6 +172,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		}
 		wait.Sleep(ctx, pauses.NextBackOff()) // also back off if the local disk fails
 	}
+
 	t.log.Info("files copied", "job", a.id&indexMask, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
 	t.manager.reached(Copied)
 	return true

@@ -66,35 +66,43 @@ func parseErase(body []byte) (c Erase, err error) {
 }
 
 // applyErase applies an Erase. Like a Write, it looks keys up without holding mu.
-func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Result {
-	s := &t.mu.state
-	r.Timestamp = max(h.Timestamp, s.last+1)
-	c, err := parseErase(body)
+func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, result Result) Result {
+	state := &t.mu.state
+	result.Timestamp = max(header.Timestamp, state.last+1)
+
+	erase, err := parseErase(body)
 	switch {
-	case err != nil, !haveWidth(c.Keys, s.mem.keys.Width):
-		r.Outcome = Malformed
-	case s.closed != 0:
-		r.Outcome, r.Next = Closed, int64(s.wakes)
+	case err != nil, !haveWidth(erase.Keys, state.mem.keys.Width):
+		result.Outcome = Malformed
+	case state.closed != 0:
+		result.Outcome = Closed
+		result.Next = int64(state.wakes)
 	default:
-		r.Rows, err = t.eraseKeys(c, r.Timestamp, h.Semantics)
-		if err = cmp.Or(s.spillFiles().err(), err); err != nil {
-			return t.fail(r, err)
+		result.Rows, err = t.eraseKeys(erase, result.Timestamp, header.Semantics)
+		if err = cmp.Or(state.spillFiles().err(), err); err != nil {
+			return t.fail(result, err)
 		}
 	}
+
+	// The deletions have the new timestamp, so readers see none of them until it is published here.
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r.Outcome == Applied {
-		s.writes++
-		t.recordDeletesLocked(h.Semantics)
-		s.deletes.last, s.deletes.traceless = max(s.deletes.last, c.Forgotten), max(s.deletes.traceless, c.Forgotten)
-		s.batches = s.mem.batches
-		t.quiet, t.expects = time.Now(), false
-		if at := min(c.Purge, r.Timestamp); at > 0 {
-			s.purge, s.purgeSeen = s.purge.with(at, c.Exempt), time.Now()
+	if result.Outcome == Applied {
+		state.writes++
+		t.recordDeletesLocked(header.Semantics)
+		state.deletes.last = max(state.deletes.last, erase.Forgotten)
+		state.deletes.traceless = max(state.deletes.traceless, erase.Forgotten)
+		state.batches = state.mem.batches
+		t.quiet = time.Now()
+		t.expects = false
+		if at := min(erase.Purge, result.Timestamp); at > 0 {
+			state.purge = state.purge.with(at, erase.Exempt)
+			state.purgeSeen = time.Now()
 		}
 	}
-	s.last, s.applied, s.term = r.Timestamp, e.Index, e.Term
-	return r
+	state.last = result.Timestamp
+	state.applied, state.term = entry.Index, entry.Term
+	return result
 }
 
 // haveWidth reports whether encoded keys fit a table's schema.Schema.KeyWidth.
@@ -104,26 +112,30 @@ func haveWidth(keys [][]byte, width int) bool {
 
 // eraseKeys marks the selected rows deleted at the time at.
 func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (deleted uint32, _ error) {
-	s, m, before := t.mu.schema, t.mu.mem, t.mu.mem.footprint()
+	table := t.mu.schema
+	mem := t.mu.mem
+	before := mem.footprint()
 	rows, err := t.selectErased(c)
 	if err != nil {
 		return 0, err
 	}
-	marksAll := c.Expired != Cutoff{} && s.VersionColumn() >= 0
+
+	marksAll := c.Expired != Cutoff{} && table.VersionColumn() >= 0
 	var marked []liveRow
 	for _, row := range rows {
 		switch {
-		case marksAll, s.HasZeroQualifier(row.key): // the latter may also hold family deletes, which must stay
+		case marksAll, table.HasZeroQualifier(row.key): // the latter may also hold family deletes, which must stay
 			marked = append(marked, row)
 			continue
 		case row.inMem != 0:
-			m.deletions.set(row.inMem-1, at)
+			mem.deletions.set(row.inMem-1, at)
 		default:
 			t.deleteRow(row.older, at, row.key)
 		}
 		t.scratch.deletes.note(at, keyDelete{hadRow: true})
 	}
-	m.bytes.Add(m.footprint() - before)
+
+	mem.bytes.Add(mem.footprint() - before)
 	return uint32(len(rows)), t.eraseWithMarkers(marked, at, marksAll, semantics)
 }
 
@@ -140,7 +152,8 @@ func (t *Tablet) selectErased(c Erase) (rows []liveRow, _ error) {
 			return nil, err
 		}
 		if found := row.inMem != 0 || row.older != (storedRow{}); found && !selected[string(key)] {
-			row.key, selected[string(key)] = key, true
+			row.key = key
+			selected[string(key)] = true
 			rows = append(rows, row)
 		}
 	}
@@ -155,10 +168,12 @@ func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool, s
 	if len(rows) == 0 {
 		return nil
 	}
-	s := t.mu.schema
+
+	// An Erase has only encoded keys, but a Write needs the values of the key columns.
+	table := t.mu.schema
 	var keyColumns []schema.Column
-	for _, position := range s.Key {
-		keyColumns = append(keyColumns, s.Columns[position])
+	for _, position := range table.Key {
+		keyColumns = append(keyColumns, table.Columns[position])
 	}
 	stored, err := t.readLive(rows, keyColumns)
 	if err != nil {
@@ -169,27 +184,32 @@ func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool, s
 	if semantics < batch.FourthSemantics {
 		semantics = batch.SecondSemantics
 	}
-	deletes := batch.NewBuilder(s.Columns, len(rows))
-	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: semantics}}
+
+	deletes := batch.NewBuilder(table.Columns, len(rows))
+	write := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: table.Version, Semantics: semantics}}
 	for i, row := range stored {
-		for position := range s.Columns {
-			column := &s.Columns[position]
-			if slices.Contains(s.Key, position) {
+		for position := range table.Columns {
+			column := &table.Columns[position]
+			if slices.Contains(table.Key, position) {
 				deletes.Columns[position].AppendValue(row.value(position, column))
 			} else {
 				deletes.Columns[position].AppendValue(column.Empty())
 			}
 		}
-		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
+		write.Refs = append(write.Refs, batch.Ref{Row: uint32(i)})
 	}
-	w.Op, w.Batches = batch.Delete, []batch.Batch{deletes.View()}
-	entry := batch.AppendWrite(nil, w)
-	p, err := batch.ParseSparse(entry)
+	write.Op = batch.Delete
+	write.Batches = []batch.Batch{deletes.View()}
+
+	// The MemRowSet keeps the columns of this entry. It does not pass through applyEntry, so its
+	// memory is counted here.
+	entry := batch.AppendWrite(nil, write)
+	parsed, err := batch.ParseSparse(entry)
 	if err != nil {
 		return err
 	}
-	t.mu.mem.bytes.Add(entryBytes(entry, &p.Batch))
-	_, err = t.write(p, Result{Timestamp: at}, len(entry), marksAll)
+	t.mu.mem.bytes.Add(entryBytes(entry, &parsed.Batch))
+	_, err = t.write(parsed, Result{Timestamp: at}, len(entry), marksAll)
 	return err
 }
 
@@ -226,7 +246,8 @@ func (t *Tablet) readLive(rows []liveRow, columns []schema.Column) ([]cell, erro
 
 // findErased returns the live row of a key, if it was inserted at or before asOf.
 func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
-	s, hash := &t.mu.state, xxhash.Sum64(key)
+	s := &t.mu.state
+	hash := xxhash.Sum64(key)
 	if row, ok := s.mem.liveSince(hash, key, asOf); ok {
 		return liveRow{inMem: row + 1}, nil
 	}

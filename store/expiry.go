@@ -36,7 +36,7 @@ func expiryOf(p *batch.Parsed, s *schema.Schema) *expiryCheck {
 	if position < 0 {
 		return nil
 	}
-	return &expiryCheck{p.Expiry, &s.Columns[position], position}
+	return &expiryCheck{Expiry: p.Expiry, column: &s.Columns[position], position: position}
 }
 
 // hasExpired reports whether a stored time had expired when a row of the entry was written.
@@ -85,7 +85,8 @@ func (c *cellMerge) expire(row *mergedRow, i int) {
 	}
 	if c.entry.Op(i) != batch.Merge || c.entry.Clauses != nil || c.isNewer(row, i) {
 		row.deleteAtOwnVersion()
-		row.last, row.exists = i, false
+		row.last = i
+		row.exists = false
 	}
 }
 

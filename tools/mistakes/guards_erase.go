@@ -35,7 +35,7 @@ func eraseGuards() []guard {
 		one("a few dead rows stay forever", "store/compact_policy.go", `oldest.hasAgedRows(p.horizon)`, never, deadline, stays),
 		one("dead rows stay in a sleeping tablet", "connector/catalog/sleep.go", `tablet.Asleep.hasAgedRows(horizon)`, never, deadline,
 			stays),
-		one("dead rows stay in the manifest", "store/compact_commit.go", `d.anyDeadBy(w.compact.horizon)`, never,
+		one("dead rows stay in the manifest", "store/compact_commit.go", `d.anyDeadBy(commit.compact.horizon)`, never,
 			"TestDeadRowsLeaveTheLogAndTheManifest", left),
 		one("overdue dead rows are healthy", "connector/internal/status/dead_rows.go", `overdue > 0`, never,
 			"TestOverdueDeadRowsAreUnhealthy", "want healthy false"),

@@ -12,8 +12,8 @@ func putGuards() []guard {
 		return guard{rule{"put: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
 	}
 	return []guard{
-		one("a resent entry is applied twice", "store/apply_rows.go", `p.Offset(row) < x.floors[p.Segment[row]]`,
-			`$code && !($broken && p.Segments[0].Source.OfPuts())`, "TestResentPutIsAppliedOnce", `1\|a`),
+		one("a resent entry is applied twice", "store/apply_rows.go", `entry.Offset(row) < x.floors[entry.Segment[row]]`,
+			`$code && !($broken && entry.Segments[0].Source.OfPuts())`, "TestResentPutIsAppliedOnce", `1\|a`),
 		one("a lost count is reported as 0", lanes, `answer.Seen > 0`, never, "TestResentPutIsAppliedOnce", "want an unknown outcome"),
 		one("a process continues its predecessor's offsets", lanes, `next := a.Position + offsets.PutEpoch`,
 			"$code\nif $broken {\nnext = max(a.Position, 1)\n}", "TestPutsOfEarlierProcessAreDuplicates", `1\|late`),

@@ -12,7 +12,7 @@ func storageGuards() []guard {
 	}
 	return []guard{
 		one("a deletion file is not synced", "deletion_file.go", `w.err = w.out.Sync()`, omitted, "TestModel", `\.deletions`),
-		one("a compaction forgets unflushed deletions", "compact_carry.go", `to.recent.set(row, at)`, omitted,
+		one("a compaction forgets unflushed deletions", "compact_carry.go", `output.recent.set(outputRow, at)`, omitted,
 			"TestDeletionsDuringCompaction", `got "0=0`),
 		one("a compaction forgets a truncation", "compact_carry.go", `d.recent.truncate(truncated)`, omitted,
 			"TestTruncationWhileCompacting", "got deletions at"),

@@ -228,20 +228,21 @@ var ledgerRules = []rule{
 			t.scratch.floors[i]++
 		}`}}},
 	{"entries are dropped, not rows", []edit{{"store/apply.go", floors, `$code
-		if $broken && g.First < ledger.Next(g.Source) {
-			t.scratch.floors[i] = max(t.scratch.floors[i], g.Next)
+		if $broken && segment.First < ledger.Next(segment.Source) {
+			t.scratch.floors[i] = max(t.scratch.floors[i], segment.Next)
 		}`}}},
 	{"holes are accepted", []edit{{"store/apply.go",
 		`t.scratch.floors = t.scratch.floors[:0]`, `$code
-		for i := range p.Segments {
-			if g := &p.Segments[i]; $broken { // as if their owner had begun there
+		for i := range parsed.Segments {
+			if g := &parsed.Segments[i]; $broken { // as if their owner had begun there
 				g.Start = max(g.Start, g.First)
 			}
 		}`}}},
 	{"dead letters are dropped by the ledger, not by their key", []edit{{"store/apply.go",
-		`r, err = t.write(p, r, len(data), hasRecords(p))`,
-		`if $broken && p.Noted && !slices.ContainsFunc(p.Segments, func(g offsets.Segment) bool { return g.Next > s.ledger.Next(g.Source) }) {
-			p.Batch.Rows = 0
+		`result, err = t.write(parsed, result, len(data), hasRecords(parsed))`,
+		`if $broken && parsed.Noted &&
+			!slices.ContainsFunc(parsed.Segments, func(g offsets.Segment) bool { return g.Next > state.ledger.Next(g.Source) }) {
+			parsed.Batch.Rows = 0
 		}
 		$code`}}},
 	{"the ledger is set, not raised", []edit{{"offsets/ledger.go",
@@ -250,16 +251,16 @@ var ledgerRules = []rule{
 		}
 		$code`}}},
 	{"a tablet is copied without its ledger", []edit{{"store/copy.go",
-		`err = t.manifest.install(m, body)`, `if $broken {
+		`err = t.manifest.install(received, body)`, `if $broken {
 			fresh.ledger = emptyManifest(t.spec).ledger
 		}
 		$code`}}},
 	{"rows of an older schema are rejected", []edit{{"store/apply.go",
-		`p.Header.SchemaVersion < s.Version`, `$code && !$broken`}}},
+		`parsed.Header.SchemaVersion < expected.Version`, `$code && !$broken`}}},
 }
 
 // floors is the code that sets the offset below which a segment's rows are duplicates.
-const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source))`
+const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.Source))`
 
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
@@ -307,9 +308,9 @@ var flushRules = []rule{
 	{"a tablet counts as idle during a flush", []edit{{"store/idle.go",
 		`len(s.frozen)+len(s.pending)+len(s.waiting) == 0`, `($code || $broken)`}}},
 	{"the log is truncated before the manifest is durable", []edit{{"store/commit.go",
-		`files, err := t.obtain(ctx, f, &w)`, `if $broken {
+		`files, err := t.obtain(ctx, frozen, &commit)`, `if $broken {
 			t.mu.Lock()
-			t.mu.durable = f.manifest.durable
+			t.mu.durable = frozen.manifest.durable
 			t.mu.Unlock()
 			if t.manager.options.Durable != nil {
 				t.manager.options.Durable(t.spec.ID)
@@ -330,7 +331,7 @@ var flushRules = []rule{
 	}},
 }
 
-const manifestDone = `saved := f.manifest // the state as of the Freeze`
+const manifestDone = `saved := frozen.manifest`
 
 // compactionRules: a DiskRowSet that replaces others has their rows, and their deletions.
 var compactionRules = []rule{
@@ -340,13 +341,13 @@ var compactionRules = []rule{
 			horizon = endOfTime
 		}`}}},
 	{"a compaction forgets the delete times", []edit{{"store/compact_carry.go",
-		`at := stored[input].at(from); at != 0`, `$code && !$broken`}}},
+		`at := stored[input].at(inputRow); at != 0`, `$code && !$broken`}}},
 	{"rowsets that are gone are compacted", []edit{{"store/compact_commit.go",
 		`!s.haveRowSets(c.removed)`, `$code && !$broken`}}},
 	{"a compaction moves the durable index", []edit{{"store/compact_commit.go",
-		`saved.committed = w.index`, `$code
+		`saved.committed = commit.index`, `$code
 		if $broken {
-			saved.durable.Index = w.index
+			saved.durable.Index = commit.index
 		}`}}},
 }
 
