@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -222,9 +223,9 @@ func (t *topicTrace) observe(partition int32, next, end int64) {
 // isDeleted queries a topic by name, because a listing also omits the topics that this user may not
 // describe.
 func (v *surveyor) isDeleted(ctx context.Context, t KnownTopic) bool {
-	ids, err := v.topicIDs(ctx, t.Name)
+	ids, err := kafka.TopicIDs(ctx, v.client, t.Name)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return v.idsAreGone(ctx, t.ID)
+		return kafka.AreDeleted(ctx, v.client, t.ID)
 	}
 	return errors.Is(err, kerr.UnknownTopicOrPartition) || (err == nil && ids[t.Name] != t.ID)
 }

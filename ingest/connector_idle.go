@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 )
 
 func (c *Connector) mayIdle() bool { return c.options.Idle != nil && c.options.Idle() }
@@ -25,7 +25,7 @@ func (c *Connector) FollowIdle() {
 // watchIdle surveys the topics until Restart or Close. It does not join the group, because Kafka
 // lets tools and mirrors set only the commits of an empty group.
 func (c *Connector) watchIdle() error {
-	client, err := c.options.Kafka.newClient(kafkaclient.LogTo(c.options.Logger))
+	client, err := c.options.Kafka.newClient(kafka.LogTo(c.options.Logger))
 	if err != nil {
 		return err
 	}

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strconv"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/wait"
 )
 
@@ -49,8 +49,8 @@ func (o *owner) attempted(work string, err error) {
 // TLS failed. An unreachable seed broker is harmless while another one responds.
 func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, err error) {
 	detail := fmt.Sprintf("broker %s:%d", broker.Host, broker.Port)
-	responded := conn != nil && !unanswered(err)
-	if responded || c.options.Kafka.loginRemedy(err) != "" {
+	responded := conn != nil && !kafka.Unanswered(err)
+	if responded || c.options.Kafka.connection().Remedy(err) != "" {
 		c.attempted(WorkConnect, detail, nil)
 		c.attempted(WorkLogin, detail, err)
 	} else if broker.NodeID >= 0 {
@@ -62,12 +62,6 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 		}
 		c.attempted(WorkConnect, detail, err)
 	}
-}
-
-// unanswered reports whether a handshake ended without a response from the broker. The kernel still
-// accepts the connections of a broker that hangs.
-func unanswered(err error) bool {
-	return !errors.As(err, new(credentialsError)) && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed))
 }
 
 // retry calls f until it succeeds, returns one of the final errors, or ctx is done. Its pauses begin

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/internal/convert"
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 )
 
 // deadLetterProducer produces dead letters to the dead letter topic.
@@ -107,7 +107,7 @@ func (p *deadLetterProducer) queue(l *pendingDeadLetter) bool {
 func (p *deadLetterProducer) produceAlone() {
 	o := p.session.options
 	client, err := o.Kafka.newClient(kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1), kgo.ProducerLinger(0),
-		kafkaclient.LogTo(o.Logger))
+		kafka.LogTo(o.Logger))
 	if err == nil {
 		defer client.Close()
 		defer context.AfterFunc(p.session.ctx, client.Close)() // fails in-flight requests

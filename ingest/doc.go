@@ -16,7 +16,7 @@
 // A file's name starts with its stage. A record passes through these, in order:
 //
 //	connector    options, supervision and retries
-//	kafka        logins and lookups of offsets; internal/kafkaclient creates every client
+//	kafka        the group member's client, and lookups of offsets; internal/kafka creates every client
 //	group        the session in the consumer group, and the assignment of partitions
 //	position     the checks that Kafka is still the cluster and the log of the checkpoints
 //	fetch        fetches that fail or stay unanswered; internal/fetch bounds their size and memory

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/internal/fetch"
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -45,7 +46,7 @@ const (
 // recreated returns a reason if o's topic was deleted or has a new id. It returns "" if the topic
 // is unchanged or no broker responds.
 func (s *session) recreated(o *owner) string {
-	ids, err := s.topicIDs(s.ctx, o.topic)
+	ids, err := kafka.TopicIDs(s.ctx, s.client, o.topic)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return o.topicGone()
@@ -104,7 +105,7 @@ func (s *session) outOfRange(o *owner) {
 		start, _ := starts.Lookup(o.topic, o.source.Partition)
 		last, _ := ends.Lookup(o.topic, o.source.Partition)
 		if start.Err != nil || last.Err != nil {
-			return fmt.Errorf("ingest: offsets of %s/%d: %w", o.topic, o.source.Partition, errorOr(start.Err))
+			return fmt.Errorf("ingest: offsets of %s/%d: %w", o.topic, o.source.Partition, kafka.OrMissing(start.Err))
 		}
 		first, end = start.Offset, last.Offset
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 )
 
 // TestFollowerWithoutTheRecords directs a client with a rack to a follower that cannot serve it. The
@@ -42,7 +42,7 @@ func TestFollowerWithoutTheRecords(t *testing.T) {
 				n.longFetchWait.Store(true) // otherwise watchLagging would return to the leader, once
 				time.Sleep(10 * time.Second)
 				if code == 0 {
-					time.Sleep(kafkaclient.FollowerAge)
+					time.Sleep(kafka.FollowerAge)
 				}
 				if st := n.Status(); !visited.Load() || st.State != Running || st.Counters.Lost > 0 || st.Counters.Rows != 10 {
 					t.Fatalf("follower visited: %v; status: %+v", visited.Load(), st)

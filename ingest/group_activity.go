@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafka"
 )
 
 // GroupActivity is one cluster's part of a connector's consumer group.
@@ -48,7 +50,7 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 		names = append(names, o.withDefaults().Group)
 	}
 	admin := kadm.NewClient(client)
-	groups := describeGroups(ctx, admin, names...)
+	groups := kafka.DescribeGroups(ctx, admin, names...)
 	commits := admin.FetchManyOffsets(ctx, names...)
 
 	out := map[string]GroupActivity{}
@@ -73,7 +75,7 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 }
 
 // membersOf returns the hosts of the cluster's nodes in a group, by node.
-func (c Cluster) membersOf(group *describedGroup) map[string]string {
+func (c Cluster) membersOf(group *kafka.Group) map[string]string {
 	hosts := map[string]string{}
 	for _, m := range group.Members {
 		if m.InstanceID == nil {

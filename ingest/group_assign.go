@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -76,7 +76,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 
 	// A source is identified by its topic's id. In another Kafka cluster, each topic would look new
 	// and be read from its start, so the cluster is confirmed before anything is recorded.
-	ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...)
+	ids, err := kafka.TopicIDs(ctx, s.client, slices.Collect(maps.Keys(committed))...)
 	if err == nil && len(ids) > 0 {
 		err = s.confirmKafka(ctx, slices.Collect(maps.Values(ids)))
 	}
@@ -320,38 +320,4 @@ func (s *session) beginStopped(c candidate) kgo.Offset {
 	s.adopt(c.topicPartition, o)
 	s.pause(o)
 	return kgo.NewOffset().At(c.start)
-}
-
-// topicIDs requests the current ids of topics. An owner is bound to the id that it started with.
-func (s *session) topicIDs(ctx context.Context, topics ...string) (map[string]offsets.TopicID, error) {
-	if len(topics) == 0 {
-		return nil, nil
-	}
-	resp, err := metadataRequest(topics).RequestWith(ctx, s.client)
-	if err != nil {
-		return nil, fmt.Errorf("ingest: topic ids: %w", err)
-	}
-	ids := map[string]offsets.TopicID{}
-	for _, t := range resp.Topics {
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return nil, fmt.Errorf("ingest: topic %s: %w", *t.Topic, err)
-		}
-		if t.TopicID == [16]byte{} {
-			return nil, fmt.Errorf("ingest: topic %s: the broker has no topic ids, want Kafka 2.8 or newer", *t.Topic)
-		}
-		ids[*t.Topic] = t.TopicID
-	}
-	for _, topic := range topics {
-		if _, ok := ids[topic]; !ok {
-			return nil, fmt.Errorf("ingest: topic %s: missing from the broker's response", topic)
-		}
-	}
-	return ids, nil
-}
-
-func errorOr(err error) error {
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("missing from the broker's response")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/wait"
 )
 
@@ -42,7 +43,7 @@ type watch struct {
 type watchRound struct {
 	requested map[string]bool // the groups; guarded by watch.mu
 	done      chan struct{}
-	groups    map[string]*describedGroup
+	groups    map[string]*kafka.Group
 	topics    *kadm.TopicDetails // all topics; the same pointer until they are listed again
 	err       error
 }
@@ -113,7 +114,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 		}
 		round.topics = topics
 		if round.err == nil {
-			round.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(round.requested))...)
+			round.groups = kafka.DescribeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(round.requested))...)
 		}
 		cancel()
 		close(round.done)
@@ -121,7 +122,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 }
 
 // describe describes a group as it is after the call began. The topics may be surveyEvery older.
-func (w *watch) describe(ctx context.Context, name string) (*describedGroup, *kadm.TopicDetails, error) {
+func (w *watch) describe(ctx context.Context, name string) (*kafka.Group, *kadm.TopicDetails, error) {
 	w.mu.Lock()
 	if w.mu.next == nil {
 		w.mu.next = &watchRound{requested: map[string]bool{}, done: make(chan struct{})}

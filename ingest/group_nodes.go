@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafka"
 )
 
 // NodesInGroups returns the nodes of the cluster with an id that are members of any of the consumer
@@ -25,7 +27,7 @@ func (k Kafka) NodesInGroups(ctx context.Context, cluster string, groups ...stri
 		return nil, err
 	}
 	defer client.Close()
-	for _, group := range describeGroups(ctx, kadm.NewClient(client), groups...) {
+	for _, group := range kafka.DescribeGroups(ctx, kadm.NewClient(client), groups...) {
 		err = cmp.Or(err, group.Err)
 		nodes = slices.AppendSeq(nodes, maps.Keys(Cluster{ID: cluster}.membersOf(group)))
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 )
 
 // A consumer group assigns each partition to one member. Two Nyala clusters in one group, such as
@@ -108,9 +108,9 @@ func (c *Connector) mayJoinGroup() bool {
 }
 
 // findOtherCluster describes the other cluster that has members in a group, or has renewed its pause
-// mark since the last check (group_describe.go). It returns "" if there is none.
+// mark since the last check (group_pause.go). It returns "" if there is none.
 func (c *Connector) findOtherCluster(name string) (why string, err error) {
-	var group *describedGroup
+	var group *kafka.Group
 	if c.watch != nil {
 		group, _, err = c.watch.describe(c.ctx, name)
 	} else {
@@ -140,15 +140,15 @@ func (c *Connector) NodesInGroup() (nodes []string) {
 
 // describeGroup uses a separate client, because a session's client joins the group immediately.
 // Describing a group needs no more permissions than consuming with it.
-func (c *Connector) describeGroup(name string) (*describedGroup, error) {
-	client, err := c.options.Kafka.newClient(kgo.WithHooks(brokerHook{c}), kafkaclient.LogTo(c.options.Logger))
+func (c *Connector) describeGroup(name string) (*kafka.Group, error) {
+	client, err := c.options.Kafka.newClient(kgo.WithHooks(brokerHook{c}), kafka.LogTo(c.options.Logger))
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 	defer cancel()
-	group := describeGroups(ctx, kadm.NewClient(client), name)[name]
+	group := kafka.DescribeGroups(ctx, kadm.NewClient(client), name)[name]
 	return group, group.Err
 }
 

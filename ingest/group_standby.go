@@ -17,6 +17,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"nyala/ingest/internal/kafka"
 )
 
 const (
@@ -120,7 +122,7 @@ func (c *Connector) surveyRights(last Survey) Survey {
 // membersIn counts the members of a group, which may be nil. usual reports whether all are other
 // nodes of this cluster, and within reach. A node that is cut off gives up its partitions only if it
 // finds others in its groups.
-func (o *Options) membersIn(group *describedGroup) (members int, usual bool) {
+func (o *Options) membersIn(group *kafka.Group) (members int, usual bool) {
 	if group == nil {
 		return 0, true
 	}

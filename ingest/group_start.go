@@ -58,10 +58,10 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 				continue
 			}
 			log := Log{Source: c.source, Topic: c.topic}
-			list[i].first, err = log.in(firsts)
+			list[i].first, err = offsetIn(log, firsts)
 			list[i].start = c.commit.Offset
 			if err == nil && c.commit.Offset < 0 {
-				list[i].start, err = log.in(starts)
+				list[i].start, err = offsetIn(log, starts)
 			}
 			if err != nil {
 				return nil, err

@@ -5,16 +5,16 @@ package ingest
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/ingest/internal/fetch"
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 )
 
 const (
@@ -29,17 +29,37 @@ const (
 	metadataAge    = time.Minute      // how soon new topics and partitions are found
 )
 
-// newClient creates a client of the cluster. The caller closes it.
-func (k Kafka) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
-	c := kafkaclient.Connection{Brokers: k.Brokers, ClientID: k.ClientID, Rack: k.Rack, Dial: k.Dial, TLS: k.CurrentTLS}
-	if c.TLS == nil && k.TLS != nil {
-		c.TLS = func() (*tls.Config, error) { return k.TLS, nil }
+// Credentials are the input of one SASL login. Each mechanism uses only its own fields:
+//
+//	PLAIN, SCRAM  Username, Password
+//	OAUTHBEARER   Token, Extensions
+//	AWS_MSK_IAM   AccessKey, SecretKey, SessionToken
+//	GSSAPI        Principal (NAME@REALM), ServiceName, and the content of Keytab and KerberosConfig
+type Credentials = kafka.Credentials
+
+// connection turns the fixed certificates and password, if it uses those, into current ones.
+func (k Kafka) connection() kafka.Connection {
+	c := kafka.Connection{
+		Name: k.Name, Brokers: k.Brokers, ClientID: k.ClientID, Rack: k.Rack, Dial: k.Dial, TLS: k.CurrentTLS,
+		Mechanism: k.SASL.Mechanism, Credentials: k.Credentials, RereadError: k.RereadError,
 	}
-	if k.SASL.Mechanism != "" {
-		c.Login = saslLogin{k}
+	if config := k.TLS; c.TLS == nil && config != nil {
+		c.TLS = func() (*tls.Config, error) { return config, nil }
 	}
-	return c.New(extra...)
+	if c.Credentials == nil {
+		login := k.SASL
+		c.Credentials = func(context.Context) (Credentials, error) {
+			return Credentials{Username: login.Username, Password: login.Password}, nil
+		}
+	}
+	return c
 }
+
+// newClient creates a client of the cluster. The caller closes it.
+func (k Kafka) newClient(extra ...kgo.Opt) (*kgo.Client, error) { return k.connection().New(extra...) }
+
+// withRemedy adds the remedy to an error of TLS or SASL.
+func (k Kafka) withRemedy(err error) error { return k.connection().WithRemedy(err) }
 
 // newClient creates the session's group member.
 func (s *session) newClient() (*kgo.Client, error) {
@@ -76,7 +96,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.MetadataMaxAge(metadataAge),
 		kgo.WithPools(s.decompressor.Pool()),
 		kgo.WithHooks(brokerHook{s.connector}, s.fetchSize, &s.pending, &s.throttles, throttleWait{s.ctx}),
-		kafkaclient.LogTo(o.Logger),
+		kafka.LogTo(o.Logger),
 
 		kgo.OnOffsetsFetched(s.offsetsFetched),
 		kgo.AdjustFetchOffsetsFn(s.assign),
@@ -110,19 +130,20 @@ func (h brokerHook) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, co
 	h.connector.setBroker("")
 }
 
-// metadataRequest asks for the metadata of topics, or of all topics if there are none.
-func metadataRequest(topics []string) *kmsg.MetadataRequest {
-	req := kmsg.NewPtrMetadataRequest()
-	for _, topic := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
-	}
-	return req
-}
-
 // including appends topic unless the list has it.
 func including(topics []string, topic string) []string {
 	if slices.Contains(topics, topic) {
 		return topics
 	}
 	return append(topics, topic)
+}
+
+// noteMissingSASL is called with the result of a request. A broker that requires SASL accepts a
+// connection without it, and closes it at the first request, so brokerHook sees no failure.
+func (c *Connector) noteMissingSASL(err error) {
+	text := ""
+	if e, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok && c.options.Kafka.SASL.Mechanism == "" {
+		text = c.options.Kafka.withRemedy(e).Error()
+	}
+	c.notice(subject{what: "connection closed by the broker"}, text)
 }

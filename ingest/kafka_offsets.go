@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -28,12 +29,8 @@ type Logs struct {
 	commits kadm.OffsetResponses // nil until they are fetched
 }
 
-// Log is a partition, with the offsets that Kafka has.
-type Log struct {
-	Source offsets.Source
-	Topic  string
-	offsets.Range
-}
+// Log is a partition (Source and Topic), with the offsets that Kafka has (an embedded offsets.Range).
+type Log = kafka.Log
 
 // OpenLogs lists the partitions of a connector's existing topics. The caller must call Close.
 func OpenLogs(ctx context.Context, o Options) (*Logs, error) {
@@ -70,7 +67,7 @@ func (l *Logs) At(ctx context.Context, p Log, from Start) (int64, error) {
 		}
 		l.listed[from][p.Topic] = listed[p.Topic]
 	}
-	return p.in(l.listed[from])
+	return offsetIn(p, l.listed[from])
 }
 
 // Commit returns the group's commit for a partition, whoever wrote it, or -1 if there is none.
@@ -123,7 +120,7 @@ func (l *Logs) FirstOffset(ctx context.Context, p Log) (next int64, _ StartCause
 
 // Records returns up to a number of the first data records in a log's range, in the form that a Judge takes.
 func (l *Logs) Records(ctx context.Context, p Log, most int) (list []DeadLetter, err error) {
-	err = l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+	err = l.reader.Read(ctx, p, func(records []*kgo.Record) bool {
 		for _, r := range records {
 			if !r.Attrs.IsControl() && len(list) < most {
 				list = append(list, DeadLetter{Topic: p.Topic, TopicID: p.Source.Topic, Partition: r.Partition, Offset: r.Offset,
@@ -163,7 +160,7 @@ func (l *Logs) list(ctx context.Context) error {
 		err = found.hidden(topics)
 	}
 	if err == nil {
-		l.Kafka, err = clusterID(ctx, l.client)
+		l.Kafka, err = kafka.ClusterID(ctx, l.client)
 	}
 	if err == nil {
 		l.Partitions, err = l.partitionsOf(ctx, topics)
@@ -188,10 +185,10 @@ func (l *Logs) partitionsOf(ctx context.Context, topics kadm.TopicDetails) (list
 		for _, d := range t.Partitions.Sorted() {
 			source := offsets.Source{Connector: l.options.Name, Topic: offsets.TopicID(t.ID), Partition: d.Partition}
 			p := Log{Source: source, Topic: t.Topic}
-			if p.First, err = p.in(starts); err != nil {
+			if p.First, err = offsetIn(p, starts); err != nil {
 				return nil, err
 			}
-			if p.Next, err = p.in(ends); err != nil {
+			if p.Next, err = offsetIn(p, ends); err != nil {
 				return nil, err
 			}
 			list = append(list, p)
@@ -200,10 +197,11 @@ func (l *Logs) partitionsOf(ctx context.Context, topics kadm.TopicDetails) (list
 	return list, nil
 }
 
-func (p Log) in(listed kadm.ListedOffsets) (int64, error) {
+// offsetIn returns the offset of a partition in a listing.
+func offsetIn(p Log, listed kadm.ListedOffsets) (int64, error) {
 	at, ok := listed.Lookup(p.Topic, p.Source.Partition)
 	if !ok || at.Err != nil || at.Offset < 0 {
-		return 0, fmt.Errorf("ingest: offsets of %s/%d: %w", p.Topic, p.Source.Partition, errorOr(at.Err))
+		return 0, fmt.Errorf("ingest: offsets of %s/%d: %w", p.Topic, p.Source.Partition, kafka.OrMissing(at.Err))
 	}
 	return at.Offset, nil
 }
@@ -215,5 +213,5 @@ func (k Kafka) ClusterID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer client.Close()
-	return clusterID(ctx, client)
+	return kafka.ClusterID(ctx, client)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/ingest/internal/fetch"
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -67,7 +67,7 @@ func (l *Lister) Ends(ctx context.Context, connectors map[string]Subscription) (
 		}
 		out.Connectors[connector] = listed
 	}
-	l.setOffsets(ctx, out, timeOfEnd, func(p *Log, end int64) { p.Next = end })
+	l.setOffsets(ctx, out, kafka.TimeOfEnd, func(p *Log, end int64) { p.Next = end })
 	return out, nil
 }
 
@@ -96,7 +96,7 @@ func (l *Lister) resolve(ctx context.Context, connectors map[string]Subscription
 
 // describe requests topics by name, because a list of all topics omits those that are denied.
 func (l *Lister) describe(ctx context.Context, names []string, out *Listing) (map[string]kmsg.MetadataResponseTopic, error) {
-	req := metadataRequest(slices.Compact(slices.Sorted(slices.Values(names))))
+	req := kafka.MetadataRequest(slices.Compact(slices.Sorted(slices.Values(names))))
 	if req.Topics == nil {
 		req.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
 	}
@@ -131,7 +131,7 @@ func partitionsOf(connector string, names []string, topics map[string]kmsg.Metad
 			continue
 		}
 		if !described || t.ErrorCode != 0 {
-			return ListedTopics{Err: fmt.Errorf("ingest: topic %s: %w", name, errorOr(kerr.ErrorForCode(t.ErrorCode)))}
+			return ListedTopics{Err: fmt.Errorf("ingest: topic %s: %w", name, kafka.OrMissing(kerr.ErrorForCode(t.ErrorCode)))}
 		}
 		for partition := range int32(len(t.Partitions)) {
 			source := offsets.Source{Connector: connector, Topic: t.TopicID, Partition: partition}
@@ -179,7 +179,7 @@ func (l *Lister) setOffsets(ctx context.Context, listing Listing, timestamp int6
 		for i, p := range listed.Logs {
 			offset, ok := found[topicPartition{p.Topic, p.Source.Partition}]
 			if !ok {
-				err := fmt.Errorf("ingest: offsets of %s/%d: %w", p.Topic, p.Source.Partition, errorOr(failure))
+				err := fmt.Errorf("ingest: offsets of %s/%d: %w", p.Topic, p.Source.Partition, kafka.OrMissing(failure))
 				listing.Connectors[connector] = ListedTopics{Err: err}
 				break
 			}
@@ -210,30 +210,11 @@ func (l *Lister) EpochEnds(ctx context.Context, epochs map[Log]int32) map[Log]in
 	return results
 }
 
-// Obstacle is what a consumer of committed records meets next in a log.
-type Obstacle struct {
-	// Offset is where it would wait. The offsets before it have nothing that a consumer receives, as
-	// when compaction has emptied the last batches of a log.
-	Offset      int64
-	Record      bool // a record or a transaction's marker is available
-	Transaction bool // an open transaction begins there
-}
+// Obstacle is what a consumer of committed records meets next in a log: at Offset, a Record, an open
+// Transaction, or neither.
+type Obstacle = kafka.Obstacle
 
 // Inspect finds out why a consumer does not advance from the start of a log's range to its end.
 func (l *Lister) Inspect(ctx context.Context, log Log) (Obstacle, error) {
-	reader, decompressor := newLogReader(l.client), fetch.NewDecompressor(0, readDecompressedBytes)
-	at := log.First
-	for at < log.Next {
-		got, next, err := reader.fetch(ctx, log, at, decompressor, false)
-		switch {
-		case err != nil:
-			return Obstacle{}, fmt.Errorf("ingest: offset %d of %s/%d: %w", at, log.Topic, log.Source.Partition, err)
-		case len(got.Records) > 0:
-			return Obstacle{Offset: got.Records[0].Offset, Record: true}, nil
-		case next <= at: // without a transaction, a quota or tiered storage has withheld the records
-			return Obstacle{Offset: at, Transaction: got.LastStableOffset <= at && got.LastStableOffset < got.HighWatermark}, nil
-		}
-		at = next
-	}
-	return Obstacle{Offset: at}, nil
+	return kafka.NewReader(l.client).Inspect(ctx, log)
 }

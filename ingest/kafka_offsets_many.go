@@ -2,7 +2,11 @@ package ingest
 
 // The offsets of the topics of many connectors, listed with a few requests.
 
-import "context"
+import (
+	"context"
+
+	"nyala/ingest/internal/kafka"
+)
 
 // Subscription selects a connector's topics.
 type Subscription struct {
@@ -28,7 +32,7 @@ func (k Kafka) ListLogs(ctx context.Context, connectors map[string]Subscription)
 	if err != nil {
 		return nil, err
 	}
-	lister.setOffsets(ctx, listing, timeOfStart, func(p *Log, first int64) { p.First = min(first, p.Next) })
+	lister.setOffsets(ctx, listing, kafka.TimeOfStart, func(p *Log, first int64) { p.First = min(first, p.Next) })
 
 	out := map[string][]Log{}
 	for connector, listed := range listing.Connectors {

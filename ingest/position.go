@@ -15,6 +15,9 @@ package ingest
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -30,7 +33,7 @@ type Positions interface {
 	// Confirm returns nil if the connector may read the Kafka cluster with an id. It calls topics for
 	// the ids of the connector's topics there, if it needs them. Its error has the code
 	// codes.OtherKafka if the checkpoints belong to another cluster.
-	Confirm(ctx context.Context, kafka string, topics func() ([]offsets.TopicID, error)) error
+	Confirm(ctx context.Context, kafkaID string, topics func() ([]offsets.TopicID, error)) error
 
 	// Which records they follow (position_tail.go).
 
@@ -87,6 +90,11 @@ type Original struct {
 	// Kafka is set if the partition is Counted, and is still being read. It is that connector's cluster.
 	Kafka *Kafka
 }
+
+// logReader compares logs with tails and marks. It is safe for concurrent use.
+type logReader struct{ *kafka.Reader }
+
+func newLogReader(client *kgo.Client) *logReader { return &logReader{kafka.NewReader(client)} }
 
 func (o *Options) keepsPositions() bool { return o.Positions != nil && o.Positions.Kept() }
 

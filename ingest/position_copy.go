@@ -53,7 +53,7 @@ func (r *logReader) find(ctx context.Context, log Log, tail offsets.Tail) (Match
 	}
 	if since > 0 {
 		var err error
-		if from, err = r.firstSince(ctx, log.Topic, log.Source.Partition, since); err != nil {
+		if from, err = r.FirstSince(ctx, log.Topic, log.Source.Partition, since); err != nil {
 			return match, err
 		} else if from < 0 {
 			from = log.Next
@@ -70,7 +70,7 @@ func (r *logReader) find(ctx context.Context, log Log, tail offsets.Tail) (Match
 	// the older records have made up for all newer ones before it.
 	surplus := 0 // by how many the newer records outnumber the older ones since match.Since
 	newer := 0   // consecutive records that are searchSpan newer than all stored ones
-	err := r.read(ctx, log, func(records []*kgo.Record) bool {
+	err := r.Read(ctx, log, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if record.Attrs.IsControl() {
 				continue
@@ -105,13 +105,13 @@ func (l *Logs) Surplus(ctx context.Context, p Log, tail offsets.Tail, next int64
 	if window.Records == 0 {
 		return 0, nil
 	}
-	from, err := l.reader.firstSince(ctx, p.Topic, p.Source.Partition, window.From)
+	from, err := l.reader.FirstSince(ctx, p.Topic, p.Source.Partition, window.From)
 	if err != nil || from < 0 {
 		return 0, err
 	}
 	p.First, p.Next = from, next
 	distinct := map[uint64]bool{}
-	err = l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+	err = l.reader.Read(ctx, p, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if at := record.Timestamp.UnixMilli(); !record.Attrs.IsControl() && at >= window.From && at <= tail.Latest {
 				distinct[fingerprint(record).Hash] = true
@@ -127,7 +127,7 @@ func (l *Logs) Surplus(ctx context.Context, p Log, tail offsets.Tail, next int64
 func (l *Logs) Stretches(ctx context.Context, p Log, from int64, visit func(all offsets.Stretch, next int64) (more bool)) error {
 	var all offsets.Stretch
 	p.First = from
-	return l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+	return l.reader.Read(ctx, p, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if record.Attrs.IsControl() {
 				continue

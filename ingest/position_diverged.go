@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/codes"
 	"nyala/internal/release"
 	"nyala/internal/wait"
@@ -141,7 +142,7 @@ func (w *worker) endOfKnownEpoch(known offsets.Epoch) (end int64, ok bool) {
 // divergenceOf returns the offset from which the log has no record that was read in an epoch. If it
 // lacks the known epoch entirely, then it diverges where that began, or earlier.
 func (r *logReader) divergenceOf(ctx context.Context, topic string, partition int32, known offsets.Epoch, epoch int32) (int64, bool) {
-	end, found, ok := r.endOfEpoch(ctx, topic, partition, epoch)
+	end, found, ok := r.EndOfEpoch(ctx, topic, partition, epoch)
 	if ok && known.Known && found < epoch && epoch == known.Number {
 		end = min(end, known.First)
 	}
@@ -290,22 +291,22 @@ func (r *logReader) locate(ctx context.Context, topic string, at Checkpoint, epo
 	if end, ok := r.divergenceOf(ctx, topic, at.Source.Partition, at.Mark.Epoch, epoch); ok && end < at.Next {
 		// A broker that was restored from a snapshot may have continued the same epoch, and then
 		// reports the end of its log.
-		last, err := r.firstSince(ctx, topic, at.Source.Partition, timeOfEnd)
+		last, err := r.FirstSince(ctx, topic, at.Source.Partition, kafka.TimeOfEnd)
 		if err != nil {
 			return d, err
 		}
-		if _, _, hasNewer := r.endOfEpoch(ctx, topic, at.Source.Partition, epoch+1); end < last || hasNewer {
+		if _, _, hasNewer := r.EndOfEpoch(ctx, topic, at.Source.Partition, epoch+1); end < last || hasNewer {
 			d.At, d.Exact = end, true
 			return d, nil
 		}
 	}
-	in, err := r.bounds(ctx, topic, at.Source.Partition)
+	in, err := r.Bounds(ctx, topic, at.Source.Partition)
 	in.Next = min(in.Next, at.Next)
 	d.At = in.Next
 	if err != nil || at.Mark.Tail.Empty() {
 		return d, err
 	}
-	match, err := r.find(ctx, Log{at.Source, topic, in}, at.Mark.Tail)
+	match, err := r.find(ctx, Log{Source: at.Source, Topic: topic, Range: in}, at.Mark.Tail)
 	d.At = min(d.At, match.Since)
 	return d, err
 }
@@ -381,7 +382,7 @@ func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts 
 func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bool {
 	if c.mark.Tail.Empty() {
 		asked := time.Now().Add(-checkLogsTimeout - listEndsTimeout) // end is not older
-		first, err := r.firstSince(ctx, c.topic, c.partition, timeOfStart)
+		first, err := r.FirstSince(ctx, c.topic, c.partition, kafka.TimeOfStart)
 		if err == nil && start == first && start == end {
 			c.mark.Tail = emptySince(c.mark.Tail, asked)
 		}
@@ -396,7 +397,8 @@ func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bo
 		return true
 	}
 	tail, same := c.mark.Tail, true
-	_ = r.read(ctx, Log{c.source, c.topic, offsets.Range{First: tail.Last, Next: start}}, func(records []*kgo.Record) bool {
+	fromLast := Log{Source: c.source, Topic: c.topic, Range: offsets.Range{First: tail.Last, Next: start}}
+	_ = r.Read(ctx, fromLast, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if !record.Attrs.IsControl() && (record.Offset != tail.Last || fingerprint(record).Hash != tail.Recent[0]) {
 				same = false

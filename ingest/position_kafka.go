@@ -8,14 +8,12 @@ package ingest
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/codes"
 	"nyala/offsets"
 )
@@ -28,27 +26,13 @@ const (
 
 func isOtherKafka(err error) bool { return codes.Of(err) == codes.OtherKafka }
 
-// clusterID requests the id of the Kafka cluster. It bypasses the client's cache.
-func clusterID(ctx context.Context, client *kgo.Client) (string, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
-	resp, err := req.RequestWith(ctx, client)
-	if err != nil {
-		return "", fmt.Errorf("ingest: the id of the Kafka cluster: %w", err)
-	}
-	if resp.ClusterID == nil {
-		return "", nil
-	}
-	return *resp.ClusterID, nil
-}
-
 // confirmKafka checks the cluster in which the session has found some topics. It ends a session that
 // is in a group of another cluster.
 func (s *session) confirmKafka(ctx context.Context, topics []offsets.TopicID) error {
 	if !s.options.keepsPositions() {
 		return nil
 	}
-	id, err := clusterID(ctx, s.client)
+	id, err := kafka.ClusterID(ctx, s.client)
 	if err != nil {
 		return err
 	}
@@ -110,14 +94,14 @@ func (c *Connector) mayReadKafka() bool {
 
 // checkKafka uses a separate client, because a session's client joins the group immediately.
 func (c *Connector) checkKafka() error {
-	client, err := c.options.Kafka.newClient(kgo.WithContext(c.ctx), kgo.WithHooks(brokerHook{c}), kafkaclient.LogTo(c.options.Logger))
+	client, err := c.options.Kafka.newClient(kgo.WithContext(c.ctx), kgo.WithHooks(brokerHook{c}), kafka.LogTo(c.options.Logger))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(c.ctx, identifyTimeout)
 	defer cancel()
-	id, err := clusterID(ctx, client)
+	id, err := kafka.ClusterID(ctx, client)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/codes"
 	"nyala/offsets"
 )
@@ -83,16 +84,16 @@ func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, foun
 	for _, original := range s.options.Positions.Originals(c.topic, c.source) {
 		// Without a sum, a connector may read a copy beside an original that still exists.
 		if !original.Counted && s.options.selects(original.Topic) {
-			if ids, _ := s.topicIDs(ctx, original.Topic); ids[original.Topic] == original.Source.Topic {
+			if ids, _ := kafka.TopicIDs(ctx, s.client, original.Topic); ids[original.Topic] == original.Source.Topic {
 				continue
 			}
 		}
 
-		in, err := reader.bounds(ctx, c.topic, c.partition)
+		in, err := reader.Bounds(ctx, c.topic, c.partition)
 		if err != nil {
 			return original, false, err
 		}
-		own := Log{c.source, c.topic, in}
+		own := Log{Source: c.source, Topic: c.topic, Range: in}
 
 		// The original's cluster may be down. That error matters only if the next check finds
 		// nothing.
@@ -139,11 +140,11 @@ func (r *logReader) copiesOriginal(ctx context.Context, own Log, original Origin
 	}
 
 	theirs := newLogReader(client)
-	in, err := theirs.bounds(ctx, original.Topic, original.Source.Partition)
+	in, err := theirs.Bounds(ctx, original.Topic, original.Source.Partition)
 	if err != nil {
 		return false, err
 	}
-	return r.newestAreIn(ctx, own, theirs, Log{original.Source, original.Topic, in})
+	return r.newestAreIn(ctx, own, theirs, Log{Source: original.Source, Topic: original.Topic, Range: in})
 }
 
 // newestAreIn reports whether another partition has the newest records of own. An original has those of its
@@ -191,9 +192,9 @@ func (w *worker) stopsAsNewCopy() bool {
 		}
 		found := false
 		err := retry(w.ctx, func() error {
-			in, err := reader.bounds(w.ctx, w.topic, w.source.Partition)
+			in, err := reader.Bounds(w.ctx, w.topic, w.source.Partition)
 			if err == nil {
-				found, err = reader.copiesOriginal(w.ctx, Log{w.source, w.topic, in}, original)
+				found, err = reader.copiesOriginal(w.ctx, Log{Source: w.source, Topic: w.topic, Range: in}, original)
 			}
 			if err != nil {
 				w.setTransientError(uncheckedCopy(w.topic, err).Error())

@@ -105,7 +105,7 @@ func (r *logReader) learn(ctx context.Context, topic string, source offsets.Sour
 	for _, window := range learnWindows {
 		tail = offsets.Tail{}
 		in := offsets.Range{First: max(first, next-window), Next: next}
-		err := r.read(ctx, Log{source, topic, in}, func(records []*kgo.Record) bool {
+		err := r.Read(ctx, Log{Source: source, Topic: topic, Range: in}, func(records []*kgo.Record) bool {
 			extendTail(&tail, records)
 			if last := records[len(records)-1]; last.Offset == next-1 {
 				epoch = last.LeaderEpoch

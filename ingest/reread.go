@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/internal/fetch"
-	"nyala/ingest/internal/kafkaclient"
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -115,7 +115,7 @@ func (r *Rereader) newClient(maxWait time.Duration) (*kgo.Client, error) {
 		kgo.WithDecompressor(r.decompressor),
 		kgo.WithPools(r.decompressor.Pool()),
 		kgo.WithHooks(&r.lastError, &r.throttles),
-		kafkaclient.LogTo(r.options.Connector.Logger),
+		kafka.LogTo(r.options.Connector.Logger),
 	)
 }
 
@@ -226,7 +226,7 @@ func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 		first, ok := starts.Lookup(s.Topic, s.Source.Partition)
 		end, ok2 := ends.Lookup(s.Topic, s.Source.Partition)
 		if err := errors.Join(first.Err, end.Err); !ok || !ok2 || err != nil {
-			return fmt.Errorf("ingest: offsets of %s/%d: %w", s.Topic, s.Source.Partition, errorOr(err))
+			return fmt.Errorf("ingest: offsets of %s/%d: %w", s.Topic, s.Source.Partition, kafka.OrMissing(err))
 		}
 		if end.Offset < s.Wanted.Next {
 			return fmt.Errorf("ingest: %s/%d ends at %d, but was read up to %d: %w", s.Topic, s.Source.Partition, end.Offset, s.Wanted.Next,
@@ -246,7 +246,7 @@ func (r *Rereader) begin(starts, ends kadm.ListedOffsets) error {
 
 // topicNames returns the names of the connector's topics, by id.
 func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, error) {
-	resp, err := metadataRequest(r.options.Connector.Topics).RequestWith(ctx, r.client)
+	resp, err := kafka.MetadataRequest(r.options.Connector.Topics).RequestWith(ctx, r.client)
 	if err != nil {
 		return nil, err
 	}
@@ -496,7 +496,7 @@ func (r *Rereader) skipDeleted(ctx context.Context, i int, visit func(*Reread) e
 	}
 	first, ok := starts.Lookup(s.Topic, s.Source.Partition)
 	if !ok || first.Err != nil {
-		return fmt.Errorf("ingest: start offset of %s/%d: %w", s.Topic, s.Source.Partition, errorOr(first.Err))
+		return fmt.Errorf("ingest: start offset of %s/%d: %w", s.Topic, s.Source.Partition, kafka.OrMissing(first.Err))
 	}
 	if first.Offset <= r.next[i] {
 		// This can happen with tiered storage. Run retries until it times out.

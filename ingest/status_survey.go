@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -261,7 +262,7 @@ func (r reader) String() string {
 // assignments requests the members of the group. It returns nil during a rebalance.
 func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	name := v.options.Group
-	group := describeMembers(ctx, v.admin, name)[name]
+	group := kafka.DescribeMembers(ctx, v.admin, name)[name]
 	if group.Err == nil && lacksRead(group.AuthorizedOperations) {
 		group.Err = kerr.GroupAuthorizationFailed
 	}
@@ -278,7 +279,7 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.members(), m.ClientID) {
 			out.counts = false
 		}
-		for topic, partitions := range group.assigned[m.MemberID] {
+		for topic, partitions := range group.Assigned[m.MemberID] {
 			for p := range partitions {
 				out.readers[topicPartition{topic, p}] = reader{client: m.ClientID, host: m.ClientHost, self: m.MemberID == self}
 			}

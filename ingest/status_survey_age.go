@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/ingest/internal/kafka"
 )
 
 // datingTime bounds how long one survey dates partitions. Each costs a fetch of a full batch.
@@ -92,7 +94,7 @@ func (v *surveyor) batchTime(ctx context.Context, leader int32, p *UnreadPartiti
 	}
 	resp := answer.(*kmsg.FetchResponse)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", p.Topic, p.Partition, errorOr(kerr.ErrorForCode(resp.ErrorCode)))
+		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", p.Topic, p.Partition, kafka.OrMissing(kerr.ErrorForCode(resp.ErrorCode)))
 	}
 	got := &resp.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {

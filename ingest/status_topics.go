@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -91,7 +92,7 @@ func (v *surveyor) describeTopics(ctx context.Context, out *Survey, names []stri
 		return found, nil
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	req := metadataRequest(names)
+	req := kafka.MetadataRequest(names)
 	req.IncludeTopicAuthorizedOperations = true
 	resp, err := req.RequestWith(ctx, v.client)
 	if err != nil {
@@ -105,7 +106,7 @@ func (v *surveyor) describeTopics(ctx context.Context, out *Survey, names []stri
 	for _, name := range names {
 		t, ok := found[name]
 		if !ok {
-			return nil, fmt.Errorf("ingest: topic %s: %w", name, errorOr(nil))
+			return nil, fmt.Errorf("ingest: topic %s: %w", name, kafka.OrMissing(nil))
 		}
 		v.noteUnreadable(ctx, out, t)
 		if t.Err != nil {
@@ -136,7 +137,7 @@ func (v *surveyor) noteUnreadable(ctx context.Context, out *Survey, t kadm.Topic
 			out.Missing = append(out.Missing, t.Topic)
 		}
 	case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
-		if deleted := v.idsAreGone(ctx, v.options.idsOf(t.Topic)...); !deleted {
+		if deleted := kafka.AreDeleted(ctx, v.client, v.options.idsOf(t.Topic)...); !deleted {
 			out.deny(t.Topic)
 		} else if named {
 			out.Absent = append(out.Absent, AbsentTopic{t.Topic, topicDeletedAndHidden})
@@ -162,23 +163,6 @@ func (o *Options) idsOf(name string) (ids []offsets.TopicID) {
 		}
 	}
 	return ids
-}
-
-// idsAreGone reports whether Kafka confirms that none of some topics exists. A topic's ACLs are often
-// deleted with it, and a request by name is then denied. One by id is not, since Kafka 3.1.
-func (v *surveyor) idsAreGone(ctx context.Context, ids ...offsets.TopicID) bool {
-	if len(ids) == 0 {
-		return false
-	}
-	req := kmsg.NewPtrMetadataRequest()
-	for _, id := range ids {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{TopicID: id})
-	}
-	resp, err := req.RequestWith(ctx, v.client)
-	if err != nil || len(resp.Topics) == 0 {
-		return false
-	}
-	return !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode != kerr.UnknownTopicID.Code })
 }
 
 func (s *Survey) deny(topic string) {

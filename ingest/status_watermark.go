@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/ingest/internal/kafka"
 	"nyala/offsets"
 )
 
@@ -149,7 +150,7 @@ func (s *session) endOffsets(ctx context.Context, owners map[topicPartition]*own
 		return nil
 	}
 	ends := map[*owner]int64{}
-	for _, shard := range s.client.RequestSharded(ctx, offsetsRequest(maps.Keys(owners), timeOfEnd, isolation)) {
+	for _, shard := range s.client.RequestSharded(ctx, offsetsRequest(maps.Keys(owners), kafka.TimeOfEnd, isolation)) {
 		if shard.Err != nil {
 			s.options.Logger.Debug("cannot list end offsets", "broker", shard.Meta.NodeID, "error", shard.Err)
 			continue
@@ -165,7 +166,7 @@ func (s *session) endOffsets(ctx context.Context, owners map[topicPartition]*own
 	return ends
 }
 
-// offsetsRequest requests the offsets of partitions at a timestamp, such as timeOfEnd.
+// offsetsRequest requests the offsets of partitions at a timestamp, such as kafka.TimeOfEnd.
 func offsetsRequest(partitions iter.Seq[topicPartition], timestamp int64, isolation int8) *kmsg.ListOffsetsRequest {
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for at := range partitions {

@@ -11,7 +11,7 @@ import (
 )
 
 // kafkaClientPackage is the only package of the product that creates Kafka clients.
-const kafkaClientPackage = "ingest/internal/kafkaclient"
+const kafkaClientPackage = "ingest/internal/kafka"
 
 // offlineKafkaClient is the file that creates a client only to take its decompressor. It cannot connect.
 const offlineKafkaClient = "ingest/internal/fetch/library.go"

@@ -1,4 +1,4 @@
-package kafkaclient
+package kafka
 
 // Dialing a broker, with TLS.
 

@@ -1,6 +1,6 @@
-package kafkaclient
+package kafka
 
-// The options that all clients share, and the constructors.
+// The options that all clients share, and their constructor.
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // FollowerAge is how long a follower is read before the leader chooses again. A follower that is out
@@ -19,14 +18,20 @@ const FollowerAge = time.Minute
 
 // Connection describes how to reach one Kafka cluster.
 type Connection struct {
+	Name     string // in the node's file, for remedies; empty for the default cluster
 	Brokers  []string
 	ClientID string
 	Rack     string // empty means that fetches go to the leader
 	// nil means a net.Dialer with a timeout; TLS is layered on top
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// called for each connection, so that it uses the current certificates; nil means no TLS
-	TLS   func() (*tls.Config, error)
-	Login sasl.Mechanism // nil means no SASL
+	TLS func() (*tls.Config, error)
+
+	Mechanism string // of SASL; empty means no SASL
+	// called for each login; required with a Mechanism
+	Credentials func(context.Context) (Credentials, error)
+	// why TLS and Credentials return outdated values, or nil; may be nil
+	RereadError func() error
 }
 
 // New creates a client. An option in extra overrides the same option of the connection.
@@ -35,8 +40,8 @@ func (c Connection) New(extra ...kgo.Opt) (*kgo.Client, error) {
 	if c.Dial != nil || c.TLS != nil {
 		opts = append(opts, kgo.Dialer(c.dial))
 	}
-	if c.Login != nil {
-		opts = append(opts, kgo.SASL(c.Login))
+	if c.Mechanism != "" {
+		opts = append(opts, kgo.SASL(saslLogin{c}))
 	}
 	if c.Rack != "" {
 		// A follower's log may start later or end earlier than the leader's. When a follower reports

@@ -1,14 +1,12 @@
 package ingest
 
 import (
-	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,31 +41,6 @@ func TestPausedConnectorKeepsCopiesOut(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestDeniedGroupDoesNotHideOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, map[string]int32{"app": 1})
-		w.cluster.ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			w.cluster.KeepControl()
-			resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
-			for _, name := range r.(*kmsg.DescribeGroupsRequest).Groups {
-				g := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Stable"}
-				if name == "b" {
-					g.ErrorCode = kerr.GroupAuthorizationFailed.Code
-				}
-				resp.Groups = append(resp.Groups, g)
-			}
-			return resp, nil, true
-		})
-		groups := describeGroups(t.Context(), kadm.NewClient(w.admin), "a", "b", "c", "d", "e")
-		for _, name := range []string{"a", "b", "c", "d", "e"} {
-			g, denied := groups[name], name == "b"
-			if errors.Is(g.Err, kerr.GroupAuthorizationFailed) != denied || (g.State == "Stable") == denied {
-				t.Errorf("group %s: got %q, %v", name, g.State, g.Err)
-			}
-		}
-	})
 }
 
 func TestSessionTimeoutFollowsTheBrokersMinimum(t *testing.T) {

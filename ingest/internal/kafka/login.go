@@ -1,4 +1,4 @@
-package ingest
+package kafka
 
 // SASL mechanisms, and the remedies for failed logins.
 
@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 
 	krb5 "github.com/jcmturner/gokrb5/v8/client"
@@ -57,19 +58,18 @@ type credentialsError struct{ error }
 func (e credentialsError) Unwrap() error { return e.error }
 
 // saslLogin is a sasl.Mechanism that gets the current credentials for each login.
-type saslLogin struct{ kafka Kafka }
+type saslLogin struct{ connection Connection }
 
 // Name implements sasl.Mechanism.
-func (l saslLogin) Name() string { return l.kafka.SASL.Mechanism }
+func (l saslLogin) Name() string { return l.connection.Mechanism }
 
 // Authenticate implements sasl.Mechanism.
 func (l saslLogin) Authenticate(ctx context.Context, broker string) (session sasl.Session, first []byte, err error) {
-	c := Credentials{Username: l.kafka.SASL.Username, Password: l.kafka.SASL.Password}
-	if l.kafka.Credentials != nil {
-		if c, err = l.kafka.Credentials(ctx); err != nil {
-			return nil, nil, credentialsError{err}
-		}
+	c, err := l.connection.Credentials(ctx)
+	if err != nil {
+		return nil, nil, credentialsError{err}
 	}
+
 	switch l.Name() {
 	case "PLAIN":
 		return plain.Auth{User: c.Username, Pass: c.Password}.AsMechanism().Authenticate(ctx, broker)
@@ -86,7 +86,7 @@ func (l saslLogin) Authenticate(ctx context.Context, broker string) (session sas
 		}
 		return session, first, err
 	case "GSSAPI":
-		return c.authenticateKerberos(ctx, broker, kafkaname.Section(l.kafka.Name))
+		return c.authenticateKerberos(ctx, broker, kafkaname.Section(l.connection.Name))
 	}
 	return nil, nil, fmt.Errorf("sasl mechanism %q is unknown", l.Name())
 }
@@ -118,15 +118,15 @@ func (c Credentials) authenticateKerberos(ctx context.Context, broker, section s
 	return session, first, err
 }
 
-// loginRemedy returns the remedy for an error of TLS or SASL, or "" for any other error.
-func (k Kafka) loginRemedy(err error) string {
+// Remedy returns the remedy for an error of TLS or SASL, or "" for any other error.
+func (c Connection) Remedy(err error) string {
 	network, _ := errors.AsType[*net.OpError](err)
-	section := kafkaname.Section(k.Name)
+	section := kafkaname.Section(c.Name)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Sprintf(rejectionRemedies[k.SASL.Mechanism], section)
+		return fmt.Sprintf(rejectionRemedies[c.Mechanism], section)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
-		return "check that the broker's listener on this port has " + k.SASL.Mechanism + " enabled"
+		return "check that the broker's listener on this port has " + c.Mechanism + " enabled"
 	case errors.As(err, new(x509.HostnameError)):
 		return "set server_name in " + section + ".tls, or verify_name: false if the certificate has only a common name"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
@@ -143,26 +143,22 @@ func (k Kafka) loginRemedy(err error) string {
 	return ""
 }
 
-// withRemedy adds the remedy to an error of TLS or SASL.
-func (k Kafka) withRemedy(err error) error {
-	remedy := k.loginRemedy(err)
+// WithRemedy adds the remedy to an error of TLS or SASL.
+func (c Connection) WithRemedy(err error) error {
+	remedy := c.Remedy(err)
 	if remedy == "" {
 		return err
 	}
-	if k.RereadError != nil {
-		if stale := k.RereadError(); stale != nil {
+	if c.RereadError != nil {
+		if stale := c.RereadError(); stale != nil {
 			return fmt.Errorf("%w; %s; the previous credentials were used: %v", err, remedy, stale)
 		}
 	}
 	return fmt.Errorf("%w; %s", err, remedy)
 }
 
-// noteMissingSASL is called with the result of a request. A broker that requires SASL accepts a
-// connection without it, and closes it at the first request, so brokerHook sees no failure.
-func (c *Connector) noteMissingSASL(err error) {
-	text := ""
-	if e, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok && c.options.Kafka.SASL.Mechanism == "" {
-		text = c.options.Kafka.withRemedy(e).Error()
-	}
-	c.notice(subject{what: "connection closed by the broker"}, text)
+// Unanswered reports whether a handshake ended without a response from the broker. The kernel still
+// accepts the connections of a broker that hangs.
+func Unanswered(err error) bool {
+	return !errors.As(err, new(credentialsError)) && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed))
 }

@@ -1,4 +1,4 @@
-package ingest
+package kafka
 
 // Reading a range of one partition, without a consumer.
 
@@ -23,20 +23,30 @@ const (
 	readAttempts          = 4 // of a fetch that fails, as when the partition's leader has changed
 	readPause             = 100 * time.Millisecond
 	readMetadataAge       = 5 * time.Second
+	epochTimeout          = 5 * time.Second
 )
 
-// logReader reads the committed records of partitions with plain fetch requests. A consumer would
+// Log is a partition, with the offsets that Kafka has.
+type Log struct {
+	Source offsets.Source
+	Topic  string
+	offsets.Range
+}
+
+// Reader reads the committed records of partitions with plain fetch requests. A consumer would
 // fetch ahead, and could not say where each range ends. It is safe for concurrent use.
-type logReader struct{ client *kgo.Client }
+type Reader struct{ client *kgo.Client }
 
-func newLogReader(client *kgo.Client) *logReader { return &logReader{client} }
+// NewReader returns a Reader that uses a client.
+func NewReader(client *kgo.Client) *Reader { return &Reader{client} }
 
-// read calls visit with the records in the log's range, a few at a time, until it returns false. They
+// Read calls visit with the records in the log's range, a few at a time, until it returns false. They
 // include control records, and are never empty. The range ends early at an open transaction.
-func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
+func (r *Reader) Read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
 	decompressor := fetch.NewDecompressor(0, readDecompressedBytes)
 	for at, failures := log.First, 0; at < log.Next; {
 		got, next, err := r.fetch(ctx, log, at, decompressor, failures > 0)
+		// A fetch that returns some records and an error has made progress, so it is not a failure.
 		switch {
 		case next > at:
 			at, failures = next, 0
@@ -50,6 +60,8 @@ func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record)
 				return fmt.Errorf("ingest: offset %d of %s/%d: %w", at, log.Topic, log.Source.Partition, context.Cause(ctx))
 			}
 		}
+
+		// A fetch returns complete batches, which may reach beyond the range.
 		records := got.Records
 		for len(records) > 0 && records[len(records)-1].Offset >= log.Next {
 			records = records[:len(records)-1]
@@ -62,7 +74,7 @@ func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record)
 }
 
 // fetch requests records from the partition's leader, and returns the offset to request next.
-func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decompressor, again bool) (kgo.FetchPartition, int64, error) {
+func (r *Reader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decompressor, again bool) (kgo.FetchPartition, int64, error) {
 	leader, err := r.leader(ctx, log, again)
 	if err != nil {
 		return kgo.FetchPartition{}, at, err
@@ -91,12 +103,12 @@ func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decom
 }
 
 // leader returns the broker that leads a partition.
-func (r *logReader) leader(ctx context.Context, log Log, fresh bool) (int32, error) {
+func (r *Reader) leader(ctx context.Context, log Log, fresh bool) (int32, error) {
 	age := readMetadataAge
 	if fresh {
 		age = time.Nanosecond
 	}
-	resp, err := r.client.RequestCachedMetadata(ctx, metadataRequest([]string{log.Topic}), age)
+	resp, err := r.client.RequestCachedMetadata(ctx, MetadataRequest([]string{log.Topic}), age)
 	if err != nil {
 		return 0, err
 	}
@@ -114,9 +126,9 @@ func (r *logReader) leader(ctx context.Context, log Log, fresh bool) (int32, err
 	return 0, err
 }
 
-// firstSince returns the offset of the first record whose timestamp is at least a number of
+// FirstSince returns the offset of the first record whose timestamp is at least a number of
 // milliseconds, or -1 if there is none. The special timestamps of ListOffsets work too.
-func (r *logReader) firstSince(ctx context.Context, topic string, partition int32, millis int64) (int64, error) {
+func (r *Reader) FirstSince(ctx context.Context, topic string, partition int32, millis int64) (int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	t, p := kmsg.NewListOffsetsRequestTopic(), kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.Timestamp = partition, millis
@@ -129,30 +141,30 @@ func (r *logReader) firstSince(ctx context.Context, topic string, partition int3
 			return listed.Offset, nil
 		}
 	}
-	return 0, fmt.Errorf("ingest: offsets of %s/%d: %w", topic, partition, errorOr(err))
+	return 0, fmt.Errorf("ingest: offsets of %s/%d: %w", topic, partition, OrMissing(err))
 }
 
 // The special timestamps of ListOffsets.
 const (
-	timeOfEnd   = -1
-	timeOfStart = -2
+	TimeOfEnd   = -1
+	TimeOfStart = -2
 )
 
-// bounds returns the offsets that a partition has.
-func (r *logReader) bounds(ctx context.Context, topic string, partition int32) (in offsets.Range, err error) {
-	if in.First, err = r.firstSince(ctx, topic, partition, timeOfStart); err == nil {
-		in.Next, err = r.firstSince(ctx, topic, partition, timeOfEnd)
+// Bounds returns the offsets that a partition has.
+func (r *Reader) Bounds(ctx context.Context, topic string, partition int32) (in offsets.Range, err error) {
+	if in.First, err = r.FirstSince(ctx, topic, partition, TimeOfStart); err == nil {
+		in.Next, err = r.FirstSince(ctx, topic, partition, TimeOfEnd)
 	}
 	return in, err
 }
 
-// endOfEpoch returns the offset at which a leader epoch ends in the partition's log, and the newest
+// EndOfEpoch returns the offset at which a leader epoch ends in the partition's log, and the newest
 // epoch of that log that is not above it. ok is false if the broker does not say.
-func (r *logReader) endOfEpoch(ctx context.Context, topic string, partition, epoch int32) (end int64, found int32, ok bool) {
+func (r *Reader) EndOfEpoch(ctx context.Context, topic string, partition, epoch int32) (end int64, found int32, ok bool) {
 	if epoch < 0 {
 		return 0, 0, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, epochTimeout)
 	defer cancel()
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	t, p := kmsg.NewOffsetForLeaderEpochRequestTopic(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
@@ -165,4 +177,32 @@ func (r *logReader) endOfEpoch(ctx context.Context, topic string, partition, epo
 	}
 	got := resp.Topics[0].Partitions[0]
 	return got.EndOffset, got.LeaderEpoch, got.ErrorCode == 0 && got.EndOffset >= 0
+}
+
+// Obstacle is what a consumer of committed records meets next in a log.
+type Obstacle struct {
+	// Offset is where it would wait. The offsets before it have nothing that a consumer receives, as
+	// when compaction has emptied the last batches of a log.
+	Offset      int64
+	Record      bool // a record or a transaction's marker is available
+	Transaction bool // an open transaction begins there
+}
+
+// Inspect finds out why a consumer does not advance from the start of a log's range to its end.
+func (r *Reader) Inspect(ctx context.Context, log Log) (Obstacle, error) {
+	decompressor := fetch.NewDecompressor(0, readDecompressedBytes)
+	at := log.First
+	for at < log.Next {
+		got, next, err := r.fetch(ctx, log, at, decompressor, false)
+		switch {
+		case err != nil:
+			return Obstacle{}, fmt.Errorf("ingest: offset %d of %s/%d: %w", at, log.Topic, log.Source.Partition, err)
+		case len(got.Records) > 0:
+			return Obstacle{Offset: got.Records[0].Offset, Record: true}, nil
+		case next <= at: // without a transaction, a quota or tiered storage has withheld the records
+			return Obstacle{Offset: at, Transaction: got.LastStableOffset <= at && got.LastStableOffset < got.HighWatermark}, nil
+		}
+		at = next
+	}
+	return Obstacle{Offset: at}, nil
 }
