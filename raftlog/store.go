@@ -98,7 +98,7 @@ func (s *logStore) recover() error {
 	record, err := s.wal.Get(durable.Index)
 	switch {
 	case err == wal.ErrNotFound:
-		return nil // the log starts at d.Index+1
+		return nil // the log starts just after F
 	case err != nil:
 		return fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, durable.Index, err)
 	case record.Term != durable.Term:
