@@ -26,7 +26,9 @@ var anySparse Sparse
 
 // Reset empties b for rows of from, and reuses its memory.
 func (b *Blocks) Reset(from *Batch) {
-	b.blocks, b.texts, b.columns = b.blocks[:0], b.texts[:0], b.columns[:0]
+	b.blocks = b.blocks[:0]
+	b.texts = b.texts[:0]
+	b.columns = b.columns[:0]
 	size := 0
 	for i := range from.Columns {
 		c := &from.Columns[i]
@@ -49,37 +51,44 @@ func (b *Blocks) Capacity() int {
 
 // Add appends a block of some rows of from.
 func (b *Blocks) Add(from *Batch, rows []uint32) {
-	b.blocks = append(b.blocks, block{len(b.data), len(rows), len(b.texts)})
+	b.blocks = append(b.blocks, block{at: len(b.data), rows: len(rows), texts: len(b.texts)})
+
+	// A block records no positions. Batch finds each part by the sizes of those before it, so both
+	// must visit the parts in the same order.
 	ascending := from.Keeps() && slices.IsSorted(rows)
 	for i := range from.Columns {
-		c, rows := &from.Columns[i], rows
-		if ascending && c.isMostlyKept(len(rows)) {
-			rows = b.addMostlyKept(c, rows)
+		column := &from.Columns[i]
+		rows := rows
+		if ascending && column.isMostlyKept(len(rows)) {
+			rows = b.addMostlyKept(column, rows)
 		} else {
-			rows = b.addBitmaps(c, rows)
+			rows = b.addBitmaps(column, rows)
 		}
-		c = c.Stored()
-		switch c.Type.Layout() {
+
+		// From here on, rows are positions among the stored values, which differ in a sparse
+		// column.
+		column = column.Stored()
+		switch column.Type.Layout() {
 		case schema.Bytes:
-			b.addText(c, rows)
+			b.addText(column, rows)
 		case schema.Bits:
 			out := b.alloc((len(rows) + 7) / 8)
 			clear(out)
-			for k, r := range rows {
-				if c.Bit(int(r)) {
+			for k, row := range rows {
+				if column.Bit(int(row)) {
 					out[k>>3] |= 1 << (k & 7)
 				}
 			}
 		case schema.Fixed1:
-			pick[uint8](b, c, rows)
+			pick[uint8](b, column, rows)
 		case schema.Fixed2:
-			pick[uint16](b, c, rows)
+			pick[uint16](b, column, rows)
 		case schema.Fixed4:
-			pick[uint32](b, c, rows)
+			pick[uint32](b, column, rows)
 		case schema.Fixed8:
-			pick[uint64](b, c, rows)
+			pick[uint64](b, column, rows)
 		default:
-			pick[[16]byte](b, c, rows)
+			pick[[16]byte](b, column, rows)
 		}
 	}
 }
@@ -140,35 +149,45 @@ func (b *Blocks) addText(c *Column, rows []uint32) {
 
 // Batch returns block i, using columns as storage for its column headers.
 func (b *Blocks) Batch(i int, columns []Column) Batch {
-	at, rows, texts := b.blocks[i].at, b.blocks[i].rows, b.texts[b.blocks[i].texts:]
+	at := b.blocks[i].at
+	rows := b.blocks[i].rows
+	texts := b.texts[b.blocks[i].texts:]
 	next := func(n int) (part []byte) {
 		part = b.data[at : at+n : at+n]
 		at += (n + 7) &^ 7
 		return part
 	}
+
 	columns = slices.Grow(columns[:0], len(b.columns))[:len(b.columns)]
 	for k := range columns {
-		c, rows, spare := &columns[k], rows, columns[k].Sparse
-		*c = b.columns[k]
-		if c.Kept != nil {
-			c.Kept = next((rows + 7) / 8)
+		// The header's last Sparse is saved before it is overwritten, so that its memory can be
+		// reused.
+		column := &columns[k]
+		rows := rows
+		spare := columns[k].Sparse
+		*column = b.columns[k]
+		if column.Kept != nil {
+			column.Kept = next((rows + 7) / 8)
 		}
-		c.Rows = rows
-		if c.Nulls > 0 {
-			c.Valid = next((rows + 7) / 8)
+		column.Rows = rows
+		if column.Nulls > 0 {
+			column.Valid = next((rows + 7) / 8)
 		}
-		if c.Sparse != nil {
-			c.Sparse = newSparse(c, spare)
-			c, rows = &c.Sparse.Values, c.Sparse.Values.Rows
+
+		// A sparse column has values only for its rows that are not null, and its bitmap counts
+		// those.
+		if column.Sparse != nil {
+			column.Sparse = newSparse(column, spare)
+			column, rows = &column.Sparse.Values, column.Sparse.Values.Rows
 		}
-		switch c.Type.Layout() {
+		switch column.Type.Layout() {
 		case schema.Bytes:
-			c.Offsets = View[int32](next(4*(rows+1)), rows+1)
-			c.Values, texts = next(int(texts[0])), texts[1:]
+			column.Offsets = View[int32](next(4*(rows+1)), rows+1)
+			column.Values, texts = next(int(texts[0])), texts[1:]
 		case schema.Bits:
-			c.Values = next((rows + 7) / 8)
+			column.Values = next((rows + 7) / 8)
 		default:
-			c.Values = next(rows * c.Type.Width())
+			column.Values = next(rows * column.Type.Width())
 		}
 	}
 	return Batch{Rows: rows, Columns: columns}

@@ -157,7 +157,9 @@ func (c *ColumnBuilder) Truncate(n int) {
 				removed += int(^c.valid[i>>3] >> (i & 7) & 1)
 			}
 		}
-		c.nulls, c.omitted, c.valid = c.nulls-removed, max(c.omitted-removed, 0), truncateBits(c.valid, n)
+		c.nulls -= removed
+		c.omitted = max(c.omitted-removed, 0)
+		c.valid = truncateBits(c.valid, n)
 		if c.nulls == 0 {
 			c.valid, c.spare = nil, c.valid
 		}
@@ -216,7 +218,9 @@ func (c *ColumnBuilder) Pad(n int) {
 		if c.valid == nil {
 			c.beginNulls()
 		}
-		c.nulls, c.omitted, c.rows = c.nulls+more, c.omitted+more, n
+		c.nulls += more
+		c.omitted += more
+		c.rows = n
 	}
 }
 

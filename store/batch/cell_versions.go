@@ -45,7 +45,7 @@ func FamilyDelete(v schema.Value) Version {
 // ParseCellVersions reports false for null and for any other JSON. The maps are never nil.
 func ParseCellVersions(v schema.Value) (c CellVersions, ok bool) {
 	if cells, deleted, ok := celltext.Parse(string(v.Bytes)); ok && !v.Null {
-		return CellVersions{versionsOf(cells), versionsOf(deleted)}, len(cells)+len(deleted) > 0
+		return CellVersions{Cells: versionsOf(cells), Deleted: versionsOf(deleted)}, len(cells)+len(deleted) > 0
 	}
 	return unmarshalCellVersions(v)
 }
@@ -99,27 +99,34 @@ func (c CellVersions) Deletes(cell string, version int64) bool {
 // Outdates reports whether a write of a cell is ignored.
 func (c CellVersions) Outdates(cell string, version int64) bool {
 	stored, ok := c.Cells[cell]
-	return ok && version < stored || c.Deletes(cell, version)
+	return (ok && version < stored) || c.Deletes(cell, version)
 }
 
 // Apply applies a write, and reports whether it has any effect. It calls put for each cell that takes
 // the write's value, and put reports whether that is not null.
-func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed bool) {
+func (c CellVersions) Apply(write CellVersions, put func(cell string) bool) (changed bool) {
 	deletes := false
 	remove := func(name string, version int64) {
 		if !c.Outdates(name, version) {
-			c.Deleted[name], deletes = version, true
+			c.Deleted[name] = version
+			deletes = true
 		}
 	}
-	for _, name := range celltext.SortedNames(w.Deleted) {
-		remove(name, w.Deleted[name])
+
+	// Deletes are recorded first, so that they also keep out the older cells of the same write.
+	for _, name := range celltext.SortedNames(write.Deleted) {
+		remove(name, write.Deleted[name])
 	}
-	for _, cell := range celltext.SortedNames(w.Cells) {
-		version := w.Cells[cell]
+	for _, cell := range celltext.SortedNames(write.Cells) {
+		version := write.Cells[cell]
 		if c.Outdates(cell, version) {
 			continue
 		}
-		changed, c.Cells[cell] = true, version
+
+		// A null has no entry in Cells, so a delete keeps the older versions out. It lies just
+		// below the null's version, because a later write with the same version must still win.
+		changed = true
+		c.Cells[cell] = version
 		if !put(cell) {
 			delete(c.Cells, cell)
 			remove(cell, below(version))
@@ -127,6 +134,8 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 			delete(c.Deleted, cell) // the cell's own version keeps those out
 		}
 	}
+
+	// A new delete may cover stored cells that the write does not name.
 	if deletes {
 		for _, cell := range celltext.SortedNames(c.Cells) {
 			if c.Deletes(cell, c.Cells[cell]) {

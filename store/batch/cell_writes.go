@@ -31,9 +31,14 @@ type CellWrites struct {
 // NewCellWrites indexes the rows of b.
 func NewCellWrites(s *schema.Schema, b *Batch) *CellWrites {
 	p := s.CellVersionsColumn()
-	x := &CellWrites{b.Find(p, s.Columns[p].ID), make(map[string]*Column, len(s.Columns)), make([][]string, b.Rows)}
+	x := &CellWrites{
+		versions: b.Find(p, s.Columns[p].ID),
+		columns:  make(map[string]*Column, len(s.Columns)),
+		given:    make([][]string, b.Rows),
+	}
 	for i := range s.Columns {
-		cell, k := s.Columns[i].Cell, b.Find(i, s.Columns[i].ID)
+		cell := s.Columns[i].Cell
+		k := b.Find(i, s.Columns[i].ID)
 		if cell == "" {
 			continue
 		}
@@ -74,7 +79,8 @@ type cellWrite struct {
 }
 
 func beginCellWrite(versions *Column, row int, op Op, version int64) cellWrite {
-	w, given := cellWrite{row: row, op: op, version: version}, schema.Null
+	w := cellWrite{row: row, op: op, version: version}
+	given := schema.Null
 	if op != Delete && !versions.IsKept(row) {
 		given = versions.Value(row)
 	}

@@ -72,7 +72,8 @@ func (c *cursor) clauses(p *Parsed, rows int) error {
 		if err != nil {
 			return err
 		}
-		row, length := int(le.Uint32(b)), int(le.Uint32(b[8:]))
+		row := int(le.Uint32(b))
+		length := int(le.Uint32(b[8:]))
 		if row < least || row >= rows {
 			return fmt.Errorf("a clause for row %d, want one in [%d,%d)", row, least, rows)
 		}
@@ -80,7 +81,12 @@ func (c *cursor) clauses(p *Parsed, rows int) error {
 		if err != nil {
 			return err
 		}
-		p.Clauses = append(p.Clauses, Clause{uint32(row), le.Uint32(b[4:]) != 0, string(texts[:length]), string(texts[length:])})
+		p.Clauses = append(p.Clauses, Clause{
+			Row:       uint32(row),
+			Returning: le.Uint32(b[4:]) != 0,
+			If:        string(texts[:length]),
+			Table:     string(texts[length:]),
+		})
 		least = row + 1
 	}
 	return nil

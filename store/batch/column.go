@@ -166,7 +166,8 @@ func (b *Batch) StoredRowBytes() []int32 {
 	sizes := make([]int32, b.Rows)
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		offsets, width := c.Stored().Offsets, int32(c.Type.Width())
+		offsets := c.Stored().Offsets
+		width := int32(c.Type.Width())
 		size := func(at int) int32 {
 			if offsets == nil {
 				return width

@@ -62,7 +62,10 @@ func Begin(dst []byte) []byte {
 func Seal(entry []byte, h Header) {
 	body := entry[HeaderSize:]
 	binary.LittleEndian.PutUint32(entry, magic)
-	entry[4], entry[5], entry[6], entry[7] = byte(h.Kind), formatVersion, byte(h.Semantics), 0
+	entry[4] = byte(h.Kind)
+	entry[5] = formatVersion
+	entry[6] = byte(h.Semantics)
+	entry[7] = 0
 	binary.LittleEndian.PutUint32(entry[16:], h.SchemaVersion)
 	binary.LittleEndian.PutUint32(entry[20:], 0)
 	binary.LittleEndian.PutUint32(entry[24:], uint32(len(body)))

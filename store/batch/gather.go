@@ -48,7 +48,7 @@ func (w *Write) findRuns() {
 	var last *run
 	for i, r := range w.Refs {
 		if i == 0 || r.Batch != last.batch {
-			runs = append(runs, run{r.Batch, i, i, true})
+			runs = append(runs, run{batch: r.Batch, from: i, to: i, contiguous: true})
 			last = &runs[len(runs)-1]
 		} else {
 			last.contiguous = last.contiguous && r.Row == w.Refs[i-1].Row+1
@@ -61,7 +61,8 @@ func (w *Write) findRuns() {
 // textLength returns the total length of the values in variable-length column i.
 func (w *Write) textLength(i int) (n int) {
 	for _, r := range w.gathering.runs {
-		offsets, refs := w.Batches[r.batch].Columns[i].Offsets, w.Refs[r.from:r.to]
+		offsets := w.Batches[r.batch].Columns[i].Offsets
+		refs := w.Refs[r.from:r.to]
 		if r.contiguous {
 			n += int(offsets[refs[len(refs)-1].Row+1] - offsets[refs[0].Row])
 			continue
@@ -75,40 +76,46 @@ func (w *Write) textLength(i int) (n int) {
 
 // appendPicked appends the directory and the columns of the selected rows, up to end.
 func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
-	g := &w.gathering
+	gathering := &w.gathering
 	directory := len(dst)
 	dst = dst[:end]
 	clear(dst[end-columnsTail:])
+
+	// The buffer is not zeroed, and fill only sets bits. So describe clears all bitmaps first.
 	for i := range columns {
-		d := dst[directory+i*directoryEntry:][:directoryEntry]
-		w.describe(dst, d, &columns[i], &g.at[i])
-		if g.at[i].kept != 0 {
-			w.fillKept(dst, d, i)
+		entry := dst[directory+i*directoryEntry:][:directoryEntry]
+		w.describe(dst, entry, &columns[i], &gathering.at[i])
+		if gathering.at[i].kept != 0 {
+			w.fillKept(dst, entry, i)
 		}
 	}
-	if len(w.Refs) < runMin*len(g.runs) {
-		for _, r := range g.runs {
+
+	// Both orders write the same bytes; see runMin. In both, a text's position is known only when
+	// all lengths of its column are in place.
+	if len(w.Refs) < runMin*len(gathering.runs) {
+		for _, run := range gathering.runs {
 			for i := range columns {
-				w.fill(dst, r, i)
+				w.fill(dst, run, i)
 			}
 		}
 		for i := range columns {
 			w.lengthsToOffsets(dst, i)
 		}
-		for _, r := range g.runs {
+		for _, run := range gathering.runs {
 			for i := range columns {
-				w.fillText(dst, r, i)
+				w.fillText(dst, run, i)
 			}
 		}
 		return dst
 	}
+
 	for i := range columns {
-		for _, r := range g.runs {
-			w.fill(dst, r, i)
+		for _, run := range gathering.runs {
+			w.fill(dst, run, i)
 		}
 		w.lengthsToOffsets(dst, i)
-		for _, r := range g.runs {
-			w.fillText(dst, r, i)
+		for _, run := range gathering.runs {
+			w.fillText(dst, run, i)
 		}
 	}
 	return dst
@@ -117,48 +124,56 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 // layOut computes the positions of the columns in the entry, starting at at, and returns their end.
 func (w *Write) layOut(at int, columns []Column) (end int) {
 	w.findRuns()
-	rows, g := len(w.Refs), &w.gathering
-	g.places = w.Places
-	if g.places == nil {
-		g.places = make([]uint32, rows)
-		for i := range g.places {
-			g.places[i] = uint32(i)
+	rows := len(w.Refs)
+	gathering := &w.gathering
+
+	// Without Places, the entry has the rows in the order of the refs.
+	gathering.places = w.Places
+	if gathering.places == nil {
+		gathering.places = make([]uint32, rows)
+		for i := range gathering.places {
+			gathering.places[i] = uint32(i)
 		}
 	}
+
 	alloc := func(n int) (begin int) {
 		begin, at = at, at+(n+7)&^7
 		return begin
 	}
+
 	w.gathering.at = slices.Grow(w.gathering.at[:0], len(columns))[:len(columns)]
 	for i := range columns {
-		p := &w.gathering.at[i]
+		position := &w.gathering.at[i]
 		if w.hasSparse(i) {
-			*p = columnPosition{built: w.gatherSparse(i)}
+			*position = columnPosition{built: w.gatherSparse(i)}
 		} else {
-			*p = columnPosition{null: w.countNulls(i)}
+			*position = columnPosition{null: w.countNulls(i)}
 		}
-		if p.null > 0 {
-			p.nulls = alloc((rows + 7) / 8)
+
+		// A built column brings its own bitmap, so its count of nulls here is 0.
+		if position.null > 0 {
+			position.nulls = alloc((rows + 7) / 8)
 		}
 		if w.keeps(i) {
-			p.kept = alloc((rows + 7) / 8)
+			position.kept = alloc((rows + 7) / 8)
 		}
+
 		switch t := columns[i].Type; {
-		case p.built != nil:
-			values := p.built.Stored()
-			p.length = (len(p.built.Valid)+7)&^7 + (4*len(values.Offsets)+7)&^7 + len(values.Values)
+		case position.built != nil:
+			values := position.built.Stored()
+			position.length = (len(position.built.Valid)+7)&^7 + (4*len(values.Offsets)+7)&^7 + len(values.Values)
 		case t.Layout() == schema.Bytes:
-			p.length = w.textLength(i)
-			if w.Packs {
-				w.pack(i, p)
+			position.length = w.textLength(i)
+			if w.Packs { // before the buffers are placed, because packing changes their sizes
+				w.pack(i, position)
 			}
-			p.offsets = alloc(p.offsetsBytes(rows))
+			position.offsets = alloc(position.offsetsBytes(rows))
 		case t.Layout() == schema.Bits:
-			p.length = (rows + 7) / 8
+			position.length = (rows + 7) / 8
 		default:
-			p.length = rows * t.Width()
+			position.length = rows * t.Width()
 		}
-		p.values = alloc(p.length)
+		position.values = alloc(position.length)
 	}
 	return at + columnsTail
 }
@@ -209,46 +224,54 @@ func (w *Write) describe(dst, d []byte, c *Column, p *columnPosition) {
 
 // fill copies the values of a run to their positions. For text, it copies only the lengths.
 func (w *Write) fill(dst []byte, r run, i int) {
-	c, p, places := &w.Batches[r.batch].Columns[i], &w.gathering.at[i], w.gathering.places[r.from:r.to]
-	if p.built != nil {
+	column := &w.Batches[r.batch].Columns[i]
+	position := &w.gathering.at[i]
+	places := w.gathering.places[r.from:r.to]
+	if position.built != nil {
 		return
 	}
 	refs := w.Refs[r.from:r.to]
-	if p.null > 0 {
-		nulls := dst[p.nulls:]
+
+	// The bitmap is a validity bitmap, so the rows that are not null set their bits.
+	if position.null > 0 {
+		nulls := dst[position.nulls:]
 		for k, ref := range refs {
-			if !c.IsNull(int(ref.Row)) {
+			if !column.IsNull(int(ref.Row)) {
 				nulls[places[k]>>3] |= 1 << (places[k] & 7)
 			}
 		}
 	}
-	out := dst[p.values:]
-	switch c.Type.Layout() {
+
+	out := dst[position.values:]
+	switch column.Type.Layout() {
 	case schema.Bytes:
-		if p.packed != nil {
+		if position.packed != nil {
 			return
 		}
-		skip := int32(len(p.prefix))
-		lengths := View[int32](dst[p.offsets:], len(w.Refs)+1)[1:]
+
+		// Each length is stored where its row's end offset belongs, so that lengthsToOffsets can
+		// sum them in place.
+		skip := int32(len(position.prefix))
+		lengths := View[int32](dst[position.offsets:], len(w.Refs)+1)[1:]
 		for k, ref := range refs {
-			lengths[places[k]] = max(c.Offsets[ref.Row+1]-c.Offsets[ref.Row]-skip, 0) // a null has no prefix
+			lengths[places[k]] = max(column.Offsets[ref.Row+1]-column.Offsets[ref.Row]-skip, 0) // a null has no prefix
 		}
 	case schema.Bits:
 		for k, ref := range refs {
-			if c.Bit(int(ref.Row)) {
+			if column.Bit(int(ref.Row)) {
 				out[places[k]>>3] |= 1 << (places[k] & 7)
 			}
 		}
 	case schema.Fixed1:
-		fillFixed[uint8](w, out, c, r, places)
+		fillFixed[uint8](w, out, column, r, places)
 	case schema.Fixed2:
-		fillFixed[uint16](w, out, c, r, places)
+		fillFixed[uint16](w, out, column, r, places)
 	case schema.Fixed4:
-		fillFixed[uint32](w, out, c, r, places)
+		fillFixed[uint32](w, out, column, r, places)
 	case schema.Fixed8:
-		fillFixed[uint64](w, out, c, r, places)
+		fillFixed[uint64](w, out, column, r, places)
 	default:
-		fillFixed[[16]byte](w, out, c, r, places)
+		fillFixed[[16]byte](w, out, column, r, places)
 	}
 }
 
@@ -287,8 +310,11 @@ func (w *Write) fillText(dst []byte, r run, i int) {
 	if p.offsets == 0 || p.packed != nil {
 		return
 	}
-	c, values, offsets := &w.Batches[r.batch].Columns[i], dst[p.values:], View[int32](dst[p.offsets:], len(w.Refs)+1)
-	places, skip := w.gathering.places[r.from:r.to], int32(len(p.prefix))
+	c := &w.Batches[r.batch].Columns[i]
+	values := dst[p.values:]
+	offsets := View[int32](dst[p.offsets:], len(w.Refs)+1)
+	places := w.gathering.places[r.from:r.to]
+	skip := int32(len(p.prefix))
 	for k, ref := range w.Refs[r.from:r.to] {
 		end := c.Offsets[ref.Row+1]
 		copy(values[offsets[places[k]]:], c.Values[min(c.Offsets[ref.Row]+skip, end):end])

@@ -71,7 +71,7 @@ func (o Op) KeepsUnknown() bool { return o == Update || o == Merge }
 
 // Ignores reports whether a row has no effect because its key exists, or because it does not.
 func (o Op) Ignores(exists bool) bool {
-	return o == Update && !exists || (o == Insert || o == Remember) && exists
+	return (o == Update && !exists) || ((o == Insert || o == Remember) && exists)
 }
 
 // keeps reports whether any selected row keeps column i.
@@ -93,7 +93,8 @@ func (w *Write) fillKept(dst, d []byte, i int) {
 	marks := dst[at : at+(len(w.Refs)+63)/64*8]
 	fillBits(marks, len(w.Refs))
 	for _, r := range w.gathering.runs {
-		c, places := &w.Batches[r.batch].Columns[i], w.gathering.places[r.from:r.to]
+		c := &w.Batches[r.batch].Columns[i]
+		places := w.gathering.places[r.from:r.to]
 		if r.contiguous && len(places) == c.Rows {
 			for row := range c.notKept() {
 				marks[places[row]>>3] &^= 1 << (places[row] & 7)
@@ -142,7 +143,7 @@ func (c *Column) isMostlyKept(n int) bool {
 	for at := 0; at < len(c.Kept); at += 8 {
 		searches -= bits.OnesCount64(wordAt(c.Kept, at))
 	}
-	return searchCost*searches < n || assert.Invariants && n%2 == 0
+	return searchCost*searches < n || (assert.Invariants && n%2 == 0)
 }
 
 // addMostlyKept is addBitmaps for ascending rows. Its time follows the values and the cells that are

@@ -30,7 +30,10 @@ func NewKeys(s *schema.Schema) *Keys {
 
 // Begin empties k for keys of schema s, and reuses its memory.
 func (k *Keys) Begin(s *schema.Schema) {
-	k.Width, k.cols, k.types, k.ids = s.KeyWidth(), s.Key, k.types[:0], k.ids[:0]
+	k.Width = s.KeyWidth()
+	k.cols = s.Key
+	k.types = k.types[:0]
+	k.ids = k.ids[:0]
 	for _, c := range s.Key {
 		k.types, k.ids = append(k.types, s.Columns[c].Type), append(k.ids, s.Columns[c].ID)
 	}
@@ -115,35 +118,40 @@ func (k *Keys) Append(b *Batch, from, to int) {
 
 // appendFixed works column by column, so that the inner loops have no branches.
 func (k *Keys) appendFixed(from, to int) {
-	n, w := to-from, k.Width
-	if n == 0 {
+	rows := to - from
+	keyWidth := k.Width
+	if rows == 0 {
 		return
 	}
+
 	start := len(k.Data)
-	k.Data = slices.Grow(k.Data, n*w)[:start+n*w]
+	k.Data = slices.Grow(k.Data, rows*keyWidth)[:start+rows*keyWidth]
+
+	// Keys are compared as bytes. Big-endian integers with the sign bit flipped sort in numeric
+	// order.
 	at := start
-	for i, c := range k.columns {
+	for i, column := range k.columns {
 		out := k.Data[at:]
 		switch k.types[i].Layout() {
 		case schema.Fixed8:
-			for r, v := range c.Int64s()[from:to] {
-				binary.BigEndian.PutUint64(out[r*w:], uint64(v)^1<<63)
+			for row, v := range column.Int64s()[from:to] {
+				binary.BigEndian.PutUint64(out[row*keyWidth:], uint64(v)^1<<63)
 			}
 		case schema.Fixed4:
-			for r, v := range c.Int32s()[from:to] {
-				binary.BigEndian.PutUint32(out[r*w:], uint32(v)^1<<31)
+			for row, v := range column.Int32s()[from:to] {
+				binary.BigEndian.PutUint32(out[row*keyWidth:], uint32(v)^1<<31)
 			}
 		case schema.Fixed2:
-			for r, v := range c.Int16s()[from:to] {
-				binary.BigEndian.PutUint16(out[r*w:], uint16(v)^1<<15)
+			for row, v := range column.Int16s()[from:to] {
+				binary.BigEndian.PutUint16(out[row*keyWidth:], uint16(v)^1<<15)
 			}
 		case schema.Fixed1:
-			for r, v := range c.Int8s()[from:to] {
-				out[r*w] = byte(v) ^ 0x80
+			for row, v := range column.Int8s()[from:to] {
+				out[row*keyWidth] = byte(v) ^ 0x80
 			}
 		case schema.Fixed16:
-			for r := range n {
-				schema.AppendKeyFixed16(out[:r*w], c.Type, c.Values[(from+r)*16:(from+r)*16+16])
+			for row := range rows {
+				schema.AppendKeyFixed16(out[:row*keyWidth], column.Type, column.Values[(from+row)*16:(from+row)*16+16])
 			}
 		}
 		at += k.types[i].Width()

@@ -37,7 +37,7 @@ func packable(t schema.Type) bool { return t.Layout() == schema.Bytes && !t.Nest
 
 // pack chooses the form of text column i, whose values have p.length bytes, and updates p.
 func (w *Write) pack(i int, p *columnPosition) {
-	if len(w.Refs) < packRowsMin && !assert.Invariants || slices.Contains(w.Key, i) || !packable(w.Batches[0].Columns[i].Type) {
+	if (len(w.Refs) < packRowsMin && !assert.Invariants) || slices.Contains(w.Key, i) || !packable(w.Batches[0].Columns[i].Type) {
 		return
 	}
 	g := &w.gathering
@@ -71,11 +71,12 @@ func (w *Write) findCodes(i int, k *packing, limit int) bool {
 				}
 			}
 			if slots[at] == 0 {
-				if d.rows == codesMax || d.rows == codesSample && n == d.rows || len(d.values)+len(v)+4*d.rows > limit {
+				if d.rows == codesMax || (d.rows == codesSample && n == d.rows) || len(d.values)+len(v)+4*d.rows > limit {
 					return false
 				}
 				d.AppendBytes(v)
-				slots[at], keys[d.rows] = uint16(d.rows), key
+				slots[at] = uint16(d.rows)
+				keys[d.rows] = key
 			}
 			k.codes[w.gathering.places[n]] = byte(slots[at] - 1)
 		}
@@ -92,13 +93,13 @@ type textKey struct {
 func keyOf(v []byte) textKey {
 	switch le, n := binary.LittleEndian, len(v); {
 	case n > 16:
-		return textKey{0, xxhash.Sum64(v), n}
+		return textKey{head: 0, tail: xxhash.Sum64(v), length: n}
 	case n >= 8:
-		return textKey{le.Uint64(v), le.Uint64(v[n-8:]), n}
+		return textKey{head: le.Uint64(v), tail: le.Uint64(v[n-8:]), length: n}
 	case n >= 4:
-		return textKey{uint64(le.Uint32(v)), uint64(le.Uint32(v[n-4:])), n}
+		return textKey{head: uint64(le.Uint32(v)), tail: uint64(le.Uint32(v[n-4:])), length: n}
 	case n > 0:
-		return textKey{uint64(v[0]) | uint64(v[n/2])<<8, uint64(v[n-1]), n}
+		return textKey{head: uint64(v[0]) | uint64(v[n/2])<<8, tail: uint64(v[n-1]), length: n}
 	}
 	return textKey{}
 }
@@ -163,14 +164,16 @@ func (c *cursor) packed(out *Column, flag byte, b buffers) (err error) {
 		if s.Codes, err = c.slice(b.offsets, uint32(out.Rows)); err != nil {
 			return err
 		}
-		s.Values.Rows, b.offsets = int(slices.Max(s.Codes))+1, b.offsets+uint32(out.Rows+7)&^7
+		s.Values.Rows = int(slices.Max(s.Codes)) + 1
+		b.offsets = b.offsets + uint32(out.Rows+7)&^7
 	}
 	if err := c.values(&s.Values, b); err != nil {
 		return err
 	}
 	offsets := s.Values.Offsets
 	if flag == prefixFlag {
-		s.Prefix, s.length = s.Values.Values[:offsets[0]], int64(len(s.Values.Values))+int64(out.Rows-1)*int64(offsets[0])
+		s.Prefix = s.Values.Values[:offsets[0]]
+		s.length = int64(len(s.Values.Values)) + int64(out.Rows-1)*int64(offsets[0])
 	}
 	for _, code := range s.Codes {
 		s.length += int64(offsets[int(code)+1] - offsets[code])
@@ -197,7 +200,9 @@ func (c *Column) unpack() *unpacked {
 		}
 	}
 	values, offsets := make([]byte, s.length+columnsTail), make([]int32, c.Rows+1)
-	n, in, starts := 0, s.Values.Values, s.Values.Offsets
+	n := 0
+	in := s.Values.Values
+	starts := s.Values.Offsets
 	for row := range c.Rows {
 		switch {
 		case c.IsNull(row):
@@ -210,7 +215,7 @@ func (c *Column) unpack() *unpacked {
 		}
 		offsets[row+1] = int32(n)
 	}
-	u := &unpacked{values[:n], offsets}
+	u := &unpacked{values: values[:n], offsets: offsets}
 	s.unpacked.Store(new(weak.Make(u)))
 	return u
 }

@@ -98,11 +98,14 @@ func (c *cursor) parse(p *Parsed) error {
 	if err != nil {
 		return err
 	}
+
+	// The counts size allocations, so they are first checked against what the body could hold.
 	rows, columns := int(binary.LittleEndian.Uint32(head)), int(binary.LittleEndian.Uint32(head[4:]))
 	segments := int(binary.LittleEndian.Uint32(head[8:]))
 	if (rows > len(c.b)*8 && columns > 0) || columns > len(c.b)/directoryEntry || segments > len(c.b)/segmentBytes || segments > 1<<16 {
 		return fmt.Errorf("%d rows, %d columns and %d segments do not fit %d bytes", rows, columns, segments, len(c.b))
 	}
+
 	p.Segments = slices.Grow(p.Segments, segments)
 	for range segments {
 		s, err := c.segment()
@@ -111,6 +114,7 @@ func (c *cursor) parse(p *Parsed) error {
 		}
 		p.Segments = append(p.Segments, s)
 	}
+
 	switch head[13] {
 	case noOrigins:
 	case notedOrigins:
@@ -122,6 +126,8 @@ func (c *cursor) parse(p *Parsed) error {
 	default:
 		return fmt.Errorf("origins %d are unknown", head[13])
 	}
+
+	// A truncation or a Remember is always an entire entry, so neither is valid for a single row.
 	p.op = head[12]
 	if p.op == opPerRow {
 		b, err := c.take(rows)
@@ -141,6 +147,7 @@ func (c *cursor) parse(p *Parsed) error {
 	if p.ops == nil && Op(p.op) > Remember {
 		return fmt.Errorf("operation %d is unknown", p.op)
 	}
+
 	if head[14]&hasClauses != 0 {
 		if err := c.clauses(p, rows); err != nil {
 			return err
@@ -149,6 +156,9 @@ func (c *cursor) parse(p *Parsed) error {
 	if err := c.times(p, head[14], rows); err != nil {
 		return err
 	}
+
+	// The row of a truncation says which rows to remove. It is kept out of Batch, so that nothing
+	// stores it.
 	if p.Truncates() && rows == 1 {
 		p.Segment, p.Delta = nil, nil
 		err := c.columns(&p.Scope.Batch, rows, columns)
@@ -208,7 +218,8 @@ func (c *cursor) columns(out *Batch, rows, columns int) error {
 	if err != nil {
 		return err
 	}
-	out.Rows, out.Columns = rows, make([]Column, columns)
+	out.Rows = rows
+	out.Columns = make([]Column, columns)
 	for i := range out.Columns {
 		if err := c.column(&out.Columns[i], rows, dir[i*directoryEntry:]); err != nil {
 			return fmt.Errorf("column %d: %w", i, err)
@@ -224,31 +235,37 @@ func (c *cursor) slice(at, n uint32) ([]byte, error) {
 	return c.b[at : at+n : at+n], nil
 }
 
-func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
+func (c *cursor) column(out *Column, rows int, entry []byte) (err error) {
 	le := binary.LittleEndian
-	out.ID, out.Rows = schema.ColumnID(le.Uint32(d)), rows
-	out.Type = schema.Type{Kind: schema.Kind(d[4]), Precision: d[5], Scale: d[6]}
+	out.ID = schema.ColumnID(le.Uint32(entry))
+	out.Rows = rows
+	out.Type = schema.Type{Kind: schema.Kind(entry[4]), Precision: entry[5], Scale: entry[6]}
 	if !out.Type.Valid() {
 		return fmt.Errorf("type %s is not valid", out.Type)
 	}
-	out.Nulls = int(le.Uint32(d[8:]))
+
+	out.Nulls = int(le.Uint32(entry[8:]))
 	if out.Nulls > 0 {
-		if out.Valid, err = c.slice(le.Uint32(d[12:]), uint32(rows+7)/8); err != nil {
+		if out.Valid, err = c.slice(le.Uint32(entry[12:]), uint32(rows+7)/8); err != nil {
 			return err
 		}
 	}
-	if at := le.Uint32(d[28:]); at != 0 {
+	if at := le.Uint32(entry[28:]); at != 0 {
 		if out.Kept, err = c.slice(at, uint32(rows+7)/8); err != nil {
 			return err
 		}
 	}
-	b := buffers{le.Uint32(d[16:]), le.Uint32(d[20:]), le.Uint32(d[24:])}
-	if d[7] == dictionaryFlag || d[7] == prefixFlag {
-		return c.packed(out, d[7], b)
+
+	b := buffers{values: le.Uint32(entry[16:]), length: le.Uint32(entry[20:]), offsets: le.Uint32(entry[24:])}
+	if entry[7] == dictionaryFlag || entry[7] == prefixFlag {
+		return c.packed(out, entry[7], b)
 	}
-	if d[7] != 0 {
-		if d[7] != sparseFlag || out.Nulls == 0 || out.Type.Kind == schema.Bool {
-			return fmt.Errorf("flags %d with %d nulls of type %s", d[7], out.Nulls, out.Type)
+
+	// The buffers of a sparse column belong to its inner column. The bitmap determines which value
+	// a row reads, so it must agree with the count of nulls.
+	if entry[7] != 0 {
+		if entry[7] != sparseFlag || out.Nulls == 0 || out.Type.Kind == schema.Bool {
+			return fmt.Errorf("flags %d with %d nulls of type %s", entry[7], out.Nulls, out.Type)
 		}
 		out.Sparse = newSparse(out, nil)
 		rows -= out.Nulls

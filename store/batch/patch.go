@@ -43,11 +43,15 @@ func Patched(stored schema.Value, patches [][]byte) schema.Value {
 // Under SecondSemantics, a member also replaces the duplicates of its field, and its field within the
 // objects above it. A value that no patch changes keeps its bytes.
 func ApplyPatches(stored schema.Value, patches [][]byte, semantics Semantics) schema.Value {
+	// Nulls come first in a patch, so one that ends with a null only removes members.
 	adds := func(patch []byte) bool { return !bytes.HasSuffix(patch, []byte(":null}")) }
 	changed := slices.ContainsFunc(patches, adds)
 	if stored.Null && !changed {
 		return stored
 	}
+
+	// A patch removes all that it replaces before it adds anything, or it could remove its own
+	// members.
 	members := Members(stored)
 	for _, text := range patches {
 		patch := Members(schema.Value{Bytes: text})
@@ -67,11 +71,14 @@ func ApplyPatches(stored schema.Value, patches [][]byte, semantics Semantics) sc
 	if !changed {
 		return stored
 	}
-	v := ObjectOf(members)
-	if len(v.Bytes) > patchedBytesMax && !stored.Null {
+
+	// Beyond the bound, the stored members are dropped and the patches start over. They then start
+	// from null, so this recurses only once.
+	patched := ObjectOf(members)
+	if len(patched.Bytes) > patchedBytesMax && !stored.Null {
 		return ApplyPatches(schema.Null, append([][]byte{[]byte(`{"` + OverflowKey + `":true}`)}, patches...), semantics)
 	}
-	return v
+	return patched
 }
 
 // removeWholeMembers removes what a patch replaces under FirstSemantics.
@@ -148,7 +155,8 @@ func (s pathSet) removeFrom(members map[string]json.RawMessage, above string) (r
 				continue
 			}
 		}
-		members[name], removed = ObjectOf(rest).Bytes, true
+		members[name] = ObjectOf(rest).Bytes
+		removed = true
 		if len(rest) == 0 {
 			delete(members, name)
 		}

@@ -41,7 +41,10 @@ func (s *Scope) Covers(b *Batch, row int) bool {
 // Limit restricts a truncation, which has its segment, to the scope.
 func (s *Scope) Limit(w *Write) *Write {
 	if !s.All() {
-		w.Batches, w.Refs, w.Segment, w.Delta = []Batch{s.Batch}, []Ref{{}}, []uint16{0}, []uint32{0}
+		w.Batches = []Batch{s.Batch}
+		w.Refs = []Ref{{}}
+		w.Segment = []uint16{0}
+		w.Delta = []uint32{0}
 	}
 	return w
 }

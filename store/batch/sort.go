@@ -107,7 +107,8 @@ type part struct {
 
 // pack adds the used bits of each word to its prefix, shifted left.
 func (p part) pack(prefixes, words []uint64, shift int) {
-	turn, mask := shift-(p.low+p.size-p.use), (uint64(1)<<p.use-1)<<shift
+	turn := shift - (p.low + p.size - p.use)
+	mask := (uint64(1)<<p.use - 1) << shift
 	for i, v := range words[:len(prefixes)] {
 		prefixes[i] |= bits.RotateLeft64(v, turn) & mask
 	}
@@ -125,7 +126,8 @@ func squeeze(k *Keys, n int) (parts [squeezeWords]part, total int) {
 	var differing [squeezeWords]uint64
 	for from := 0; from < n; from += sortBlock {
 		for w := range words {
-			first, differ := k.word(0, w), differing[w]
+			first := k.word(0, w)
+			differ := differing[w]
 			for _, v := range k.words(w, from, buffer[:min(sortBlock, n-from)]) {
 				differ |= v ^ first
 			}
@@ -151,7 +153,9 @@ func (k *Keys) words(w, from int, out []uint64) []uint64 {
 		return out
 	}
 	at := min(8*w, k.Width-8) // a partial last word is read together with the preceding bytes
-	data, step, left := k.Data, k.Width, 8*uint(8*w-at)%64
+	data := k.Data
+	step := k.Width
+	left := 8 * uint(8*w-at) % 64
 	at += from * step
 	for i := range out {
 		out[i] = binary.BigEndian.Uint64(data[at:at+8:at+8]) << left

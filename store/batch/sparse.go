@@ -41,13 +41,14 @@ func newSparse(c *Column, s *Sparse) *Sparse {
 		s = &Sparse{}
 	}
 	n := (c.Rows + 63) / 64
-	s.Values, s.words = Column{ID: c.ID, Type: c.Type}, slices.Grow(s.words[:0], n)[:n]
+	s.Values = Column{ID: c.ID, Type: c.Type}
+	s.words = slices.Grow(s.words[:0], n)[:n]
 	for i := range s.words {
 		w := wordAt(c.Valid, 8*i)
 		if left := c.Rows - 64*i; left < 64 {
 			w &= 1<<left - 1
 		}
-		s.words[i] = rankedWord{w, s.Values.Rows}
+		s.words[i] = rankedWord{bits: w, before: s.Values.Rows}
 		s.Values.Rows += bits.OnesCount64(w)
 	}
 	return s
@@ -105,7 +106,8 @@ func (c *Column) Dense() *Column {
 	if c.Sparse == nil {
 		return c
 	}
-	in, out := &c.Sparse.Values, *c
+	in := &c.Sparse.Values
+	out := *c
 	out.Sparse = nil
 	if c.Sparse.IsSpilled() {
 		out.Values, out.Offsets = c.Sparse.readSpilled()
@@ -131,7 +133,8 @@ func (c *Column) Dense() *Column {
 func (b *Builder) SparseView() Batch {
 	out := Batch{Rows: b.Rows(), Columns: make([]Column, len(b.Columns))}
 	for i := range b.Columns {
-		c, o := &b.Columns[i], &out.Columns[i]
+		c := &b.Columns[i]
+		o := &out.Columns[i]
 		if !c.isCheaperSparse() {
 			*o = c.View()
 			continue
@@ -153,7 +156,7 @@ func (c *ColumnBuilder) isCheaperSparse() bool {
 	if c.omitted != c.nulls || c.Type.Kind == schema.Bool {
 		return false
 	}
-	return c.nulls >= sparseNullsMin && 4*c.nulls >= 3*c.rows || assert.Invariants && 2*c.nulls > c.rows
+	return (c.nulls >= sparseNullsMin && 4*c.nulls >= 3*c.rows) || (assert.Invariants && 2*c.nulls > c.rows)
 }
 
 // spread gives the omitted nulls their slots. It works backwards from the last row, so the time
@@ -217,42 +220,52 @@ func (w *Write) hasSparse(i int) bool {
 
 // gatherSparse returns column i of the entry, which is sparse unless it has no nulls.
 func (w *Write) gatherSparse(i int) *Column {
-	g, first := &w.gathering.sparse, &w.Batches[0].Columns[i]
-	g.cells = g.cells[:0]
-	for _, r := range w.gathering.runs {
-		g.cells = w.appendCells(g.cells, r, &w.Batches[r.batch].Columns[i])
+	scratch := &w.gathering.sparse
+	first := &w.Batches[0].Columns[i]
+	scratch.cells = scratch.cells[:0]
+	for _, run := range w.gathering.runs {
+		scratch.cells = w.appendCells(scratch.cells, run, &w.Batches[run.batch].Columns[i])
 	}
-	for len(g.columns) <= i {
-		g.columns = append(g.columns, ColumnBuilder{})
+
+	// Each column has a builder of its own, because all are built before any is copied to the
+	// entry.
+	for len(scratch.columns) <= i {
+		scratch.columns = append(scratch.columns, ColumnBuilder{})
 	}
-	b := &g.columns[i]
-	*b = ColumnBuilder{ID: first.ID, Type: first.Type, values: b.values[:0], offsets: b.offsets[:0],
-		spare: growBits(b.spare[:0], len(w.Refs))}
-	out := &Column{ID: b.ID, Type: b.Type, Rows: len(w.Refs), Nulls: len(w.Refs) - len(g.cells), Valid: b.spare}
-	for _, cell := range g.cells {
+	builder := &scratch.columns[i]
+	*builder = ColumnBuilder{ID: first.ID, Type: first.Type, values: builder.values[:0], offsets: builder.offsets[:0],
+		spare: growBits(builder.spare[:0], len(w.Refs))}
+
+	// The cells are in the order of the refs, but values are stored in row order. The bitmap gives
+	// each cell its rank, which saves a sort.
+	out := &Column{ID: builder.ID, Type: builder.Type, Rows: len(w.Refs), Nulls: len(w.Refs) - len(scratch.cells), Valid: builder.spare}
+	for _, cell := range scratch.cells {
 		out.Valid[cell.place>>3] |= 1 << (cell.place & 7)
 	}
 	out.Sparse = newSparse(out, nil)
-	g.order = slices.Grow(g.order[:0], len(g.cells))[:len(g.cells)]
-	for _, cell := range g.cells {
-		g.order[out.Sparse.Index(cell.place)] = cell.from
+	scratch.order = slices.Grow(scratch.order[:0], len(scratch.cells))[:len(scratch.cells)]
+	for _, cell := range scratch.cells {
+		scratch.order[out.Sparse.Index(cell.place)] = cell.from
 	}
-	width := b.Type.Width()
+
+	width := builder.Type.Width()
 	if width == 0 {
-		b.offsets = append(b.offsets, 0)
+		builder.offsets = append(builder.offsets, 0)
 	}
-	for _, ref := range g.order {
+	for _, ref := range scratch.order {
 		from := w.Batches[ref.Batch].Columns[i].Stored()
 		if width == 0 {
-			b.AppendBytes(from.Bytes(int(ref.Row)))
+			builder.AppendBytes(from.Bytes(int(ref.Row)))
 		} else {
-			b.values = append(b.values, from.Values[int(ref.Row)*width:][:width]...)
+			builder.values = append(builder.values, from.Values[int(ref.Row)*width:][:width]...)
 		}
 	}
-	out.Sparse.Values.Values = b.values
+	out.Sparse.Values.Values = builder.values
 	if width == 0 {
-		out.Sparse.Values.Offsets = b.offsets
+		out.Sparse.Values.Offsets = builder.offsets
 	}
+
+	// A sparse column without nulls is not valid in an entry. Its values are the dense column.
 	if out.Nulls == 0 {
 		return &out.Sparse.Values
 	}
@@ -265,7 +278,7 @@ func (w *Write) appendCells(cells []sparseCell, r run, c *Column) []sparseCell {
 	if c.Sparse != nil && r.contiguous && len(places) == c.Rows {
 		for i, word := range c.Sparse.words {
 			for left, at := word.bits, uint32(word.before); left != 0; left, at = left&(left-1), at+1 {
-				cells = append(cells, sparseCell{places[64*i+bits.TrailingZeros64(left)], Ref{r.batch, at}})
+				cells = append(cells, sparseCell{place: places[64*i+bits.TrailingZeros64(left)], from: Ref{Batch: r.batch, Row: at}})
 			}
 		}
 		return cells
@@ -277,7 +290,7 @@ func (w *Write) appendCells(cells []sparseCell, r run, c *Column) []sparseCell {
 		if c.Sparse != nil {
 			ref.Row = c.Sparse.Index(ref.Row)
 		}
-		cells = append(cells, sparseCell{places[k], ref})
+		cells = append(cells, sparseCell{place: places[k], from: ref})
 	}
 	return cells
 }
@@ -288,7 +301,8 @@ func (b *Blocks) addSparse(s *Sparse, rows []uint32) []uint32 {
 	valid := View[uint64](b.alloc((len(rows)+63)/64*8), (len(rows)+63)/64)
 	clear(valid)
 	b.picked = slices.Grow(b.picked[:0], len(rows)+1)
-	picked, n := b.picked[:len(rows)+1], 0
+	picked := b.picked[:len(rows)+1]
+	n := 0
 	for k, r := range rows { // without a branch, which would be unpredictable
 		v := s.words[r>>6].bits >> (r & 63) & 1
 		valid[k>>6] |= v << (k & 63)

@@ -29,7 +29,9 @@ func (c *Column) Clone() Column {
 		c = c.Dense()
 	}
 	out := *c
-	out.Valid, out.Values, out.Kept = clonePadded(c.Valid), clonePadded(c.Values), clonePadded(c.Kept)
+	out.Valid = clonePadded(c.Valid)
+	out.Values = clonePadded(c.Values)
+	out.Kept = clonePadded(c.Kept)
 	out.Offsets = slices.Clone(c.Offsets)
 	if c.Sparse != nil {
 		out.Sparse = &Sparse{Values: c.Sparse.Values.Clone(), words: c.Sparse.words}

@@ -19,6 +19,8 @@ func (c *Column) As(t schema.Type) *Column {
 	if c.Type == t || c.Type.Widest() != t.Widest() {
 		return c
 	}
+
+	// Only the values are replaced. The copy shares the bitmaps, which do not depend on the type.
 	c = c.Dense()
 	out := *c
 	out.Type = t
@@ -32,6 +34,7 @@ func (c *Column) As(t schema.Type) *Column {
 	case schema.Int8:
 		out.Values = integers[int8](c)
 	case schema.Decimal:
+		// Widening keeps the scale, so decimals of the same width have the same bytes.
 		if t.Width() != c.Type.Width() {
 			resized := &NewBuilder([]schema.Column{{Type: t, Nullable: true}}, c.Rows).Columns[0]
 			for i := range c.Rows {
@@ -57,7 +60,7 @@ func (c *Column) Fits(t schema.Type) bool {
 	other := c.As(t)
 	for i := range c.Rows {
 		v := c.Value(i)
-		if !v.Null && (schema.Compare(c.Type, v, other.Value(i)) != 0 || t.Kind == schema.Decimal && !t.FitsDecimal(v)) {
+		if !v.Null && (schema.Compare(c.Type, v, other.Value(i)) != 0 || (t.Kind == schema.Decimal && !t.FitsDecimal(v))) {
 			return false
 		}
 	}

@@ -98,15 +98,20 @@ func appendWrite(dst []byte, w *Write) []byte {
 	if len(w.Batches) > 0 {
 		columns = w.Batches[0].Columns
 	}
+
+	// The size is computed first, so that the entry is allocated once, and its columns can be
+	// filled in any order. Every byte is written below, so the buffer need not be zeroed.
 	end := w.layOut(w.prefix()+len(columns)*directoryEntry, columns)
 	if cap(dst) < end {
 		dst = uncleared.Bytes(end)[:0]
 	}
+
 	dst = Begin(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(w.Refs)))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(columns)))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(w.Segments)))
-	op, origins := byte(w.Op), byte(noOrigins)
+	op := byte(w.Op)
+	origins := byte(noOrigins)
 	if w.Ops != nil {
 		op = opPerRow
 	}
@@ -120,6 +125,7 @@ func appendWrite(dst []byte, w *Write) []byte {
 		flags |= hasClauses
 	}
 	dst = append(dst, op, origins, flags, 0)
+
 	dst = appendSegments(dst, w.Segments)
 	if origins == rowOrigins {
 		dst = pad(append(dst, BytesOf(w.Segment)...))
@@ -132,11 +138,14 @@ func appendWrite(dst []byte, w *Write) []byte {
 		dst = appendClauses(dst, w.Clauses)
 	}
 	dst = w.appendTimes(dst)
+
+	// layOut has placed the columns after a prefix of this size.
 	if len(dst) != w.prefix() {
 		panic("batch: the columns do not start at their computed offset")
 	}
 	dst = w.appendPicked(dst, columns, end)
 	clear(w.gathering.at) // a prefix aliases a batch
+
 	Seal(dst, w.Header)
 	return dst
 }
@@ -217,7 +226,9 @@ const columnsTail = 64
 // describe writes the column's id and type to a directory entry.
 func (c *Column) describe(d []byte) {
 	binary.LittleEndian.PutUint32(d, uint32(c.ID))
-	d[4], d[5], d[6] = byte(c.Type.Kind), c.Type.Precision, c.Type.Scale
+	d[4] = byte(c.Type.Kind)
+	d[5] = c.Type.Precision
+	d[6] = c.Type.Scale
 }
 
 func putNulls(d []byte, nulls, at int) {
@@ -244,7 +255,8 @@ func (c *Column) appendTo(dst, d []byte) []byte {
 	if c.Sparse.Packed() {
 		c = c.Dense()
 	} else if c.Sparse != nil {
-		c, d[7] = &c.Sparse.Values, sparseFlag
+		c = &c.Sparse.Values
+		d[7] = sparseFlag
 	}
 	values := c.Values
 	if c.Offsets != nil {

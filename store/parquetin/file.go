@@ -64,13 +64,15 @@ func Open(file *io.SectionReader) (*File, error) {
 	f := &File{file: file, in: in, group: -1}
 	root := in.MetaData().Schema.Root()
 	for i := range root.NumFields() {
-		f.top, f.Names = append(f.top, f.newNode(root.Field(i), 0, 0)), append(f.Names, root.Field(i).Name())
+		f.top = append(f.top, f.newNode(root.Field(i), 0, 0))
+		f.Names = append(f.Names, root.Field(i).Name())
 	}
 	return f, nil
 }
 
 func (f *File) newNode(of pqschema.Node, definition, repetition int16) *node {
-	n, first := &node{Node: of, definition: definition, repetition: repetition}, len(f.leaves)
+	n := &node{Node: of, definition: definition, repetition: repetition}
+	first := len(f.leaves)
 	if of.RepetitionType() != parquet.Repetitions.Required {
 		n.definition++
 	}
@@ -171,7 +173,8 @@ func (n *node) value() any {
 	if len(n.children) == 0 {
 		return leafValue(n.leaves[0].take(), n.LogicalType())
 	}
-	object, inner := map[string]any{}, n.children[0]
+	object := map[string]any{}
+	inner := n.children[0]
 	wraps := len(n.children) == 1 && inner.repeated()
 	switch n.LogicalType().(type) {
 	case pqschema.VariantLogicalType:

@@ -65,7 +65,8 @@ func (l *leaf) more() bool {
 }
 
 func (l *leaf) nextBatch() (err error) {
-	p, read := &l.pages[0], l.read
+	p := &l.pages[0]
+	read := l.read
 	if encoding, as := deltaType(l.column); as != nil && p.encoding == encoding {
 		read = l.readDeltas
 	}
@@ -177,7 +178,8 @@ type chunkReader[T any] interface {
 
 // batches returns a function that decodes a batch into l. convert copies a value out of the page.
 func batches[T any](l *leaf, r chunkReader[T], convert func(T) any) func() (int, error) {
-	typed, values := make([]T, levelsAtOnce), make([]any, levelsAtOnce)
+	typed := make([]T, levelsAtOnce)
+	values := make([]any, levelsAtOnce)
 	return func() (int, error) {
 		levels, present, err := r.ReadBatchInPage(levelsAtOnce, typed, l.definitions[:], l.repetitions[:])
 		if err = cmp.Or(err, r.Err()); err != nil {
@@ -199,27 +201,31 @@ func (l *leaf) listPages(meta *metadata.ColumnChunkMetaData) error {
 	}
 	in := bufio.NewReader(io.NewSectionReader(l.file.file, start, l.file.file.Size()-start))
 	headers := thrift.NewDecoder(new(thrift.CompactProtocol).NewReader(in))
+
 	for left := meta.NumValues(); left > 0; {
-		var h format.PageHeader
-		if err := headers.Decode(&h); err != nil {
+		var header format.PageHeader
+		if err := headers.Decode(&header); err != nil {
 			return fmt.Errorf("page header: %w", err)
 		}
 		sum := crc32.NewIEEE()
-		if _, err := io.CopyN(sum, in, int64(h.CompressedPageSize)); err != nil {
-			return fmt.Errorf("page of %d bytes: %w", h.CompressedPageSize, err)
+		if _, err := io.CopyN(sum, in, int64(header.CompressedPageSize)); err != nil {
+			return fmt.Errorf("page of %d bytes: %w", header.CompressedPageSize, err)
 		}
-		if h.CRC != 0 && uint32(h.CRC) != sum.Sum32() {
-			return fmt.Errorf("page has checksum %08x, want %08x", sum.Sum32(), uint32(h.CRC))
+		if header.CRC != 0 && uint32(header.CRC) != sum.Sum32() {
+			return fmt.Errorf("page has checksum %08x, want %08x", sum.Sum32(), uint32(header.CRC))
 		}
-		var p page
-		if v1, ok := h.DataPageHeader.Get(); ok {
-			p = page{int(v1.NumValues), v1.Encoding}
-		} else if v2, ok := h.DataPageHeaderV2.Get(); ok {
-			p = page{int(v2.NumValues), v2.Encoding}
+
+		// Other pages, such as the dictionary, do not count towards the chunk's values.
+		var dataPage page
+		if v1, ok := header.DataPageHeader.Get(); ok {
+			dataPage = page{levels: int(v1.NumValues), encoding: v1.Encoding}
+		} else if v2, ok := header.DataPageHeaderV2.Get(); ok {
+			dataPage = page{levels: int(v2.NumValues), encoding: v2.Encoding}
 		} else {
 			continue
 		}
-		l.pages, left = append(l.pages, p), left-int64(p.levels)
+		l.pages = append(l.pages, dataPage)
+		left -= int64(dataPage.levels)
 	}
 	return nil
 }

@@ -77,7 +77,9 @@ func KeyText(key any) string {
 
 // HalfFloat returns the value of a 16-bit float. arrow-go's conversion is wrong for subnormal ones.
 func HalfFloat(bits uint16) float64 {
-	exponent, fraction, sign := int(bits>>10&0x1f), float64(bits&0x3ff), 1-2*float64(bits>>15)
+	exponent := int(bits >> 10 & 0x1f)
+	fraction := float64(bits & 0x3ff)
+	sign := 1 - 2*float64(bits>>15)
 	switch {
 	case exponent == 0:
 		return sign * math.Ldexp(fraction, -24)

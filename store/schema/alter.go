@@ -31,7 +31,7 @@ func (t Type) Widest() Type {
 // Holds reports whether t is the given type or a promotion of it. These are the promotions of
 // Iceberg format 2, because other engines read the files of both types as one column.
 func (t Type) Holds(narrow Type) bool {
-	return t == narrow || t.Widest() == narrow.Widest() && t.Width() >= narrow.Width() && t.Precision >= narrow.Precision
+	return t == narrow || (t.Widest() == narrow.Widest() && t.Width() >= narrow.Width() && t.Precision >= narrow.Precision)
 }
 
 // At returns the column as of a schema version.
@@ -52,7 +52,8 @@ func columnsAt(columns []Column, dropped []Former, version uint32) ([]Column, []
 	columns = slices.Clone(columns)
 	for last := len(dropped) - 1; last >= 0 && dropped[last].Until > version; last-- {
 		d := dropped[last]
-		columns, dropped = slices.Insert(columns, max(0, min(d.Position, len(columns))), d.Column), dropped[:last:last]
+		columns = slices.Insert(columns, max(0, min(d.Position, len(columns))), d.Column)
+		dropped = dropped[:last:last]
 	}
 	if len(dropped) == 0 {
 		dropped = nil
@@ -66,7 +67,7 @@ func columnsAt(columns []Column, dropped []Former, version uint32) ([]Column, []
 
 // Had reports whether t is the column's current or a former type.
 func (c *Column) Had(t Type) bool {
-	return t == c.Type || t == c.Narrow().Type || c.Earlier != nil && c.Earlier.Had(t)
+	return t == c.Type || t == c.Narrow().Type || (c.Earlier != nil && c.Earlier.Had(t))
 }
 
 // Initial returns the default with which the column was added, or nil. It is the value of all older
@@ -82,11 +83,11 @@ func (c *Column) Initial() *Value {
 // or added or widened a field inside it.
 func (c *Column) EvolvedIn(version uint32) bool {
 	for i := range c.Fields {
-		if f := &c.Fields[i]; f.EvolvedIn(version) || f.Since == version && f.Field != "" {
+		if f := &c.Fields[i]; f.EvolvedIn(version) || (f.Since == version && f.Field != "") {
 			return true
 		}
 	}
-	return c.Widened == version || c.Earlier != nil && c.Earlier.Evolved && c.Earlier.Until == version
+	return c.Widened == version || (c.Earlier != nil && c.Earlier.Evolved && c.Earlier.Until == version)
 }
 
 // Declared returns the type that a definition last gave the column, or else its first type.
@@ -113,8 +114,15 @@ func (s *Schema) Alter(position int, to Column) { s.AlterField(&s.Columns[positi
 func (s *Schema) AlterField(c *Column, to Column) {
 	c.Earlier = &Former{Column: *c, Until: s.Version}
 	c.Earlier.Fields, c.Earlier.Dropped = nil, nil
-	c.Name, c.Type, c.Nullable, c.Default, c.Widened, c.Source = to.Name, to.Type, to.Nullable, to.Default, 0, to.Source
-	c.Bloom, c.By, c.From = to.Bloom, to.By, to.From
+	c.Name = to.Name
+	c.Type = to.Type
+	c.Nullable = to.Nullable
+	c.Default = to.Default
+	c.Widened = 0
+	c.Source = to.Source
+	c.Bloom = to.Bloom
+	c.By = to.By
+	c.From = to.From
 }
 
 // EvolveField widens a leaf inside a column of a result of Next for a record.
@@ -128,7 +136,8 @@ func (s *Schema) EvolveField(c *Column, to Type) {
 
 // AddField appends a field to a struct in a result of Next, and assigns its ids.
 func (s *Schema) AddField(to *Column, field Column) {
-	field.Nullable, field.Since = true, s.Version
+	field.Nullable = true
+	field.Since = s.Version
 	numbered, _ := Numbered([]Column{field}, s.LastID())
 	to.Fields = append(to.Fields, numbered...)
 }
@@ -229,7 +238,7 @@ func (s *Schema) LastBloomChange() (last uint32) {
 // inside a nested column.
 func (s *Schema) AlteredSince(version uint32) bool {
 	for c := range Walk(s.Columns) {
-		if c.Earlier != nil && c.Earlier.Until > version ||
+		if (c.Earlier != nil && c.Earlier.Until > version) ||
 			slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since > version }) {
 			return true
 		}
@@ -257,7 +266,7 @@ func (s *Schema) ReusesNameSince(version uint32) bool {
 
 // WasNamed reports whether the column has or had a name.
 func (c *Column) WasNamed(name string) bool {
-	return c.Name == name || c.Earlier != nil && c.Earlier.WasNamed(name)
+	return c.Name == name || (c.Earlier != nil && c.Earlier.WasNamed(name))
 }
 
 // setColumns replaces the columns, and updates the positions that refer to them.
@@ -284,7 +293,7 @@ func (s *Schema) checkAltered(old *Schema) error {
 		case was == nil, was.Until <= old.Version && c.Since <= old.Version && c.Widened == 0:
 		case was.Until != s.Version || was.ID != c.ID || was.Since != c.Since || c.Since == s.Version || c.Widened != 0:
 			return fmt.Errorf("schema: column %s: its history does not match version %d", c.Name, s.Version)
-		case !c.Type.Holds(was.Type) || c.Type != was.Type && slices.Contains(s.Key, s.PositionOf(c.ID)):
+		case !c.Type.Holds(was.Type) || (c.Type != was.Type && slices.Contains(s.Key, s.PositionOf(c.ID))):
 			return fmt.Errorf("schema: column %s cannot change from %s to %s", c.Name, was.Type, c.Type)
 		case was.Nullable && !c.Nullable:
 			return fmt.Errorf("schema: column %s must stay nullable", c.Name)

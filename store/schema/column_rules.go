@@ -25,7 +25,7 @@ func (r Rounding) IsSet() bool { return r.Every != 0 }
 
 // Accepts reports whether a column of type t may have the rounding.
 func (r Rounding) Accepts(t Type) bool {
-	return rounding.Valid(r.Every) && (t.Kind == Timestamp || t.Kind == Date && r.Every >= rounding.Day)
+	return rounding.Valid(r.Every) && (t.Kind == Timestamp || (t.Kind == Date && r.Every >= rounding.Day))
 }
 
 // String returns a text such as "1d in Europe/Berlin", or "" if r is not set.
@@ -33,7 +33,8 @@ func (r Rounding) String() string {
 	if !r.IsSet() {
 		return ""
 	}
-	every, text := time.Duration(r.Every)*time.Microsecond, ""
+	every := time.Duration(r.Every) * time.Microsecond
+	text := ""
 	switch {
 	case r.Every%rounding.Day == 0:
 		text = fmt.Sprintf("%dd", r.Every/rounding.Day)
@@ -143,7 +144,8 @@ func (s *Schema) OriginOf(path string) (Origin, error) {
 	c := &s.Columns[position]
 	origin := Origin{Column: c.ID}
 	for i, name := range names[1:] {
-		step, above := OriginStep{Key: name}, fieldpath.Join(names[:i+1])
+		step := OriginStep{Key: name}
+		above := fieldpath.Join(names[:i+1])
 		switch kind := c.Type.Kind; {
 		case kind == Map:
 			c = c.Element()

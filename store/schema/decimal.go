@@ -87,22 +87,25 @@ func ParseDecimal(text []byte, precision, scale uint8) (int64, error) {
 // parseDecimal reads a plain or exponential decimal number exactly as an unscaled value: "-1.50"
 // with scale 2 is -150. A number with more digits than the type has is an error, never rounded.
 func parseDecimal(text []byte, precision, scale uint8) (Value, error) {
-	s := text
-	neg := len(s) > 0 && s[0] == '-'
-	if neg {
-		s = s[1:]
+	mantissa := text
+	negative := len(mantissa) > 0 && mantissa[0] == '-'
+	if negative {
+		mantissa = mantissa[1:]
 	}
-	exp := 0
-	if i := bytes.IndexAny(s, "eE"); i >= 0 {
-		e, err := strconv.Atoi(string(s[i+1:]))
+
+	exponent := 0
+	if i := bytes.IndexAny(mantissa, "eE"); i >= 0 {
+		e, err := strconv.Atoi(string(mantissa[i+1:]))
 		if err != nil || e < -1000 || e > 1000 {
 			return Value{}, fmt.Errorf("bad exponent")
 		}
-		exp, s = e, s[:i]
+		exponent, mantissa = e, mantissa[:i]
 	}
+
+	// The digits are collected without the point, because the exponent and the scale only move it.
 	var digits []byte
 	point := -1
-	for _, c := range s {
+	for _, c := range mantissa {
 		switch {
 		case c >= '0' && c <= '9':
 			digits = append(digits, c)
@@ -118,7 +121,7 @@ func parseDecimal(text []byte, precision, scale uint8) (Value, error) {
 	if point < 0 {
 		point = len(digits)
 	}
-	return DecimalOfDigits(digits, point+exp+int(scale), int(precision), neg)
+	return DecimalOfDigits(digits, point+exponent+int(scale), int(precision), negative)
 }
 
 // DecimalOfDigits returns the first n digits as the unscaled number. Later ones must be zero.

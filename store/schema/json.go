@@ -58,7 +58,8 @@ func (c *Column) appendJSON(dst []byte, v Value, asRecord bool) []byte {
 }
 
 func (c *Column) appendCell(dst, cell []byte, asRecord bool) []byte {
-	brackets, start := c.Type.brackets(), len(dst)
+	brackets := c.Type.brackets()
+	start := len(dst)
 	dst = append(dst, brackets[0])
 	c.EachItem(cell, func(f *Column, item []byte) {
 		name := f.Name
@@ -122,7 +123,9 @@ func unescaped(text []byte) (n int) {
 	const ones = 0x0101010101010101
 	for ; n+8 <= len(text); n += 8 {
 		w := binary.LittleEndian.Uint64(text[n:])
-		control, quote, backslash := w-ones*0x20, (w^ones*'"')-ones, (w^ones*'\\')-ones
+		control := w - ones*0x20
+		quote := (w ^ ones*'"') - ones
+		backslash := (w ^ ones*'\\') - ones
 		if found := (control | quote | backslash) &^ w & (ones * 0x80); found != 0 {
 			return n + bits.TrailingZeros64(found)/8
 		}

@@ -27,7 +27,7 @@ const (
 func (r MergeRule) Accepts(t Type) bool {
 	switch r {
 	case MergeSum:
-		return t.Kind >= Int8 && t.Kind <= Int64 || t.Kind == Decimal || t.Kind == Float64
+		return (t.Kind >= Int8 && t.Kind <= Int64) || t.Kind == Decimal || t.Kind == Float64
 	case MergeMin, MergeMax:
 		return !t.Nested() && t.Kind != JSON
 	}
@@ -51,7 +51,7 @@ func (k Kind) HoldsTimes() bool { return k.HoldsVersions() || k == Date }
 // AcceptsDefault reports whether a column with the rule may have a default, which may be nil. A
 // record's null becomes the default, so that must not change the result.
 func (r MergeRule) AcceptsDefault(v *Value) bool {
-	return v == nil || r == MergeSum && v.Int == 0 && v.High == 0 && v.Float == 0
+	return v == nil || (r == MergeSum && v.Int == 0 && v.High == 0 && v.Float == 0)
 }
 
 // Combine applies the rule of a column without By. ok is false if a sum does not fit the column's type,
@@ -89,7 +89,8 @@ func (c *Column) CombineIntegers(stored, given int64) (_ int64, ok bool) {
 	if c.Type.Kind == Decimal { // too short to wrap
 		return sum, max(sum, -sum) <= decimalLimits[c.Type.Precision][1].Int
 	}
-	wrapped, unused := (sum^stored)&(sum^given) < 0, 64-8*c.Type.Width()
+	wrapped := (sum^stored)&(sum^given) < 0
+	unused := 64 - 8*c.Type.Width()
 	return sum, !wrapped && sum<<unused>>unused == sum
 }
 
@@ -104,7 +105,7 @@ func (c *Column) WinsTie(stored, given Value) bool {
 		stored.Bytes, given.Bytes = c.AppendText(nil, stored), c.AppendText(nil, given)
 	}
 	order := Compare(c.Type, given, stored)
-	return c.Merge == MergeFirst && order < 0 || c.Merge == MergeLast && order > 0
+	return (c.Merge == MergeFirst && order < 0) || (c.Merge == MergeLast && order > 0)
 }
 
 // add adds two floats, or two decimals.

@@ -189,35 +189,40 @@ func (c *Column) RecordName() string {
 // validateNested checks a column's children, and adds their ids to ids. depth counts the nested
 // types around c.
 func (c *Column) validateNested(ids map[ColumnID]bool, depth int) error {
-	n := len(c.Fields)
-	switch k := c.Type.Kind; {
-	case !c.Type.Nested() && n > 0, k == List && n != 1, k == Struct && n == 0,
-		k == Map && (n != 2 || c.Fields[0].Type.Kind != String):
-		return fmt.Errorf("a %s cannot have these %d fields", c.Type, n)
-	case k == Struct && !slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since == 0 }):
+	fields := len(c.Fields)
+	switch kind := c.Type.Kind; {
+	case !c.Type.Nested() && fields > 0, kind == List && fields != 1, kind == Struct && fields == 0,
+		kind == Map && (fields != 2 || c.Fields[0].Type.Kind != String):
+		return fmt.Errorf("a %s cannot have these %d fields", c.Type, fields)
+	case kind == Struct && !slices.ContainsFunc(c.Fields, func(field Column) bool { return field.Since == 0 }):
 		return fmt.Errorf("a struct must keep one of its original fields") // or engines misread older files
-	case n > 0 && depth >= DepthMax:
+	case fields > 0 && depth >= DepthMax:
 		return fmt.Errorf("a type may have at most %d levels", DepthMax)
-	case n > 0 && c.Default != nil && len(c.Default.Bytes) > 0:
+	case fields > 0 && c.Default != nil && len(c.Default.Bytes) > 0:
 		return fmt.Errorf("the default of a %s must be empty", c.Type)
 	}
-	names := make(map[string]bool, n)
+
+	// Names must differ only among siblings, but ids in the entire schema.
+	names := make(map[string]bool, fields)
 	for i := range c.Fields {
-		f, isKey := &c.Fields[i], c.Type.Kind == Map && i == 0
-		switch folded := strings.ToLower(f.Name); {
+		field := &c.Fields[i]
+		isKey := c.Type.Kind == Map && i == 0
+		switch folded := strings.ToLower(field.Name); {
 		case folded == "" || folded == "null" || names[folded]: // engines misread these
-			return fmt.Errorf("field name %q is empty, null, or a duplicate if case is ignored", f.Name)
-		case f.ID == 0 || ids[f.ID] || i > 0 && f.ID < c.Fields[i-1].ID: // a cell is sorted by id
-			return fmt.Errorf("field %s: id %d is zero, a duplicate or out of order", f.Name, f.ID)
-		case !f.Type.Valid() || f.Nullable == isKey || f.Default != nil || f.IsVersion || f.Bloom || f.Merge != "" || f.Widened != 0:
-			return fmt.Errorf("field %s: want a valid type that is nullable and has no default", f.Name)
-		case f.hasRules():
-			return fmt.Errorf("field %s: only a column can have round, by, from or a write time", f.Name)
+			return fmt.Errorf("field name %q is empty, null, or a duplicate if case is ignored", field.Name)
+		case field.ID == 0 || ids[field.ID] || (i > 0 && field.ID < c.Fields[i-1].ID): // a cell is sorted by id
+			return fmt.Errorf("field %s: id %d is zero, a duplicate or out of order", field.Name, field.ID)
+		case !field.Type.Valid() || field.Nullable == isKey || field.Default != nil ||
+			field.IsVersion || field.Bloom || field.Merge != "" || field.Widened != 0:
+			return fmt.Errorf("field %s: want a valid type that is nullable and has no default", field.Name)
+		case field.hasRules():
+			return fmt.Errorf("field %s: only a column can have round, by, from or a write time", field.Name)
 		default:
-			names[folded], ids[f.ID] = true, true
+			names[folded], ids[field.ID] = true, true
 		}
-		if err := f.validateNested(ids, depth+1); err != nil {
-			return fmt.Errorf("field %s: %w", f.Name, err)
+
+		if err := field.validateNested(ids, depth+1); err != nil {
+			return fmt.Errorf("field %s: %w", field.Name, err)
 		}
 	}
 	return nil

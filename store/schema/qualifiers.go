@@ -64,7 +64,7 @@ func (s *Schema) validateQualifiers() error {
 	}
 	for _, position := range s.QualifierColumns() {
 		hashes := func(r HashRule) bool { return slices.Contains(s.Hashed(r), position) }
-		if slices.Contains(s.Hash, position) || slices.ContainsFunc(s.Rules, hashes) || s.Range != nil && s.Range.Column == position {
+		if slices.Contains(s.Hash, position) || slices.ContainsFunc(s.Rules, hashes) || (s.Range != nil && s.Range.Column == position) {
 			return fmt.Errorf("schema: qualifier column %s cannot partition the table", s.Columns[position].Name)
 		}
 	}

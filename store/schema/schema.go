@@ -158,17 +158,20 @@ func (s *Schema) ValidateColumns() error {
 	if err := ValidateTypes(s.Columns); err != nil {
 		return err
 	}
+
 	if len(s.Key) == 0 {
 		return fmt.Errorf("schema: a primary key is needed")
 	}
-	for i, k := range s.Key {
-		if k < 0 || k >= len(s.Columns) || slices.Contains(s.Key[:i], k) {
-			return fmt.Errorf("schema: primary key position %d is out of range or a duplicate", k)
+	for i, position := range s.Key {
+		if position < 0 || position >= len(s.Columns) || slices.Contains(s.Key[:i], position) {
+			return fmt.Errorf("schema: primary key position %d is out of range or a duplicate", position)
 		}
-		if c := s.Columns[k]; c.Nullable || !c.Type.Keyable() {
-			return fmt.Errorf("schema: column %s cannot be in the primary key: it is nullable or of type %s", c.Name, c.Type)
+		if column := s.Columns[position]; column.Nullable || !column.Type.Keyable() {
+			return fmt.Errorf("schema: column %s cannot be in the primary key: it is nullable or of type %s", column.Name, column.Type)
 		}
 	}
+
+	// These checks may rely on valid types and a valid primary key.
 	if err := s.validateAdded(); err != nil {
 		return err
 	}

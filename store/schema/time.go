@@ -51,7 +51,7 @@ func ParseTime(text string, zones Zones) (at time.Time, ok bool) {
 	}
 	at = time.Date(part[0], time.Month(part[1]), part[2], part[3], part[4], part[5], part[6], zone)
 	day := time.Date(part[0], time.Month(part[1]), part[2], 0, 0, 0, 0, time.UTC)
-	inDay := part[3] < 24 && part[4] < 60 && part[5] < 60 || [4]int(part[3:]) == [4]int{24}
+	inDay := (part[3] < 24 && part[4] < 60 && part[5] < 60) || [4]int(part[3:]) == [4]int{24}
 	return at.UTC(), day.Day() == part[2] && int(day.Month()) == part[1] && inDay
 }
 

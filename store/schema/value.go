@@ -113,6 +113,8 @@ func parseValue(t Type, text string) (v Value, err error) {
 		}
 	case String:
 	}
+
+	// Only strings and JSON get here. json.Valid accepts invalid UTF-8, so both need this check.
 	if !utf8.ValidString(text) {
 		err = fmt.Errorf("not valid UTF-8")
 	}

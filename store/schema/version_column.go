@@ -28,7 +28,7 @@ func (s *Schema) VersionColumnName() string {
 }
 
 // HoldsVersions reports whether a version column may be of kind k.
-func (k Kind) HoldsVersions() bool { return k >= Int8 && k <= Int64 || k == Timestamp }
+func (k Kind) HoldsVersions() bool { return (k >= Int8 && k <= Int64) || k == Timestamp }
 
 func (s *Schema) validateVersionColumn() error {
 	for i, c := range s.Columns {
@@ -59,7 +59,9 @@ func (s *Schema) CellVersionsColumnName() string {
 }
 
 func (s *Schema) validateCells() error {
-	position, version, cells := s.CellVersionsColumn(), s.VersionColumn(), map[string]bool{}
+	position := s.CellVersionsColumn()
+	version := s.VersionColumn()
+	cells := map[string]bool{}
 	for i, c := range s.Columns {
 		isCell := position >= 0 && i != position && i != version && !slices.Contains(s.Key, i)
 		isText := c.Type.Kind == JSON || c.Type.Kind == String // as in the files for other engines

@@ -43,7 +43,7 @@ func (c Column) Narrow() Column {
 // Evolved reports whether a version of s was caused by records rather than by the configuration.
 func (s *Schema) Evolved(version uint32) bool {
 	return slices.ContainsFunc(s.At(version).Columns, func(c Column) bool {
-		return c.EvolvedIn(version) || c.Since == version && c.Field != ""
+		return c.EvolvedIn(version) || (c.Since == version && c.Field != "")
 	})
 }
 
@@ -100,22 +100,27 @@ func (s *Schema) Follows(old *Schema) error {
 	case len(s.Columns) == len(old.Columns) && !s.Evolved(s.Version) && !s.AlteredSince(old.Version):
 		return fmt.Errorf("schema: version %d has no new column", s.Version)
 	}
-	last := old.LastID()
-	for c := range Walk(s.Columns) {
-		if c.Since != s.Version {
+
+	// Files identify columns and fields by id. A new one with a used id would read another's
+	// values.
+	lastID := old.LastID()
+	for column := range Walk(s.Columns) {
+		if column.Since != s.Version {
 			continue
 		}
-		for f := range Walk([]Column{*c}) {
-			if f.ID <= last {
-				return fmt.Errorf("schema: column %s: got id %d, want one above %d", f.Name, f.ID, last)
+		for field := range Walk([]Column{*column}) {
+			if field.ID <= lastID {
+				return fmt.Errorf("schema: column %s: got id %d, want one above %d", field.Name, field.ID, lastID)
 			}
 		}
 	}
-	for _, c := range s.Columns {
-		if c.Since == s.Version && c.ID <= last {
-			return fmt.Errorf("schema: column %s: got id %d, want one above %d", c.Name, c.ID, last)
+
+	// New columns must also ascend among themselves.
+	for _, column := range s.Columns {
+		if column.Since == s.Version && column.ID <= lastID {
+			return fmt.Errorf("schema: column %s: got id %d, want one above %d", column.Name, column.ID, lastID)
 		}
-		last = max(last, c.ID)
+		lastID = max(lastID, column.ID)
 	}
 	return s.checkAltered(old)
 }

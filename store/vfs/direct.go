@@ -45,7 +45,7 @@ func CreateDirect(fsys FS, name string) (File, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &pagesFile{f, direct}, nil
+	return &pagesFile{File: f, direct: direct}, nil
 }
 
 // directMin returns the size from which direct I/O is cheaper than a buffered write. It is lower in

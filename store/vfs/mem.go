@@ -77,7 +77,7 @@ func newDirectory() *inode {
 func newFile() *inode { return &inode{blocks: map[int64]*block{}} }
 
 func (d *directory) set(name string, node *inode) {
-	change := entryChange{name, node}
+	change := entryChange{name: name, node: node}
 	change.apply(d.entries)
 	d.pending = append(d.pending, change)
 }
@@ -248,7 +248,8 @@ func (m *Mem) OpenDirect(name string) (File, error) {
 		return nil, err
 	}
 	file := f.(*memFile)
-	file.readOnly, file.direct = false, true
+	file.readOnly = false
+	file.direct = true
 	return file, nil
 }
 
@@ -264,10 +265,12 @@ func (m *Mem) Rename(oldName, newName string) error {
 	if node == nil {
 		return pathError("rename", oldName, fs.ErrNotExist)
 	}
+
 	to, newBase, err := m.parentLocked(newName)
 	if err != nil {
 		return pathError("rename", newName, err)
 	}
+
 	target := to.entries[newBase]
 	switch {
 	case target == node:
@@ -278,9 +281,11 @@ func (m *Mem) Rename(oldName, newName string) error {
 		return pathError("rename", newName, errNotDir)
 	case target != nil && target.dir != nil && len(target.dir.entries) > 0:
 		return pathError("rename", newName, errNotEmpty)
-	case node.dir != nil && strings.HasPrefix(path.Clean("/"+newName)+"/", path.Clean("/"+oldName)+"/"):
+	case node.dir != nil && strings.HasPrefix(path.Clean("/"+newName)+"/", path.Clean("/"+oldName)+"/"): // into itself
 		return pathError("rename", newName, fs.ErrInvalid)
 	}
+
+	// These are two changes, so that a crash may keep either without the other.
 	to.set(newBase, node)
 	from.set(oldBase, nil)
 	return nil

@@ -101,7 +101,10 @@ func (n *inode) truncate(size int64) {
 func (n *inode) sync() {
 	for _, number := range n.dirty {
 		b := n.blocks[number]
-		b.dirty, b.older, b.earlier, b.durable = false, false, nil, nil
+		b.dirty = false
+		b.older = false
+		b.earlier = nil
+		b.durable = nil
 	}
 	n.dirty = n.dirty[:0]
 	n.synced = n.size
@@ -242,7 +245,8 @@ func (f *memFile) WritevAt(bufs [][]byte, off int64) (int, error) {
 		for _, b := range bufs {
 			at := off + int64(total)
 			if free := max(0, end-at); int64(len(b)) > free {
-				b, full = b[:free], pathError("write", f.name, syscall.ENOSPC)
+				b = b[:free]
+				full = pathError("write", f.name, syscall.ENOSPC)
 			}
 			f.node.writeAt(b, at)
 			total += len(b)

@@ -115,6 +115,8 @@ func (f *pooledFile) take() (File, error) {
 		p.mu.Unlock()
 		return nil, &os.PathError{Op: "read", Path: f.name, Err: os.ErrClosed}
 	}
+
+	// Only idle files are closed, so leaving the list protects the file until release.
 	f.users++
 	if f.idle != nil {
 		p.mu.idle.Remove(f.idle)
@@ -124,6 +126,8 @@ func (f *pooledFile) take() (File, error) {
 		defer p.mu.Unlock()
 		return f.file, nil
 	}
+
+	// The file counts as open already, so that concurrent calls make space for it.
 	p.mu.open++
 	p.mu.Unlock()
 	file, err := p.openNow(f.name) // without the lock, because a disk may hang
@@ -133,18 +137,21 @@ func (f *pooledFile) take() (File, error) {
 		defer p.mu.Unlock()
 		return file, nil
 	}
+
+	// This call has failed, or a concurrent one was faster. In the latter case it uses the other's
+	// file, whether or not its own attempt succeeded.
 	p.mu.open--
-	now := f.file // a concurrent call may have opened it
-	if now == nil {
+	opened := f.file
+	if opened == nil {
 		f.users--
 	}
 	p.mu.Unlock()
 	if err == nil {
 		err = file.Close()
-	} else if now != nil {
+	} else if opened != nil {
 		err = nil
 	}
-	return now, err
+	return opened, err
 }
 
 func (f *pooledFile) release() error {

@@ -83,7 +83,8 @@ func bind(text string, b *binder) (*Condition, error) {
 		return nil, err
 	}
 	root := *c // c may be shared
-	root.doubt, root.nullTests = b.doubt, b.nullTests
+	root.doubt = b.doubt
+	root.nullTests = b.nullTests
 	return &root, nil
 }
 
@@ -117,7 +118,7 @@ func oneList(parts []*Condition) []*Condition {
 	}
 	in := rowset.Predicate{Column: parts[0].test.Column, Op: rowset.In}
 	for _, p := range parts {
-		if !p.isPredicate() || p.test.Column != in.Column || p.test.Op != rowset.Equal && p.test.Op != rowset.In {
+		if !p.isPredicate() || p.test.Column != in.Column || (p.test.Op != rowset.Equal && p.test.Op != rowset.In) {
 			return parts
 		}
 		in.Values = append(in.Values, p.test.Values...)
@@ -133,27 +134,32 @@ func (b *binder) node(n *Node, negated bool) (*Condition, error) {
 		if n.tuple != nil && b.lasting { // older nodes could not parse it
 			return nil, b.fail(n.tuple[0], fmt.Errorf("want tests of single columns in a stored condition, not a row comparison"))
 		}
-		k := allOf
+
+		// Negation is pushed down to the tests by De Morgan's laws. Inverting a result instead
+		// would make rows match for which the condition is unknown.
+		joinedBy := allOf
 		if (n.Op == Or) != negated {
-			k = anyOf
+			joinedBy = anyOf
 		}
 		var parts []*Condition
-		for _, a := range n.Args {
-			p, err := b.node(a, negated)
+		for _, arg := range n.Args {
+			part, err := b.node(arg, negated)
 			if err != nil {
 				return nil, err
 			}
-			parts = append(parts, p)
+			parts = append(parts, part)
 		}
-		c := join(k, parts)
-		for i := 0; n.Op == Or && c.kind == anyOf && !negated && i < len(n.tuple); i++ {
+		joined := join(joinedBy, parts)
+
+		// KeyRange needs to know that these alternatives are the expansion of one row comparison.
+		for i := 0; n.Op == Or && joined.kind == anyOf && !negated && i < len(n.tuple); i++ {
 			id := schema.ColumnID(0) // for a value on the left
 			if column, err := b.column(n.tuple[i]); err == nil {
 				id = column.IDs[0]
 			}
-			c.tuple = append(c.tuple, id)
+			joined.tuple = append(joined.tuple, id)
 		}
-		return c, nil
+		return joined, nil
 	}
 	return b.leaf(n, negated)
 }
@@ -165,15 +171,21 @@ var opposite = map[Op]Op{Equal: NotEqual, NotEqual: Equal, Less: GreaterEqual, G
 var mirrored = map[Op]Op{Equal: Equal, NotEqual: NotEqual, Less: Greater, GreaterEqual: LessEqual, Greater: Less, LessEqual: GreaterEqual}
 
 func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
-	op, left, values := n.Op, n.Left, n.Values
+	op := n.Op
+	left := n.Left
+	values := n.Values
 	if i := slices.IndexFunc(values, func(o Operand) bool { return o.Literal }); i >= 0 && b.lasting { // older nodes could not parse it
 		return nil, b.fail(values[i], fmt.Errorf("want a value without %s in a stored condition", values[i].suffix))
 	}
+
+	// If the left operand is not a column, the comparison may be written backwards. If the right
+	// one is not either, the error is about the left.
 	column, err := b.column(left)
 	if err != nil && mirrored[op] != "" && !b.isPath(left.Text) { // 1 = tenant
-		if right, err2 := b.column(values[0]); err2 == nil {
+		if right, rightErr := b.column(values[0]); rightErr == nil {
 			column, err = right, nil
-			op, values = mirrored[op], []Operand{left}
+			op = mirrored[op]
+			values = []Operand{left}
 		}
 	} else if err == nil && !b.exact {
 		b.doubtNames(left, values, !negated && (op == Equal || op == In || op == Contains))
@@ -181,15 +193,17 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	t := &test{b, column, values}
 	t.doubtOrder(op)
-	testsNull := op == IsNull || (op == Equal || op == NotEqual) && values[0].Null
+	testsNull := op == IsNull || ((op == Equal || op == NotEqual) && values[0].Null)
 	if err := column.CheckScalar(); err != nil && op != Contains && !testsNull {
 		return nil, b.fail(n.Left, err)
 	}
 	if testsNull && !column.Derived() {
 		b.nullTests = append(b.nullTests, column.IDs[0])
 	}
+
 	if t.testsJSON() && (op == Holds || op == IsTrue || op == IsFalse) {
 		return t.boolJSON(op, negated)
 	}
@@ -206,6 +220,8 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 		if column.Type.Kind != schema.Bool {
 			return nil, b.fail(left, fmt.Errorf("column %s is of type %s, want one of type bool before %s", column.Name, column.Type, op))
 		}
+
+		// Unlike a comparison, `is true` is never unknown, so its negation includes the nulls.
 		if negated {
 			return join(anyOf, []*Condition{t.bool(op == IsFalse), t.null(true)}), nil
 		}
@@ -219,6 +235,7 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	case Like, ILike:
 		return t.like(op == ILike, negated)
 	}
+
 	if negated {
 		op = opposite[op]
 	}
@@ -252,7 +269,7 @@ func (b *binder) column(o Operand) (*Path, error) {
 // isPath is IsPath under the binder's semantics.
 func (b *binder) isPath(text string) bool {
 	root, _, _ := rootOf(b.table, b.s, text)
-	return root != nil && (root.Type.Nested() || root.Type.Kind == schema.JSON && b.semantics == TypedJSON)
+	return root != nil && (root.Type.Nested() || (root.Type.Kind == schema.JSON && b.semantics == TypedJSON))
 }
 
 // Column finds a column by name, with or without the table's name as a prefix. It ignores case if
@@ -266,7 +283,8 @@ func Column(table string, s *schema.Schema, name string) (int, error) {
 		var names []string
 		for i, c := range s.Columns {
 			if strings.EqualFold(c.Name, name) {
-				found, names = i, append(names, c.Name)
+				found = i
+				names = append(names, c.Name)
 			}
 		}
 		switch len(names) {

@@ -40,10 +40,13 @@ func constantOf(t schema.Type, text string, now time.Time) (constant, error) {
 	if t.Kind == schema.String {
 		return exactly(schema.Value{Bytes: []byte(text)}), nil
 	}
+
+	// Spaces and parentheses are part of a string, but only surround any other value.
 	text = strings.TrimFunc(text, isSpace)
 	for strings.HasPrefix(text, "(") && strings.HasSuffix(text, ")") {
 		text = strings.TrimFunc(text[1:len(text)-1], isSpace)
 	}
+
 	switch t.Kind {
 	case schema.Bool:
 		return boolOf(text)
@@ -75,17 +78,22 @@ func numberOf(t schema.Type, written string) (constant, error) {
 			return exactly(schema.Value{Int: n}), nil
 		}
 	}
+
+	// Pasted numbers may have a typographic minus, or a space after the sign.
 	text := dashes.Replace(written)
 	if text != "" && (text[0] == '-' || text[0] == '+') {
 		text = text[:1] + strings.TrimLeftFunc(text[1:], isSpace)
 	}
-	if m := commaNumber.FindStringSubmatch(text); m != nil {
-		if integer || len(m[2]) == 3 {
+
+	// A comma is taken for a decimal point, unless it may separate thousands or two integers.
+	if match := commaNumber.FindStringSubmatch(text); match != nil {
+		if integer || len(match[2]) == 3 {
 			return constant{}, fmt.Errorf("want a number without a comma, as %s%s or %s.%s; several are: in (%s, %s)",
-				m[1], m[2], m[1], m[2], m[1], m[2])
+				match[1], match[2], match[1], match[2], match[1], match[2])
 		}
-		text = m[1] + "." + m[2]
+		text = match[1] + "." + match[2]
 	}
+
 	float := t.Kind == schema.Float32 || t.Kind == schema.Float64
 	if !plainNumber.MatchString(text) && (!float || !slices.Contains(namedNumbers, strings.ToLower(text))) {
 		return constant{}, fmt.Errorf("want a number, as %s", exampleOf(t))

@@ -44,9 +44,9 @@ func (b *binder) doubtNames(column Operand, values []Operand, isEquality bool) {
 	namesAreQuoted := !isEquality || b.text[column.At] == '"'
 	for _, o := range values {
 		quote := b.text[o.At]
-		quotedAsName := !o.Literal && (quote == '`' || quote == '"' && namesAreQuoted)
+		quotedAsName := !o.Literal && (quote == '`' || (quote == '"' && namesAreQuoted))
 		mayBeName := !o.Null && (o.bare || quotedAsName)
-		if mayBeName && b.isColumn(o.Text) || o.bare && b.isExpression(o.Text) {
+		if (mayBeName && b.isColumn(o.Text)) || (o.bare && b.isExpression(o.Text)) {
 			b.noteDoubt(o, errNamesColumn)
 		}
 	}
@@ -87,7 +87,7 @@ var nearNumber = regexp.MustCompile(`^[+-]?[0-9][0-9,_]*(?:\.[0-9]*)?\s*\pL*$`)
 // doubtOrder notes the numbers and times whose order would be that of their text.
 func (t *test) doubtOrder(op Op) {
 	isText := t.column.Type.Kind == schema.String
-	if !isText && !t.testsJSON() || !slices.Contains([]Op{Less, LessEqual, Greater, GreaterEqual, Between}, op) {
+	if (!isText && !t.testsJSON()) || !slices.Contains([]Op{Less, LessEqual, Greater, GreaterEqual, Between}, op) {
 		return
 	}
 	for _, o := range t.values {
@@ -98,7 +98,7 @@ func (t *test) doubtOrder(op Op) {
 		if o.bare && isNumberAsText {
 			t.noteDoubt(o, errOrdersNumber)
 		}
-		if isText && o.Literal || o.suffix == textSuffix { // a program that pages through text may send any
+		if (isText && o.Literal) || o.suffix == textSuffix { // a program that pages through text may send any
 			continue
 		}
 		if _, isTime := relative(strings.ToLower(strings.TrimFunc(o.Text, isSpace)), t.now); isTime {

@@ -167,33 +167,35 @@ func NewFilter(c *Condition, s *schema.Schema) (*Filter, error) {
 // Apply clears the bits of rows that do not match. selection has one bit for each row of b.
 func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 	if f.path != nil {
-		c := b.Column(f.test.Column)
+		column := b.Column(f.test.Column)
 		for i := range b.Rows {
-			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && !f.path.satisfies(c.Value(i), f.holds) {
+			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && !f.path.satisfies(column.Value(i), f.holds) {
 				selection[i>>6] &^= bit
 			}
 		}
 		return
 	}
+
 	switch f.kind {
 	case one:
 		f.filter.Apply(b, selection)
 	case allOf:
-		for _, p := range f.parts {
-			p.Apply(b, selection)
+		for _, child := range f.parts {
+			child.Apply(b, selection)
 		}
 	case anyOf:
-		fits := append(f.spare[0][:0], make([]uint64, len(selection))...)
-		for _, p := range f.parts {
+		// A filter can only clear bits, so each alternative works on its own copy of the selection.
+		matches := append(f.spare[0][:0], make([]uint64, len(selection))...)
+		for _, child := range f.parts {
 			part := append(f.spare[1][:0], selection...)
-			p.Apply(b, part)
-			for i := range fits {
-				fits[i] |= part[i]
+			child.Apply(b, part)
+			for i := range matches {
+				matches[i] |= part[i]
 			}
 			f.spare[1] = part
 		}
-		copy(selection, fits)
-		f.spare[0] = fits
+		copy(selection, matches)
+		f.spare[0] = matches
 	case except:
 		part := append(f.spare[0][:0], selection...)
 		f.parts[0].Apply(b, part)
@@ -202,9 +204,9 @@ func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 		}
 		f.spare[0] = part
 	case pattern:
-		c := b.Column(f.test.Column)
+		column := b.Column(f.test.Column)
 		for i := range b.Rows {
-			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && (c.IsNull(i) || !f.match.Match(c.Bytes(i))) {
+			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && (column.IsNull(i) || !f.match.Match(column.Bytes(i))) {
 				selection[i>>6] &^= bit
 			}
 		}

@@ -56,7 +56,7 @@ func (t *test) comparesJSON(op Op, constants ...Operand) bool {
 		kind := jsonpath.KindOf([]byte(o.Text))
 		return !json.Valid([]byte(o.Text)) || kind == jsonpath.Number || kind == jsonpath.String || kind == jsonpath.Bool
 	}
-	return t.testsJSON() && (t.column.Derived() || op != Equal && op != NotEqual || slices.ContainsFunc(constants, isScalar))
+	return t.testsJSON() && (t.column.Derived() || (op != Equal && op != NotEqual) || slices.ContainsFunc(constants, isScalar))
 }
 
 // compareJSON returns the condition that the value is related to a constant. With several constants,
@@ -90,7 +90,8 @@ func (t *test) inJSON(constants []Operand, nulls, negated bool) (*Condition, err
 // onValue returns a test that is evaluated on each value, even if the path is a complete column.
 func (t *test) onValue(op rowset.Op) *Condition {
 	c := t.is(op)
-	c.path, c.json = t.column, &jsonTest{}
+	c.path = t.column
+	c.json = &jsonTest{}
 	return c
 }
 
@@ -153,7 +154,7 @@ func (o Operand) isBareScalar() bool {
 	if !o.bare {
 		return false
 	}
-	isNumber := plainNumber.MatchString(o.Text) || startsWithDigit(strings.TrimPrefix(o.Text, "-")) && json.Valid([]byte(o.Text))
+	isNumber := plainNumber.MatchString(o.Text) || (startsWithDigit(strings.TrimPrefix(o.Text, "-")) && json.Valid([]byte(o.Text)))
 	return isNumber || slices.Contains([]string{"true", "false"}, strings.ToLower(o.Text))
 }
 
@@ -161,7 +162,8 @@ func isBoolean(v jsonpath.Value) bool { return v.Kind == jsonpath.Bool }
 
 // holdsForJSON is holds for a condition that has a jsonTest.
 func (c *Condition) holdsForJSON(stored schema.Value) bool {
-	op, isNull := c.test.Op, stored.Null || jsonpath.KindOf(stored.Bytes) == jsonpath.Null
+	op := c.test.Op
+	isNull := stored.Null || jsonpath.KindOf(stored.Bytes) == jsonpath.Null
 	if isNull || op == rowset.IsNull || op == rowset.IsNotNull {
 		return isNull == (op == rowset.IsNull)
 	}
@@ -189,5 +191,5 @@ func (c *Condition) NeedsTypedJSON() bool {
 		return false
 	}
 	compares := c.json != nil && c.test.Op != rowset.IsNull && c.test.Op != rowset.IsNotNull
-	return compares || c.path != nil && c.path.entersJSON() || slices.ContainsFunc(c.parts, (*Condition).NeedsTypedJSON)
+	return compares || (c.path != nil && c.path.entersJSON()) || slices.ContainsFunc(c.parts, (*Condition).NeedsTypedJSON)
 }

@@ -21,17 +21,23 @@ func (c *Condition) Tuples(columns []schema.Column, limit int) (values []schema.
 
 // appendTuples gets the values that enclosing conjunctions allow in each column, or nil for any.
 func (c *Condition) appendTuples(dst []schema.Value, columns []schema.Column, allowed [][]schema.Value, limit int) ([]schema.Value, bool) {
-	parts, tuples := c.conjuncts(), 1
+	// Each list is necessary for a match, so the shortest is the best bound. The product is capped,
+	// so that it cannot overflow.
+	parts := c.conjuncts()
+	tuples := 1
 	allowed = slices.Clone(allowed)
 	for i := range columns {
-		for _, p := range parts {
-			listsValues := p.isPredicate() && p.test.Column == columns[i].ID && (p.test.Op == rowset.Equal || p.test.Op == rowset.In)
-			if listsValues && (allowed[i] == nil || len(p.test.Values) < len(allowed[i])) {
-				allowed[i] = p.test.Values
+		for _, part := range parts {
+			listsValues := part.isPredicate() && part.test.Column == columns[i].ID &&
+				(part.test.Op == rowset.Equal || part.test.Op == rowset.In)
+			if listsValues && (allowed[i] == nil || len(part.test.Values) < len(allowed[i])) {
+				allowed[i] = part.test.Values
 			}
 		}
 		tuples = min(tuples*len(allowed[i]), limit+1)
 	}
+
+	// Each n is read as a number with one digit for each column, which yields every combination.
 	if tuples > 0 && len(dst)+tuples*len(columns) <= limit {
 		dst = slices.Grow(dst, tuples*len(columns))
 		for n := range tuples {
@@ -41,10 +47,13 @@ func (c *Condition) appendTuples(dst []schema.Value, columns []schema.Column, al
 		}
 		return dst, true
 	}
-	for _, p := range parts {
-		all, ok := dst, p.kind == anyOf
-		for i := 0; ok && i < len(p.parts); i++ {
-			all, ok = p.parts[i].appendTuples(all, columns, allowed, limit)
+
+	// Some column is not restricted enough. A disjunction can still do that, if all its branches
+	// do.
+	for _, part := range parts {
+		all, ok := dst, part.kind == anyOf
+		for i := 0; ok && i < len(part.parts); i++ {
+			all, ok = part.parts[i].appendTuples(all, columns, allowed, limit)
 		}
 		if ok {
 			return all, true
@@ -63,7 +72,8 @@ func (c *Condition) conjuncts() []*Condition {
 
 // After returns the condition that a row's key follows the given one or, if descending, precedes it.
 func After(key []schema.Column, values []schema.Value, descending bool) *Condition {
-	c, decides := &Condition{kind: anyOf}, rowset.Greater
+	c := &Condition{kind: anyOf}
+	decides := rowset.Greater
 	if descending {
 		decides = rowset.Less
 	}
@@ -73,7 +83,8 @@ func After(key []schema.Column, values []schema.Value, descending bool) *Conditi
 			return &Condition{kind: one, test: rowset.Predicate{Column: key[i].ID, Op: op, Values: values[i : i+1]}}
 		}
 		c.parts = append(c.parts, join(allOf, append(equal[:i:i], is(decides))))
-		c.tuple, equal = append(c.tuple, key[i].ID), append(equal, is(rowset.Equal))
+		c.tuple = append(c.tuple, key[i].ID)
+		equal = append(equal, is(rowset.Equal))
 	}
 	if len(key) == 1 {
 		return c.parts[0]
@@ -114,7 +125,7 @@ func (c *Condition) KeyRange(key []schema.Column) (from, to []byte, exact bool) 
 	if !toBefore {
 		to = rowset.AfterPrefix(to)
 	}
-	if fromAfter && from == nil || toBefore && to == nil {
+	if (fromAfter && from == nil) || (toBefore && to == nil) {
 		return []byte{0}, []byte{0}, exact
 	}
 	return from, to, exact
@@ -129,7 +140,8 @@ func (c *Condition) keyEdge(key []schema.Column, sign int) (prefix []byte, exclu
 		if e.rank != atValue {
 			return prefix, e.rank == noRows
 		}
-		prefix, fixed = schema.AppendKeyValue(prefix, key[i].Type, e.value), append(fixed, e.value)
+		prefix = schema.AppendKeyValue(prefix, key[i].Type, e.value)
+		fixed = append(fixed, e.value)
 		if e.open == 1 {
 			return prefix, true
 		}
@@ -149,33 +161,40 @@ const unbounded, atValue, noRows = 0, 1, 2
 // edge bounds the last of the columns in those matching rows whose other columns have fixed values.
 func (c *Condition) edge(columns []schema.Column, fixed []schema.Value, sign int) (e edge) {
 	t := columns[len(fixed)].Type
+
+	// A conjunction has the tightest bound of its parts, and a disjunction the loosest.
 	if c.kind == allOf || c.kind == anyOf {
 		tighter := 1
 		if c.kind == anyOf {
-			e.rank, tighter = noRows, -1
+			e.rank = noRows
+			tighter = -1
 		}
-		for _, p := range c.parts {
-			next := p.edge(columns, fixed, sign)
+		for _, part := range c.parts {
+			next := part.edge(columns, fixed, sign)
 			if cmp.Or(next.rank-e.rank, sign*schema.Compare(t, next.value, e.value), next.open-e.open)*tighter > 0 {
 				e = next
 			}
 		}
 		return e
 	}
-	i, op := slices.IndexFunc(columns, func(k schema.Column) bool { return k.ID == c.test.Column }), Op(c.test.Op)
+
+	// Mirroring the operator lets the cases for a lower bound serve for an upper bound too.
+	i := slices.IndexFunc(columns, func(k schema.Column) bool { return k.ID == c.test.Column })
+	op := Op(c.test.Op)
 	if sign < 0 && op != In {
 		op = mirrored[op]
 	}
 	switch {
 	case i < 0 || !c.isPredicate():
-	case i < len(fixed):
+	case i < len(fixed): // it tests a fixed column, so it holds for all of these rows or for none
 		if !c.holds(columns[i].Type, fixed[i]) {
 			e.rank = noRows
 		}
 	case op == Greater:
-		e = edge{atValue, c.test.Values[0], 1}
+		e = edge{rank: atValue, value: c.test.Values[0], open: 1}
 	case op == GreaterEqual, op == Equal, op == In:
-		e = edge{atValue, slices.MinFunc(c.test.Values, func(a, b schema.Value) int { return sign * schema.Compare(t, a, b) }), 0}
+		first := slices.MinFunc(c.test.Values, func(a, b schema.Value) int { return sign * schema.Compare(t, a, b) })
+		e = edge{rank: atValue, value: first}
 	}
 	return e
 }
@@ -200,7 +219,7 @@ func OnValues[T any](c *Condition, s *schema.Schema, has func(schema.Type, schem
 		}
 	case c.kind == allOf || c.kind == anyOf:
 		for _, p := range c.parts {
-			if c.kind == anyOf || p.kind != one || typeOf(p).Kind != schema.Timestamp && typeOf(p).Kind != schema.Date {
+			if c.kind == anyOf || p.kind != one || (typeOf(p).Kind != schema.Timestamp && typeOf(p).Kind != schema.Date) {
 				tests = append(tests, OnValues(p, s, has))
 			}
 		}

@@ -28,7 +28,7 @@ func (p *parser) literal(encoded string, at int) (Operand, error) {
 			continue
 		}
 		text, err := url.PathUnescape(encoded)
-		if err != nil || suffix != bytesSuffix && !utf8.ValidString(text) {
+		if err != nil || (suffix != bytesSuffix && !utf8.ValidString(text)) {
 			return Operand{}, p.fail(at, "want percent-encoded UTF-8 before %s", suffix)
 		}
 		return Operand{Text: text, Literal: true, At: at, suffix: suffix}, nil

@@ -23,40 +23,46 @@ func init() {
 // left parses the operand before the operator, which is usually a column.
 func (p *parser) left() (Operand, error) {
 	p.space()
-	o := Operand{At: p.at}
+	operand := Operand{At: p.at}
 	if first, _ := utf8.DecodeRuneInString(p.rest()); quotes[first] != "" && p.at < p.end {
 		return p.quoted()
 	}
+
 	if i := strings.IndexAny(p.rest(), " (["); i >= 0 && p.rest()[i] != ' ' { // the pattern costs more than the rest of a parse
-		o.Text = pathPattern.FindString(p.rest())
-		if strings.ContainsAny(o.Text, `('"`) { // these end any other word
-			p.at += len(o.Text)
-			return o, nil
+		operand.Text = pathPattern.FindString(p.rest())
+		if strings.ContainsAny(operand.Text, `('"`) { // these end any other word
+			p.at += len(operand.Text)
+			return operand, nil
 		}
 	}
+
+	// Any other operand is a word, which ends at an operator even without a space before it.
 	for {
 		part := p.rest()
 		if i := strings.IndexFunc(part, func(r rune) bool { return isSpace(r) || strings.ContainsRune("=<>!≥≤≠(),;'\"", r) }); i >= 0 {
 			part = part[:i]
 		}
 		p.at += len(part)
-		o.Text = p.text[o.At:p.at]
+		operand.Text = p.text[operand.At:p.at]
+
 		after := p.at
 		// A time may contain a space: 2026-12-18 18:00 < event_time.
 		p.space()
-		if part == "" || !startsWithDigit(o.Text) || !startsWithDigit(p.rest()) {
+		if part == "" || !startsWithDigit(operand.Text) || !startsWithDigit(p.rest()) {
 			p.at = after
 			break
 		}
 	}
-	if o.Text == "" {
-		return o, p.fail(p.at, "want a column, an operator and a value, as in: tenant = 7")
+
+	if operand.Text == "" {
+		return operand, p.fail(p.at, "want a column, an operator and a value, as in: tenant = 7")
 	}
-	return o.nullOrText(), nil
+	return operand.nullOrText(), nil
 }
 
 func (o Operand) nullOrText() Operand {
-	o.Null, o.bare = strings.EqualFold(o.Text, "null"), true
+	o.Null = strings.EqualFold(o.Text, "null")
+	o.bare = true
 	if o.Null {
 		o.Text = "null"
 	}
@@ -137,7 +143,7 @@ func (p *parser) run(listed bool) {
 		next, _ := utf8.DecodeRuneInString(after)
 		last := after == "" || isSpace(next)
 		closing := p.open != "" && r == rune(p.open[len(p.open)-1]) && within == 0
-		separator := r == ',' && (listed || last) || r == ';' && last
+		separator := (r == ',' && (listed || last)) || (r == ';' && last)
 		if isSpace(r) || closing || separator {
 			p.at += i
 			return
@@ -169,10 +175,12 @@ func (p *parser) stops() bool {
 
 // quoted parses a quoted string.
 func (p *parser) quoted() (Operand, error) {
-	o := Operand{At: p.at}
+	operand := Operand{At: p.at}
 	first, size := utf8.DecodeRuneInString(p.rest())
 	p.at += size
-	closing, typographic := quotes[first], size > 1
+	closing := quotes[first]
+	typographic := size > 1
+
 	var out strings.Builder
 	for p.at < p.end {
 		r, size := utf8.DecodeRuneInString(p.rest())
@@ -184,21 +192,21 @@ func (p *parser) quoted() (Operand, error) {
 			p.at += nextSize
 		case !strings.ContainsRune(closing, r):
 			out.WriteRune(r)
-		case !typographic && next == r:
+		case !typographic && next == r: // a doubled quote
 			out.WriteRune(r)
 			p.at += nextSize
 		case typographic && !p.boundary():
 			out.WriteRune(r) // ‘it’s’
 		case strings.HasPrefix(p.rest(), "::"):
-			return p.literal(out.String(), o.At)
+			return p.literal(out.String(), operand.At)
 		case !p.boundary():
-			return o, p.fail(o.At, "a quote within a text is doubled: 'it''s'")
+			return operand, p.fail(operand.At, "a quote within a text is doubled: 'it''s'")
 		default:
-			o.Text = out.String()
-			return o, nil
+			operand.Text = out.String()
+			return operand, nil
 		}
 	}
-	return o, p.fail(o.At, "want a closing quote")
+	return operand, p.fail(operand.At, "want a closing quote")
 }
 
 // boundary reports whether a quoted string may end here.

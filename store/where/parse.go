@@ -119,30 +119,39 @@ func comparison(left Operand, op Op, right Operand) *Node {
 func (p *parser) not() (*Node, error) {
 	p.space()
 	at := p.at
+
+	// Every recursion of the parser passes through here, so this bounds its stack.
 	p.nested++
 	if p.nested > nestingMax {
 		return nil, p.fail(at, "want at most %d nested parentheses", nestingMax)
 	}
 	defer func() { p.nested-- }()
+
+	// Before an operator, `not` is the name of a column. The attempt may have consumed it, so the
+	// position is reset afterwards.
 	switch {
 	case p.word("not") && !p.operatorFollows(), p.at == at && !strings.HasPrefix(p.rest(), "!=") && p.symbol("!"):
-		n, err := p.not()
+		inner, err := p.not()
 		if err != nil {
 			return nil, err
 		}
-		return &Node{Op: Not, Args: []*Node{n}}, nil
+		return &Node{Op: Not, Args: []*Node{inner}}, nil
 	}
 	p.at = at
 	if !p.symbol("(") {
 		return p.test()
 	}
+
+	// A parenthesis starts either the columns of a row comparison or a group.
 	if columns, err := p.tupleColumns(); err != nil {
 		return nil, err
 	} else if columns != nil {
 		return p.tupleTest(columns)
 	}
+
+	// Unquoted values inside must know which closing character ends them.
 	p.open += ")"
-	n, err := p.or()
+	inner, err := p.or()
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +160,7 @@ func (p *parser) not() (*Node, error) {
 	if !p.symbol(")") {
 		return nil, p.fail(p.at, "want a closing parenthesis")
 	}
-	return n, nil
+	return inner, nil
 }
 
 // test parses a column and the test that is applied to it.
@@ -160,6 +169,8 @@ func (p *parser) test() (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// A column without an operator is a test of its own, but only if nothing else follows it.
 	at := p.at
 	op, negated, ok := p.operator()
 	if !ok {
@@ -171,25 +182,27 @@ func (p *parser) test() (*Node, error) {
 		}
 		return &Node{Op: Holds, Left: left}, nil
 	}
-	n := &Node{Op: op, Left: left}
+
+	node := &Node{Op: op, Left: left}
 	switch op {
 	case IsNull, IsTrue, IsFalse:
 	case In:
-		n.Values, err = p.list()
+		node.Values, err = p.list()
 	case Between:
-		n.Values, err = p.between()
+		node.Values, err = p.between()
 	default:
-		var v Operand
-		v, err = p.value(string(op))
-		n = comparison(left, op, v)
+		var value Operand
+		value, err = p.value(string(op))
+		node = comparison(left, op, value)
 	}
 	if err != nil {
 		return nil, err
 	}
+
 	if negated {
-		return &Node{Op: Not, Args: []*Node{n}}, nil
+		return &Node{Op: Not, Args: []*Node{node}}, nil
 	}
-	return n, nil
+	return node, nil
 }
 
 func (p *parser) between() ([]Operand, error) {
@@ -243,6 +256,7 @@ func (p *parser) operator() (op Op, negated, ok bool) {
 	if op, ok := p.comparison(); ok {
 		return op, false, true
 	}
+
 	switch {
 	case p.word("isnull"):
 		return IsNull, false, true
@@ -262,6 +276,8 @@ func (p *parser) operator() (op Op, negated, ok bool) {
 		}
 		return "", false, false
 	}
+
+	// `not null` is accepted for `is not null`, but `null` alone is not an operator.
 	negated = p.word("not")
 	p.space()
 	for _, op := range []Op{In, Between, Like, ILike, Contains} {
@@ -274,6 +290,7 @@ func (p *parser) operator() (op Op, negated, ok bool) {
 
 // comparison parses =, <, > and their combinations.
 func (p *parser) comparison() (Op, bool) {
+	// The first match wins, so each symbol precedes those that are its prefixes.
 	for _, s := range []struct {
 		text string
 		op   Op
@@ -283,6 +300,8 @@ func (p *parser) comparison() (Op, bool) {
 			return s.op, true
 		}
 	}
+
+	// A lone < is tried only after <>, and a lone ! is not an operator.
 	at := p.at
 	for _, s := range []struct {
 		first, second string

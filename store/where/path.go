@@ -89,42 +89,49 @@ func rootOf(table string, s *schema.Schema, text string) (root *schema.Column, s
 
 // Resolve finds a column as Column does, or else a path: geo.country, props['plan'] or size(tags).
 func Resolve(table string, s *schema.Schema, text string) (*Path, error) {
+	// A column's name may contain dots and brackets, so the entire text is tried as a name first.
 	i, err := Column(table, s, text)
 	if err == nil {
 		return PathOf(&s.Columns[i]), nil
 	}
-	c, rest, size := rootOf(table, s, text)
-	if c == nil {
+
+	column, rest, size := rootOf(table, s, text)
+	if column == nil {
 		return nil, err
-	} else if !c.Type.Nested() && c.Type.Kind != schema.JSON {
-		return nil, fmt.Errorf("%w; %s is of type %s, and only a list, a map, a struct or json has paths", err, c.Name, c.Type)
+	} else if !column.Type.Nested() && column.Type.Kind != schema.JSON {
+		return nil, fmt.Errorf("%w; %s is of type %s, and only a list, a map, a struct or json has paths", err, column.Name, column.Type)
 	}
-	p := PathOf(c)
+
+	path := PathOf(column)
 	for rest != "" {
 		next := stepPattern.FindString(rest)
 		if next == "" {
 			return nil, fmt.Errorf("path %s: got %q, want .field or ['key']", text, rest)
 		}
-		if c, err = p.descend(c, next); err != nil {
+		if column, err = path.descend(column, next); err != nil {
 			return nil, fmt.Errorf("path %s: %w", text, err)
 		}
 		rest = rest[len(next):]
 	}
+
+	// The path is read as a column, so it gets the type of its result. It is always nullable,
+	// because any step may be missing in a row.
 	switch {
-	case size && c.Element() == nil && p.spread == nil:
-		return nil, fmt.Errorf("path %s: got a %s, want a list or a map", text, c.Type)
+	case size && column.Element() == nil && path.spread == nil:
+		return nil, fmt.Errorf("path %s: got a %s, want a list or a map", text, column.Type)
 	case size:
-		p.Column, p.size = schema.Column{Type: schema.Type{Kind: schema.Int64}}, 1
-		if p.spread == nil {
-			p.size = int64(len(c.Fields))
+		path.Column = schema.Column{Type: schema.Type{Kind: schema.Int64}}
+		path.size = 1
+		if path.spread == nil {
+			path.size = int64(len(column.Fields))
 		}
-	case p.spread != nil:
-		p.Column = schema.ListOf(*c)
+	case path.spread != nil:
+		path.Column = schema.ListOf(*column)
 	default:
-		p.Column = schema.Column{Type: c.Type, Fields: c.Fields}
+		path.Column = schema.Column{Type: column.Type, Fields: column.Fields}
 	}
-	p.Name, p.Nullable = text, true
-	return p, nil
+	path.Name, path.Nullable = text, true
+	return path, nil
 }
 
 // descend adds the step that is written as text, and returns its destination.
@@ -178,7 +185,8 @@ func (p *Path) Elements() (*Path, error) {
 	if p.Element() == nil {
 		return nil, fmt.Errorf("%s is of type %s, want a list or a map", p.Name, p.TypeText())
 	}
-	out, c := *p, &p.Column
+	out := *p
+	c := &p.Column
 	if p.spread != nil {
 		c = c.Element()
 	}
@@ -188,7 +196,8 @@ func (p *Path) Elements() (*Path, error) {
 	} else if c.Type.Nested() {
 		return nil, fmt.Errorf("the elements of %s are structs: name a field, as in %[1]s.%s", p.Name, c.Fields[0].Name)
 	}
-	out.Column, out.each = schema.Column{Name: p.Name, Type: c.Type, Nullable: true}, true
+	out.Column = schema.Column{Name: p.Name, Type: c.Type, Nullable: true}
+	out.each = true
 	return &out, nil
 }
 
@@ -249,7 +258,8 @@ func (p *Path) Value(root schema.Value, scratch *[]byte) schema.Value {
 			}
 			return false
 		})
-		item, *scratch = list, list
+		item = list
+		*scratch = list
 	case p.size == 0:
 		return schema.ItemValue(p.Type, item)
 	}

@@ -68,8 +68,8 @@ func (t *test) constant(o Operand) (constant, error) {
 }
 
 // compare returns the condition for a comparison with one value.
-func (t *test) compare(op Op, o Operand) (*Condition, error) {
-	if o.Null {
+func (t *test) compare(op Op, operand Operand) (*Condition, error) {
+	if operand.Null {
 		switch op {
 		case Equal:
 			return t.null(true), nil
@@ -78,16 +78,18 @@ func (t *test) compare(op Op, o Operand) (*Condition, error) {
 		}
 		return never, nil
 	}
-	if t.comparesJSON(op, o) {
-		return t.compareJSON(op, o)
+
+	if t.comparesJSON(op, operand) {
+		return t.compareJSON(op, operand)
 	}
-	c, err := t.constant(o)
+	constant, err := t.constant(operand)
 	if err != nil {
 		return nil, err
 	}
-	if !c.above && !c.below {
-		return t.is(rowset.Op(op), c.Value), nil
+	if !constant.above && !constant.below {
+		return t.is(rowset.Op(op), constant.Value), nil
 	}
+
 	// No value of the column equals it.
 	switch op {
 	case Equal:
@@ -95,28 +97,30 @@ func (t *test) compare(op Op, o Operand) (*Condition, error) {
 	case NotEqual:
 		return t.null(false), nil
 	case Less, LessEqual:
-		if c.below {
+		if constant.below {
 			return never, nil
 		}
-		return t.is(rowset.LessEqual, c.Value), nil
+		return t.is(rowset.LessEqual, constant.Value), nil
 	}
-	if c.below {
+	if constant.below {
 		return t.null(false), nil
 	}
-	return t.is(rowset.Greater, c.Value), nil
+	return t.is(rowset.Greater, constant.Value), nil
 }
 
 // in returns the condition that the column has one of the values or, if negated, none of them. A
 // null in the list is unknown: it adds no matches to `in`, and makes `not in` never true.
 func (t *test) in(negated bool) (*Condition, error) {
-	constants := slices.DeleteFunc(slices.Clone(t.values), func(o Operand) bool { return o.Null })
+	constants := slices.DeleteFunc(slices.Clone(t.values), func(operand Operand) bool { return operand.Null })
 	nulls := len(constants) < len(t.values)
 	if len(constants) > 0 && t.comparesJSON(Equal, constants...) {
 		return t.inJSON(constants, nulls, negated)
 	}
+
+	// A constant that the column's type cannot represent equals no row, so it is left out.
 	var values []schema.Value
-	for _, o := range constants {
-		c, err := t.constant(o)
+	for _, operand := range constants {
+		c, err := t.constant(operand)
 		if err != nil {
 			return nil, err
 		}
@@ -127,6 +131,8 @@ func (t *test) in(negated bool) (*Condition, error) {
 	if negated && nulls {
 		return never, nil
 	}
+
+	// Tablets can evaluate !=, but they have no operator for `not in`.
 	found := never
 	if len(values) > 0 {
 		found = t.is(rowset.In, values...)
@@ -181,33 +187,36 @@ func (t *test) between(negated bool) (*Condition, error) {
 // like returns the condition that the text matches a pattern. A prefix pattern becomes a range,
 // which is pushed down to the tablets.
 func (t *test) like(anyCase, negated bool) (*Condition, error) {
-	o := t.values[0]
+	operand := t.values[0]
 	if k := t.column.Type.Kind; k != schema.String && k != schema.JSON {
-		return nil, t.fail(o, fmt.Errorf("column %s is of type %s, want one of type string for like", t.column.Name, t.column.Type))
+		return nil, t.fail(operand, fmt.Errorf("column %s is of type %s, want one of type string for like", t.column.Name, t.column.Type))
 	}
-	if o.Null {
+	if operand.Null {
 		return never, nil
 	}
-	text, err := o.textFor(schema.String)
+
+	text, err := operand.textFor(schema.String)
 	if err != nil {
-		return nil, t.fail(o, err)
+		return nil, t.fail(operand, err)
 	}
-	p := patternOf(text)
+	parsed := patternOf(text)
 	if t.testsJSON() {
-		return t.likeJSON(text, p.compile(anyCase), negated), nil
+		return t.likeJSON(text, parsed.compile(anyCase), negated), nil
 	}
-	low, next := schema.Value{Bytes: []byte(p.literal)}, rowset.AfterPrefix([]byte(p.literal))
+
+	// A prefix with no successor has no range, so it is matched like any other pattern.
+	low, next := schema.Value{Bytes: []byte(parsed.literal)}, rowset.AfterPrefix([]byte(parsed.literal))
 	switch {
-	case anyCase || p.other || p.open && next == nil:
+	case anyCase || parsed.other || (parsed.open && next == nil):
 		fits := t.is("")
-		fits.kind, fits.match = pattern, p.compile(anyCase)
+		fits.kind, fits.match = pattern, parsed.compile(anyCase)
 		if negated {
 			return t.outside(fits), nil
 		}
 		return fits, nil
-	case p.open && negated:
+	case parsed.open && negated:
 		return join(anyOf, []*Condition{t.is(rowset.Less, low), t.is(rowset.GreaterEqual, schema.Value{Bytes: next})}), nil
-	case p.open:
+	case parsed.open:
 		return join(allOf, []*Condition{t.is(rowset.GreaterEqual, low), t.is(rowset.Less, schema.Value{Bytes: next})}), nil
 	case negated:
 		return t.is(rowset.NotEqual, low), nil
@@ -252,6 +261,7 @@ func patternOf(text string) (p likePattern) {
 		}
 		escaped = false
 	}
-	p.expression, p.literal = expression.String(), literal.String()
+	p.expression = expression.String()
+	p.literal = literal.String()
 	return p
 }

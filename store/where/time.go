@@ -66,7 +66,7 @@ var units = []struct {
 // as a date. A comparison with it would match all rows or none.
 func checkUnit(n int64, text string) error {
 	at := func(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
-	if y := at(n).Year(); y > 1970 && y <= 9999 || n <= 0 {
+	if y := at(n).Year(); (y > 1970 && y <= 9999) || n <= 0 {
 		return nil
 	}
 	wrong := func(unit string, t time.Time) error {

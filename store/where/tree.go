@@ -67,7 +67,8 @@ func (n *Node) String() string {
 	for _, v := range n.Values {
 		parts = append(parts, v.format(false))
 	}
-	left, op := n.Left.format(true), " "+string(n.Op)
+	left := n.Left.format(true)
+	op := " " + string(n.Op)
 	switch n.Op {
 	case And, Or:
 		return strings.Join(parts, op+" ")

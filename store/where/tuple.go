@@ -76,6 +76,7 @@ func (p *parser) tuple(op Op, columns []Operand) (*Node, error) {
 	if len(values) != len(columns) {
 		return nil, p.fail(at, "want %d values in parentheses, one for each column", len(columns))
 	}
+
 	equal := make([]*Node, len(columns))
 	for i := range columns {
 		equal[i] = comparison(columns[i], Equal, values[i])
@@ -83,6 +84,7 @@ func (p *parser) tuple(op Op, columns []Operand) (*Node, error) {
 			equal[i].Op = In // unknown, as in SQL, whereas = null means is null
 		}
 	}
+
 	n := &Node{Op: And, Args: equal, tuple: columns}
 	switch op {
 	case Equal:
@@ -90,6 +92,9 @@ func (p *parser) tuple(op Op, columns []Operand) (*Node, error) {
 	case NotEqual:
 		return &Node{Op: Not, Args: []*Node{n}}, nil
 	}
+
+	// The first column that differs decides: (a, b) <= (1, 2) is a < 1 or (a = 1 and b <= 2). So
+	// only the last column may be equal.
 	n.Op, n.Args = Or, nil
 	for i := range columns {
 		decides := op
