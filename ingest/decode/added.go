@@ -69,40 +69,48 @@ var takes = map[recordPart][]schema.Kind{
 
 func compileAdded(o Options) (out []addedColumn, err error) {
 	var errs []error
-	for i, c := range o.Schema.Columns {
-		source, ok := o.Add[c.Name]
+	for i, column := range o.Schema.Columns {
+		source, ok := o.Add[column.Name]
 		if !ok || o.Unread[i] {
 			continue
 		}
-		a := addedColumn{column: i}
+
+		added := addedColumn{column: i}
 		if text, constant := strings.CutPrefix(source, ConstantPrefix); constant {
-			a.part = fromSettings
-			if a.value, err = schema.ParseValue(c.Type, text); err != nil {
-				errs = append(errs, fmt.Errorf("decode: %w", &SettingError{"constants", fmt.Errorf("column %s: %w", c.Name, err)}))
+			added.part = fromSettings
+			if added.value, err = schema.ParseValue(column.Type, text); err != nil {
+				err := &SettingError{Setting: "constants", Err: fmt.Errorf("column %s: %w", column.Name, err)}
+				errs = append(errs, fmt.Errorf("decode: %w", err))
 			}
 		} else if name, copies := strings.CutPrefix(source, TimePrefix); copies {
-			a.part, a.source = fromTime, o.Schema.Position(name)
-			if a.source < 0 || o.Schema.Columns[a.source].Type.Kind != schema.Timestamp {
-				errs = append(errs, fmt.Errorf("decode: add: column %s: table has no timestamp column %q", c.Name, name))
+			added.part = fromTime
+			added.source = o.Schema.Position(name)
+			if added.source < 0 || o.Schema.Columns[added.source].Type.Kind != schema.Timestamp {
+				errs = append(errs, fmt.Errorf("decode: add: column %s: table has no timestamp column %q", column.Name, name))
 			}
-		} else if a.part, ok = origins[source]; !ok {
-			if a.header, ok = strings.CutPrefix(source, headerPrefix); !ok || a.header == "" {
+		} else if added.part, ok = origins[source]; !ok {
+			if added.header, ok = strings.CutPrefix(source, headerPrefix); !ok || added.header == "" {
 				errs = append(errs,
 					fmt.Errorf("decode: add: column %s: got %q, want topic, partition, offset, timestamp, key or headers.NAME",
-						c.Name, source))
+						column.Name, source))
 				continue
 			}
-			a.part = fromHeader
+			added.part = fromHeader
 		}
-		if kinds := takes[a.part]; kinds != nil && !slices.Contains(kinds, kindOfInput(&c)) {
+
+		if kinds := takes[added.part]; kinds != nil && !slices.Contains(kinds, kindOfInput(&column)) {
 			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s",
-				c.Name, c.Type, source, kinds[0]))
+				column.Name, column.Type, source, kinds[0]))
 		}
-		if a.part == fromOffset && (c.IsVersion || slices.Contains(o.Schema.Key, i)) {
-			a.part = fromIdentity
+
+		// An offset that identifies or orders rows is counted from the record's OffsetBase.
+		if added.part == fromOffset && (column.IsVersion || slices.Contains(o.Schema.Key, i)) {
+			added.part = fromIdentity
 		}
-		out = append(out, a)
+		out = append(out, added)
 	}
+
+	// The loop above visits only the table's columns, so it cannot notice a wrong name.
 	for name := range o.Add {
 		if o.Schema.Position(name) < 0 {
 			errs = append(errs, fmt.Errorf("decode: add: table has no column %q", name))
@@ -120,66 +128,69 @@ func kindOfInput(c *schema.Column) schema.Kind {
 }
 
 // add fills one added column. If the key or header is absent, complete fills in the default.
-func (row *Row) add(a *addedColumn, r *Record) Reason {
-	k := &row.Columns[a.column]
-	if slices.Contains(row.deferred, a.column) {
-		k.AppendValue(placeholder)
+func (row *Row) add(added *addedColumn, record *Record) Reason {
+	builder := &row.Columns[added.column]
+	if slices.Contains(row.deferred, added.column) {
+		builder.AppendValue(placeholder)
 		row.Filled++
 		return ""
 	}
-	text, what := r.Key, "the record's key"
-	switch a.part {
+
+	// A case that returns early without a reason leaves the column empty for complete.
+	text, what := record.Key, "the record's key"
+	switch added.part {
 	case fromSettings:
-		k.AppendValue(a.value)
-		row.Expanded += len(a.value.Bytes)
+		builder.AppendValue(added.value)
+		row.Expanded += len(added.value.Bytes)
 	case fromTopic:
-		k.AppendScratch(append(k.Scratch(), r.Topic...))
+		builder.AppendScratch(append(builder.Scratch(), record.Topic...))
 	case fromType:
-		if r.Value == nil || row.TypeName == "" {
+		if record.Value == nil || row.TypeName == "" {
 			return ""
 		}
-		k.AppendScratch(append(k.Scratch(), row.TypeName...))
+		builder.AppendScratch(append(builder.Scratch(), row.TypeName...))
 		row.Expanded += len(row.TypeName)
 	case fromPartition:
-		k.AppendInt(int64(r.Partition))
+		builder.AppendInt(int64(record.Partition))
 	case fromOffset:
-		k.AppendInt(r.Offset)
+		builder.AppendInt(record.Offset)
 	case fromIdentity:
-		k.AppendInt(r.OffsetBase + r.Offset)
+		builder.AppendInt(record.OffsetBase + record.Offset)
 	case fromIndex:
-		if r.Value == nil && slices.Contains(row.Options.Schema.Key, a.column) {
+		if record.Value == nil && slices.Contains(row.Options.Schema.Key, added.column) {
 			row.Fault.Got = "a tombstone"
-			return row.Stop(BadKey, a.column, 0, "a primary key without the index: a tombstone cannot delete all rows of a batch")
+			return row.Stop(BadKey, added.column, 0, "a primary key without the index: a tombstone cannot delete all rows of a batch")
 		}
-		k.AppendInt(int64(r.Element))
+		builder.AppendInt(int64(record.Element))
 	case fromTime:
-		if source := row.Columns[a.source].View(); source.Rows > row.Above && !source.IsNull(row.Above) {
-			row.appendTime(a.column, source.Int(row.Above), "")
+		// Without a time in the source column, the record's timestamp takes its place.
+		if source := row.Columns[added.source].View(); source.Rows > row.Above && !source.IsNull(row.Above) {
+			row.appendTime(added.column, source.Int(row.Above), "")
 			break
 		}
 		fallthrough
 	case fromTimestamp:
-		if r.Timestamp < 0 && rule.Applies(rule.MissingKafkaTimestamp, row.Options.Rules) {
+		if record.Timestamp < 0 && rule.Applies(rule.MissingKafkaTimestamp, row.Options.Rules) {
 			return "" // Kafka writes -1 for none
 		}
-		if k.Type.Kind == schema.Int64 {
-			k.AppendInt(r.Timestamp)
+		if builder.Type.Kind == schema.Int64 {
+			builder.AppendInt(record.Timestamp)
 		} else {
-			row.appendTime(a.column, r.Timestamp*1000, "")
+			row.appendTime(added.column, record.Timestamp*1000, "")
 		}
 	case fromHeader:
-		text, what = r.Header(a.header), "a header"
+		text, what = record.Header(added.header), "a header"
 		fallthrough
 	case fromKey:
 		if text == nil {
 			return ""
 		}
-		if a.part == fromKey && row.KeyColumn != nil {
-			return row.addKey(a.column, text)
+		if added.part == fromKey && row.KeyColumn != nil {
+			return row.addKey(added.column, text)
 		}
-		if reason := row.BareText(a.column, text); reason != "" {
+		if reason := row.BareText(added.column, text); reason != "" {
 			row.Fault.Got = fmt.Sprintf("%s of %d bytes", what, len(text))
-			return row.Stop(reason, a.column, 0, "")
+			return row.Stop(reason, added.column, 0, "")
 		}
 	}
 	row.Filled++
@@ -205,11 +216,11 @@ func (row *Row) addKey(column int, key []byte) Reason {
 // BareText appends text from outside the value: a key or a header. A binary column takes the bytes
 // unchanged, and a json column takes JSON text. Other columns convert it like a string.
 func (row *Row) BareText(column int, text []byte) Reason {
-	k := &row.Columns[column]
+	builder := &row.Columns[column]
 	//nyala:allow kinds the other kinds take the general path
-	switch k.Type.Kind {
+	switch builder.Type.Kind {
 	case schema.Binary:
-		k.AppendBytes(text)
+		builder.AppendBytes(text)
 		return ""
 	case schema.JSON:
 		i := Space(text, 0)
@@ -220,7 +231,7 @@ func (row *Row) BareText(column int, text []byte) Reason {
 		if Space(text, next) != len(text) {
 			return BadSyntax
 		}
-		k.AppendBytes(text[i:next])
+		builder.AppendBytes(text[i:next])
 		return ""
 	case schema.Bool:
 		if rule.Applies(rule.LenientConversions, row.Options.Rules) {
@@ -229,7 +240,7 @@ func (row *Row) BareText(column int, text []byte) Reason {
 		if s := string(text); s != "true" && s != "false" {
 			return BadType
 		}
-		k.AppendBool(text[0] == 't')
+		builder.AppendBool(text[0] == 't')
 		return ""
 	case schema.String:
 		if !utf8.Valid(text) {

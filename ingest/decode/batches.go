@@ -75,30 +75,43 @@ type Batches struct {
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
 func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, error) {
 	b := &Batches{Arrays: o.RowsArrays(), splits: !o.Probe, pads: o.padsBatches()}
-	b.levels, b.takesStrays = newLevels(b.Arrays), b.pads && o.HiddenFields() == nil
-	inner, rows := map[int][]string{}, len(b.Arrays)
+	b.levels = newLevels(b.Arrays)
+	b.takesStrays = b.pads && o.HiddenFields() == nil
+
+	// Each column is read at the level that has its field. A probe need not split the record,
+	// unless one of its columns can differ between the elements.
+	inner := map[int][]string{}
+	rows := len(b.Arrays)
 	for column, c := range o.Schema.Columns {
 		if n, path := b.levelOf(o.Path(column)); n < rows {
-			l := &b.levels[n]
-			l.paths[column], l.columns, b.splits = path, append(l.columns, column), b.splits || n > 0
-		} else if path != nil || (o.Add[c.Name] == "index" || o.Add[c.Name] == "type") && !o.Unread[column] {
-			inner[column], b.splits = path, true
+			level := &b.levels[n]
+			level.paths[column] = path
+			level.columns = append(level.columns, column)
+			b.splits = b.splits || n > 0
+		} else if path != nil || ((o.Add[c.Name] == "index" || o.Add[c.Name] == "type") && !o.Unread[column]) {
+			inner[column] = path
+			b.splits = true
 		}
 	}
+
 	for n := range rows {
 		if err := b.addFormat(n, o, newFormat); err != nil {
 			return nil, err
 		}
 	}
+
+	// The format of the rows must not read the columns that an enclosing level fills.
 	if slices.ContainsFunc(b.levels, func(l level) bool { return l.columns != nil }) {
 		o.Paths = inner
 	}
-	f, err := newFormat(o)
+	rowFormat, err := newFormat(o)
 	if err != nil {
 		return nil, err
 	}
-	b.Splitter, _ = f.(Splitter)
-	b.splitter, _ = f.(ArraySplitter)
+
+	// A format that can split only one array is enough unless the arrays are nested.
+	b.Splitter, _ = rowFormat.(Splitter)
+	b.splitter, _ = rowFormat.(ArraySplitter)
 	if b.splitter == nil && b.Splitter != nil && rows == 1 {
 		b.splitter = oneArray{b.Splitter}
 	} else if b.splitter == nil {
@@ -193,6 +206,9 @@ func (b *Batches) Add(level int, e Element) Reason {
 // Value implements Format.
 func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 	row := b.AsRow()
+
+	// The record is split once. Its fault is saved, because Decode clears the row's for each
+	// element.
 	if !b.opened {
 		b.opened, b.reason = true, b.open(value)
 		b.fault = row.Fault
@@ -201,22 +217,27 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		row.Fault = b.fault
 		return 0, b.reason
 	}
-	blank, rescued := false, b.rescued
+
+	// A format reports positions within its element, but an error needs them within the record.
+	blank := false
+	rescuedBefore := b.rescued
 	op = row.Options.Op
 	if !b.splits {
 		reason = b.enter(0, 0, value)
 	} else {
-		e := &b.levels[len(b.Arrays)].elements[row.Record.Element]
-		blank = e.blank
-		if reason = b.enter(len(b.Arrays)-1, e.parent, value); reason == "" {
-			if op, reason = b.splitter.ReadElement(e); reason != "" {
-				row.Fault.At += e.At
+		element := &b.levels[len(b.Arrays)].elements[row.Record.Element]
+		blank = element.blank
+		if reason = b.enter(len(b.Arrays)-1, element.parent, value); reason == "" {
+			if op, reason = b.splitter.ReadElement(element); reason != "" {
+				row.Fault.At += element.At
 			}
 		}
 	}
 	if reason != "" {
 		return 0, reason
 	}
+
+	// The enclosing fields are copied into every row, so the work can far exceed the record's size.
 	if b.rescued > rescuedBytesMax {
 		row.Fault.Got = fmt.Sprintf("rescued values around the rows that repeat to more than %d bytes", rescuedBytesMax)
 		return 0, row.Stop(TooLarge, -1, 0, "smaller batches, or those fields in drop_fields")
@@ -224,7 +245,9 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 	for n := range b.Arrays {
 		b.rescued += b.levels[n].fill(row)
 	}
-	if blank && row.Filled == 0 && b.rescued == rescued {
+
+	// A blank element exists only to store the enclosing fields, and there were none.
+	if blank && row.Filled == 0 && b.rescued == rescuedBefore {
 		return 0, NoRow
 	}
 	return op, ""
@@ -252,7 +275,8 @@ func (b *Batches) open(value []byte) Reason {
 // Common returns the text columns whose value is the same for all rows of a record, or of an
 // enclosing element.
 func (b *Batches) Common() []int {
-	row, columns := b.AsRow(), []int(nil)
+	row := b.AsRow()
+	var columns []int
 	for _, l := range b.levels {
 		columns = append(columns, l.columns...)
 	}
@@ -285,7 +309,12 @@ func (b *Batches) Rowless() int { return b.rowless }
 
 // Release ends the current record, which would otherwise pin its entire fetch.
 func (b *Batches) Release() {
-	b.opened, b.strays, b.fault, b.rowless, b.rescued, b.AsRow().deferred = false, false, Fault{}, 0, 0, nil
+	b.opened = false
+	b.strays = false
+	b.fault = Fault{}
+	b.rowless = 0
+	b.rescued = 0
+	b.AsRow().deferred = nil
 	for n := range b.levels {
 		b.levels[n].release()
 	}

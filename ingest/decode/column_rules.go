@@ -89,7 +89,8 @@ func (row *Row) RoundTested(rows *batch.Builder) {
 
 // round rounds the last value of a column, if that has round.
 func (row *Row) round(column int) {
-	k, r := &row.Columns[column], row.times[column].rounder
+	k := &row.Columns[column]
+	r := row.times[column].rounder
 	if r == nil || k.LastIsNull() || k.KeepsLast() {
 		return
 	}

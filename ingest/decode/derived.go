@@ -26,7 +26,7 @@ type RescueLayout struct {
 
 // RescueLayout returns the layout of a connector that has Rescue.
 func (o *Options) RescueLayout() RescueLayout {
-	return RescueLayout{o.Rescue, o.Format, o.Edition, o.Fields, slices.Sorted(maps.Keys(o.Add))}
+	return RescueLayout{Column: o.Rescue, Format: o.Format, Edition: o.Edition, Fields: o.Fields, Added: slices.Sorted(maps.Keys(o.Add))}
 }
 
 // RescuedPath returns the path under which the field of a column is rescued, or nil.
@@ -41,7 +41,7 @@ func (o *Options) RescuedPath(column int) []string {
 // IgnoresCase reports whether the format can match a field to a column whose name differs in case.
 func (o *Options) IgnoresCase() bool {
 	format := recordformat.Of(o.Format)
-	return format.Delimited || o.Edition2() && format.FoldsCase
+	return format.Delimited || (o.Edition2() && format.FoldsCase)
 }
 
 // derived has what Decode needs for these columns.
@@ -84,9 +84,11 @@ func (d *derived) addRescue(s *schema.Schema, l RescueLayout) {
 	}
 	at := slices.IndexFunc(d.rescues, func(r rescueColumn) bool { return r.position == position })
 	if at < 0 {
-		at, d.rescues = len(d.rescues), append(d.rescues, rescueColumn{position, make([][]byte, len(s.Columns))})
+		at = len(d.rescues)
+		d.rescues = append(d.rescues, rescueColumn{position: position, removals: make([][]byte, len(s.Columns))})
 	}
-	o, removals := Options{Schema: s, Rescue: l.Column, Format: l.Format, Edition: l.Edition, Fields: l.Fields}, d.rescues[at].removals
+	o := Options{Schema: s, Rescue: l.Column, Format: l.Format, Edition: l.Edition, Fields: l.Fields}
+	removals := d.rescues[at].removals
 	for i := range s.Columns {
 		if i == position || slices.Contains(s.Key, i) || slices.Contains(l.Added, s.Columns[i].Name) || s.Columns[i].IsComputed() {
 			continue

@@ -15,7 +15,7 @@ import (
 // IgnoreDroppedColumns sets Ignored to the fields of dropped columns, so that they cause no dead
 // letters, new columns or rescued values. It omits those that another column reads, also in part.
 func (o *Options) IgnoreDroppedColumns() {
-	if !o.Evolve && !o.RefuseUnknownFields && o.Rescue == "" || recordformat.Of(o.Format).Opaque {
+	if (!o.Evolve && !o.RefuseUnknownFields && o.Rescue == "") || recordformat.Of(o.Format).Opaque {
 		return
 	}
 	for _, path := range o.droppedFields() {

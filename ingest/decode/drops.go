@@ -119,7 +119,7 @@ func (c *Cutter) unquote(quoted []byte) []byte {
 // otherwise unchanged.
 func (c *Cutter) TextWithout(text []byte, drops Drops) []byte {
 	value := bytes.TrimSpace(text)
-	if end, reason := SkipValue(value, 0, 0); reason != "" || end != len(value) || value[0] != '{' && value[0] != '[' {
+	if end, reason := SkipValue(value, 0, 0); reason != "" || end != len(value) || (value[0] != '{' && value[0] != '[') {
 		return text
 	}
 	for _, path := range drops {

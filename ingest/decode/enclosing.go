@@ -37,7 +37,8 @@ type Enclosing struct {
 }
 
 func newLevels(arrays [][]string) []level {
-	levels, prefix := make([]level, len(arrays)+1), []string{strings.TrimSuffix(EnclosingPrefix, ".")}
+	levels := make([]level, len(arrays)+1)
+	prefix := []string{strings.TrimSuffix(EnclosingPrefix, ".")}
 	for n, path := range arrays {
 		levels[n] = level{prefix: prefix, paths: map[int][]string{}, current: -1}
 		prefix = slices.Concat(prefix, path)
@@ -88,10 +89,17 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 			part.HashedFields = append(part.HashedFields, within)
 		}
 	}
-	if (o.Evolve && rule.Applies(rule.EvolveEnclosingFields, o.Rules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
-		part.Evolve, part.Rescue = o.Evolve, o.Rescue
+	if ((o.Evolve && rule.Applies(rule.EvolveEnclosingFields, o.Rules)) || (o.Rescue != "" && !o.Probe)) && o.Rows != WholeValue {
+		part.Evolve = o.Evolve
+		part.Rescue = o.Rescue
 		hidden := o.HiddenDrops()
-		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden, b.takesStrays}
+		part.Enclosing = Enclosing{
+			Prefix:  l.prefix,
+			Array:   b.Arrays[n],
+			Scalars: len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil),
+			hidden:  hidden,
+			strays:  b.takesStrays,
+		}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {
 		return nil
@@ -113,38 +121,49 @@ func (b *Batches) Enclosing() (formats []Format) {
 
 // enter reads an element of level n and those around it, unless they are the current ones.
 func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
-	l, row := &b.levels[n], b.AsRow()
+	level := &b.levels[n]
+	row := b.AsRow()
 	if n > 0 {
-		reason = b.enter(n-1, l.elements[element].parent, value)
+		reason = b.enter(n-1, level.elements[element].parent, value)
 	}
-	if l.format == nil {
+	if level.format == nil {
 		return reason
 	}
-	own := l.format.AsRow()
-	if l.current != element {
-		row.deferred = slices.DeleteFunc(row.deferred, func(column int) bool { return l.paths[column] != nil })
-		l.shared.Reset()
-		own.Columns, own.Record, own.Filled, own.Expanded, own.nulls = l.shared.Columns, row.Record, 0, 0, own.nulls[:0]
+
+	// An element is read once for all rows inside it, into the level's own row. That row bypasses
+	// Decode, so it is reset here.
+	own := level.format.AsRow()
+	if level.current != element {
+		row.deferred = slices.DeleteFunc(row.deferred, func(column int) bool { return level.paths[column] != nil })
+		level.shared.Reset()
+		own.Columns = level.shared.Columns
+		own.Record = row.Record
+		own.Filled = 0
+		own.Expanded = 0
+		own.nulls = own.nulls[:0]
 		own.ClearFault()
 		own.ResetRescue()
 		own.nesting.resetGrowth()
 		if b.strays {
 			own.Unmapped()
 		}
-		l.current = element
+
+		level.current = element
 		if n == 0 {
-			_, l.reason = l.format.Value(value)
+			_, level.reason = level.format.Value(value)
 		} else {
-			_, l.reason = l.format.(ArraySplitter).ReadElement(&l.elements[element])
-			own.Fault.At += l.elements[element].At
+			_, level.reason = level.format.(ArraySplitter).ReadElement(&level.elements[element])
+			own.Fault.At += level.elements[element].At
 		}
-		if own.rescue != nil && l.reason == "" {
-			l.reason = own.checkMisfits()
+		if own.rescue != nil && level.reason == "" {
+			level.reason = own.checkMisfits()
 		}
 		own.Columns, own.Record = nil, nil
 	}
-	if reason == "" && l.reason != "" {
-		reason, row.Fault = l.reason, own.Fault
+
+	// The outermost fault is reported, for each row inside the element.
+	if reason == "" && level.reason != "" {
+		reason, row.Fault = level.reason, own.Fault
 	}
 	return reason
 }
@@ -171,7 +190,8 @@ func (l *level) fill(row *Row) (rescued int) {
 func (l *level) release() {
 	const keptElements, keptBytes = 1024, 64 << 10 // each partition has its own format
 	clear(l.elements)
-	l.current, l.elements = -1, l.elements[:0]
+	l.current = -1
+	l.elements = l.elements[:0]
 	if cap(l.elements) > keptElements {
 		l.elements = nil
 	}

@@ -41,7 +41,8 @@ func (row *Row) isWallClock(column int, l Logical) bool {
 	}
 	o := &row.Options
 	zone := o.Times[o.Schema.Columns[column].Name].Zone
-	own, ofDebezium := zone != "" && zone != o.TimeZone, recordformat.Of(o.Format).Debezium
+	own := zone != "" && zone != o.TimeZone
+	ofDebezium := recordformat.Of(o.Format).Debezium
 	if l.WallClock {
 		return own || ofDebezium || o.Edition2()
 	}
@@ -52,7 +53,7 @@ func (row *Row) isWallClock(column int, l Logical) bool {
 func (row *Row) moveToZone(column int) Reason {
 	k := &row.Columns[column]
 	if !row.TakesWallClock(column) || k.Rows() == row.Above ||
-		row.Event.Infinities && (k.LastInt64() == timeMin || k.LastInt64() == timeMax) {
+		(row.Event.Infinities && (k.LastInt64() == timeMin || k.LastInt64() == timeMax)) {
 		return ""
 	}
 	seconds, nanos := Microseconds.split(k.LastInt64())

@@ -55,58 +55,62 @@ func members(s []byte) (first, second smallMember, ok bool) {
 		if n == len(found) {
 			return first, second, false
 		}
-		found[n] = smallMember{m.Name[1 : len(m.Name)-1], m.Value}
+		found[n] = smallMember{name: m.Name[1 : len(m.Name)-1], value: m.Value}
 	}
 	return found[0], found[1], found[0].name != nil
 }
 
-// extended appends the value that the object v encodes: MongoDB's extended JSON, in both versions,
+// extended appends the value that an object encodes: MongoDB's extended JSON, in both versions,
 // or a time as seconds and nanoseconds.
-func (row *Row) extended(column int, v []byte) Reason {
-	k := &row.Columns[column]
-	kind := k.Type.Kind
-	m, second, ok := members(v)
+func (row *Row) extended(column int, object []byte) Reason {
+	builder := &row.Columns[column]
+	kind := builder.Type.Kind
+	first, second, ok := members(object)
 	if !ok {
-		return row.rejectObject(k.Type)
+		return row.rejectObject(builder.Type)
 	}
+
+	// Only two encodings have a second member: seconds with nanoseconds, and the older $binary.
 	if second.name != nil {
 		if kind == schema.Timestamp {
-			return row.splitTime(column, m, second)
+			return row.splitTime(column, first, second)
 		}
-		if string(m.name) == "$binary" && string(second.name) == "$type" {
-			return row.mongoBinary(column, m.value, second.value)
+		if string(first.name) == "$binary" && string(second.name) == "$type" {
+			return row.mongoBinary(column, first.value, second.value)
 		}
-		return row.rejectObject(k.Type)
+		return row.rejectObject(builder.Type)
 	}
-	switch string(m.name) {
+
+	// The name states the value's type, so only a column of a matching type takes it.
+	switch string(first.name) {
 	case "$numberInt", "$numberLong", "$numberDouble", "$numberDecimal":
 		if kind != schema.UUID && kind != schema.Binary && kind != schema.Date {
-			return row.scalar(column, m.value)
+			return row.scalar(column, first.value)
 		}
 	case "$oid":
 		if kind == schema.String {
-			return row.scalar(column, m.value)
+			return row.scalar(column, first.value)
 		}
 	case "$uuid":
 		if kind == schema.UUID || kind == schema.String {
-			return row.scalar(column, m.value)
+			return row.scalar(column, first.value)
 		}
 	case "$binary":
-		if m.value[0] == '{' {
-			if a, b, ok := members(m.value); ok && string(a.name) == "base64" && string(b.name) == "subType" {
+		if first.value[0] == '{' {
+			if a, b, ok := members(first.value); ok && string(a.name) == "base64" && string(b.name) == "subType" {
 				return row.mongoBinary(column, a.value, b.value)
 			}
 		}
 	case "$date":
 		if kind == schema.Timestamp || kind == schema.Date {
-			return row.mongoDate(column, m.value)
+			return row.mongoDate(column, first.value)
 		}
 	case "seconds", "_seconds":
 		if kind == schema.Timestamp {
-			return row.splitTime(column, m, smallMember{value: []byte("0")})
+			return row.splitTime(column, first, smallMember{value: []byte("0")})
 		}
 	}
-	return row.rejectObject(k.Type)
+	return row.rejectObject(builder.Type)
 }
 
 func (row *Row) rejectObject(t schema.Type) Reason {
@@ -184,7 +188,7 @@ func (row *Row) splitTime(column int, a, b smallMember) Reason {
 		if string(b.name) == names[0] {
 			a, b = b, a
 		}
-		if string(a.name) != names[0] || b.name != nil && string(b.name) != names[1] {
+		if string(a.name) != names[0] || (b.name != nil && string(b.name) != names[1]) {
 			continue
 		}
 		seconds, ok := row.integer(a.value)
@@ -208,7 +212,7 @@ func (row *Row) integer(v []byte) (int64, bool) {
 func (row *Row) array(column int, v []byte) Reason {
 	k := &row.Columns[column]
 	parts, n := dateParts(v)
-	if k.Type.Kind == schema.Date && n == 3 || k.Type.Kind == schema.Timestamp && n >= 5 {
+	if (k.Type.Kind == schema.Date && n == 3) || (k.Type.Kind == schema.Timestamp && n >= 5) {
 		if reason, exists := row.Calendar(column, parts); exists {
 			return reason
 		}

@@ -80,7 +80,8 @@ func FieldFor(name string, v []byte, emptyAsNull bool) Field {
 		*kind = schema.Int64
 		if _, err := strconv.ParseInt(string(v), 10, 64); err != nil {
 			_, err = strconv.ParseUint(string(v), 10, 64)
-			*kind, f.Unsigned = schema.String, err == nil // it keeps all digits
+			*kind = schema.String
+			f.Unsigned = err == nil // it keeps all digits
 		}
 	}
 	return f
@@ -101,7 +102,7 @@ func WideFor(t schema.Type, value []byte) schema.Type {
 		return t.Widest()
 	}
 	v, err := strconv.ParseFloat(text, 64)
-	if err == nil && (t.Kind == schema.Float32 || v == math.Trunc(v) && math.Abs(v) < 1<<63) {
+	if err == nil && (t.Kind == schema.Float32 || (v == math.Trunc(v) && math.Abs(v) < 1<<63)) {
 		return t.Widest()
 	}
 	return schema.Type{}

@@ -25,34 +25,34 @@ func (row *Row) firstNumber(column int, text []byte) Reason {
 
 // firstText appends the content of a string.
 func (row *Row) firstText(column int, text []byte) Reason {
-	k := &row.Columns[column]
-	switch kind := k.Type.Kind; kind {
+	builder := &row.Columns[column]
+	switch kind := builder.Type.Kind; kind {
 	case schema.String:
-		k.AppendBytes(text)
+		builder.AppendBytes(text)
 		return ""
 	case schema.Binary:
-		return firstBase64(k, text)
+		return firstBase64(builder, text)
 	case schema.UUID:
 		var u [16]byte
 		if !ParseUUID(&u, text) {
 			return BadType
 		}
-		k.AppendFixed16(u)
+		builder.AppendFixed16(u)
 		return ""
 	case schema.Date:
 		v, reason := parseDate(text)
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Timestamp:
 		if !IsNumber(text) {
 			v, truncated, reason := parseTimestamp(text)
 			if truncated {
 				reason = Inexact
 			}
-			return appendInt(k, v, reason)
+			return appendInt(builder, v, reason)
 		}
 	case schema.Float32, schema.Float64:
 		if v, ok := namedFloat(text); ok {
-			k.AppendFloat(v)
+			builder.AppendFloat(v)
 			return ""
 		}
 	case schema.Bool:
@@ -60,6 +60,8 @@ func (row *Row) firstText(column int, text []byte) Reason {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.JSON, schema.List, schema.Map,
 		schema.Struct:
 	}
+
+	// What remains can only be a number in quotes, which is converted like one without.
 	if !IsNumber(text) {
 		return BadType
 	}

@@ -108,6 +108,7 @@ func (row *Row) Init(o Options) error {
 	if o.Rules, err = checkRules(o.Rules); err != nil {
 		errs = append(errs, err)
 	}
+
 	for name, path := range o.Fields {
 		if o.Schema.Position(name) < 0 {
 			errs = append(errs, fmt.Errorf("decode: fields: table has no column %q", name))
@@ -118,13 +119,18 @@ func (row *Row) Init(o Options) error {
 			errs = append(errs, fmt.Errorf("decode: column %s is both in fields and in add", name))
 		}
 	}
-	row.Options, row.plain = o, nil
+
+	// The steps below read the row's options, which must have the checked rules.
+	row.Options = o
+	row.plain = nil
 	row.keyWidths = newKeyWidths(&o)
 	row.absences = Absences{absent: make([]int, len(o.Schema.Columns))}
-	row.nesting, row.derived = newNesting(row), newDerived(&o)
+	row.nesting = newNesting(row)
+	row.derived = newDerived(&o)
 	for _, c := range o.Schema.Columns {
 		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && !c.IsWriteTime)
 	}
+
 	if row.added, err = compileAdded(o); err != nil {
 		errs = append(errs, err)
 	}
@@ -137,49 +143,62 @@ func (row *Row) Init(o Options) error {
 	if row.rescue, err = newRescuer(&o); err != nil {
 		errs = append(errs, err)
 	}
+
+	// Some errors come from iterating over maps, and the message must not vary between calls.
 	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return errors.Join(errs...)
 }
 
-// Decode appends r as one row to rows, which must have the schema's columns in order. rows is
+// Decode appends a record as one row to rows, which must have the schema's columns in order. rows is
 // unchanged after an error, which is a *BadRecord, ErrNoRow or ErrWait, and after batch.Truncate,
 // which has no row.
-func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
-	row := f.AsRow()
-	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
-	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
-	row.Event.Moved, row.Event.Truncated = false, row.Event.Truncated[:0]
+func Decode(format Format, record *Record, rows *batch.Builder) (batch.Op, error) {
+	row := format.AsRow()
+	row.Columns = rows.Columns
+	row.Above = rows.Rows()
+	row.Filled = 0
+	row.Record = record
+	row.Expanded = 0
+	row.nulls = row.nulls[:0]
+	row.Event.Moved = false
+	row.Event.Truncated = row.Event.Truncated[:0]
 	row.nesting.resetGrowth()
 	row.ClearFault()
 	if row.rescue != nil {
 		row.ResetRescue()
 	}
-	op, text := row.Options.Op, r.Value
+
+	// text is what an error's position refers to: the value, or the key of a tombstone.
+	op, text := row.Options.Op, record.Value
 	var reason Reason
 	switch {
-	case r.Value != nil:
-		if op, reason = f.Value(r.Value); reason != "" {
-			row.adviseFraming(r, reason)
+	case record.Value != nil:
+		if op, reason = format.Value(record.Value); reason != "" {
+			row.adviseFraming(record, reason)
 		}
 	case row.Options.Changes:
-		op, text = batch.Delete, r.Key
-		if reason = f.Key(r.Key); reason != "" {
-			row.adviseKeyFormat(r.Key)
+		op, text = batch.Delete, record.Key
+		if reason = format.Key(record.Key); reason != "" {
+			row.adviseKeyFormat(record.Key)
 		}
 	default:
 		row.Fault.Got = "a record without a value"
 		reason = NoValue
 	}
+
+	// The misfits become null before complete runs, which would give them their defaults.
 	if row.rescue != nil && reason == "" {
 		reason = row.fillRescue(op)
 	}
+
+	// Rules and derived columns read other columns, so they follow complete.
 	if op == batch.Truncate {
 		if reason == "" {
-			reason = row.noteTruncated(r)
+			reason = row.noteTruncated(record)
 		}
 		rows.Truncate(row.Above)
 	} else if reason == "" {
-		reason = row.complete(r, op == batch.Delete)
+		reason = row.complete(record, op == batch.Delete)
 		if reason == "" && row.firstTimes != nil && op != batch.Delete {
 			reason = row.checkFirstTimes()
 		}
@@ -190,11 +209,14 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 			row.derived.apply(row.Columns)
 		}
 	}
+
 	row.Record = nil
 	row.Columns = nil // an idle decoder must not pin a chunk
+
+	// A bad record may have filled some columns, and all must have the same number of rows again.
 	if reason != "" {
 		rows.Truncate(row.Above)
-		return 0, row.badRecord(f, reason, text)
+		return 0, row.badRecord(format, reason, text)
 	}
 	return op, nil
 }
@@ -230,7 +252,9 @@ var wants = map[Reason]string{
 
 // Stop records where decoding stopped and what was expected there, and returns reason.
 func (row *Row) Stop(reason Reason, column, at int, want string) Reason {
-	row.Fault.Column, row.Fault.At, row.Fault.Want = column, at, want
+	row.Fault.Column = column
+	row.Fault.At = at
+	row.Fault.Want = want
 	return reason
 }
 
@@ -273,9 +297,14 @@ func (row *Row) KeyColumns() []int {
 // KeyBy lets another format with the same options read the key of a tombstone.
 func (row *Row) KeyBy(f Format, key []byte) Reason {
 	other := f.AsRow()
-	other.Columns, other.Above, other.Filled, other.Fault = row.Columns, row.Above, row.Filled, row.Fault
+	other.Columns = row.Columns
+	other.Above = row.Above
+	other.Filled = row.Filled
+	other.Fault = row.Fault
 	reason := f.Key(key)
-	row.Filled, row.Fault, other.Columns = other.Filled, other.Fault, nil
+	row.Filled = other.Filled
+	row.Fault = other.Fault
+	other.Columns = nil
 	if reason != "" && row.Fault.Got == "" {
 		row.Fault.Got = f.Describe(key, row.Fault.At)
 	}
@@ -285,10 +314,20 @@ func (row *Row) KeyBy(f Format, key []byte) Reason {
 // ValueBy lets another format for the same table fill columns from JSON that is a string's content.
 func (row *Row) ValueBy(f Format, text []byte) Reason {
 	other := f.AsRow()
-	other.Columns, other.Above, other.Filled, other.Fault, other.nulls = row.Columns, row.Above, row.Filled, row.Fault, row.nulls
-	other.rescue, other.nesting, other.Record = row.rescue, row.nesting, row.Record
+	other.Columns = row.Columns
+	other.Above = row.Above
+	other.Filled = row.Filled
+	other.Fault = row.Fault
+	other.nulls = row.nulls
+	other.rescue = row.rescue
+	other.nesting = row.nesting
+	other.Record = row.Record
 	_, reason := f.Value(text)
-	row.Filled, row.Fault, row.nulls, other.Columns, other.Record = other.Filled, other.Fault, other.nulls, nil, nil
+	row.Filled = other.Filled
+	row.Fault = other.Fault
+	row.nulls = other.nulls
+	other.Columns = nil
+	other.Record = nil
 	if reason != "" {
 		row.Fault.Got = cmp.Or(row.Fault.Got, f.Describe(text, row.Fault.At)) + " in the JSON of a string"
 		row.Fault.hint = cmp.Or(row.Fault.hint, other.Wants[reason])
@@ -297,14 +336,16 @@ func (row *Row) ValueBy(f Format, text []byte) Reason {
 }
 
 // complete fills every remaining column with its added value, its default, or null.
-func (row *Row) complete(r *Record, deletion bool) Reason {
+func (row *Row) complete(record *Record, deletion bool) Reason {
 	if deletion {
 		row.dropBlankVersion()
 	} else {
 		row.absences.rows++
 	}
+
+	// Added columns come first, because one whose key or header is absent needs its default below.
 	for i := range row.added {
-		if reason := row.add(&row.added[i], r); reason != "" {
+		if reason := row.add(&row.added[i], record); reason != "" {
 			return reason
 		}
 	}
@@ -312,39 +353,42 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 	if row.Filled == len(columns) {
 		return ""
 	}
+
+	// The order of the cases is their precedence. For example, a merge keeps the stored value of an
+	// absent column even if that has a default.
 	merges := row.Options.Op == batch.Merge
-	usual := !deletion && (!merges || row.rescue == nil && len(row.nulls) == 0)
+	usual := !deletion && (!merges || (row.rescue == nil && len(row.nulls) == 0))
 	for i := range columns {
-		k := &row.Columns[i]
-		if k.Rows() > row.Above {
+		builder := &row.Columns[i]
+		if builder.Rows() > row.Above { // it is filled
 			continue
 		}
 		if row.plain[i] && usual { // the schema of a wide table would not fit in the CPU's cache
-			k.AppendNull()
+			builder.AppendNull()
 			if merges {
-				k.KeepLast()
+				builder.KeepLast()
 			}
 			continue
 		}
-		switch c := &columns[i]; {
+		switch column := &columns[i]; {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
-			k.AppendValue(EmptyValue(c))
-		case deletion && rule.Applies(rule.DeleteNeedsFullKey, row.Options.Rules) && row.Options.Add[c.Name] == "":
+			builder.AppendValue(EmptyValue(column))
+		case deletion && rule.Applies(rule.DeleteNeedsFullKey, row.Options.Rules) && row.Options.Add[column.Name] == "":
 			row.Fault.Got = GotNothing // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
-		case c.IsWriteTime: // the tablet replaces it
-			k.AppendInt(0)
+		case column.IsWriteTime: // the tablet replaces it
+			builder.AppendInt(0)
 		case row.Options.Op == batch.Merge && row.keepsAbsent(i):
 			row.Keep(i)
 			row.absences.absent[i]++
-		case c.Default != nil && !(c.Nullable && slices.Contains(row.nulls, i)):
-			k.AppendValue(*c.Default)
-			row.Expanded += len(c.Default.Bytes) + 8
+		case column.Default != nil && !(column.Nullable && slices.Contains(row.nulls, i)):
+			builder.AppendValue(*column.Default)
+			row.Expanded += len(column.Default.Bytes) + 8
 			row.absences.absent[i]++
-		case c.IsVersion && !row.Options.Unread[i]:
+		case column.IsVersion && !row.Options.Unread[i]:
 			return row.noVersion(i)
-		case c.Nullable:
-			k.AppendNull()
+		case column.Nullable:
+			builder.AppendNull()
 		default:
 			row.Fault.Got = GotNothing
 			row.adviseMissing(i)

@@ -29,7 +29,7 @@ func HasSingleObjectHeader(data []byte) bool {
 // adviseFraming names the producer of a value that was rejected, and the setting that would help.
 // The signs never reject a value by themselves: stream processors copy headers to other records.
 func (row *Row) adviseFraming(r *Record, reason Reason) {
-	if !rule.Applies(rule.FramingAdvice, row.Options.Rules) || reason != BadSyntax && reason != UnknownSchema && reason != BadSchema {
+	if !rule.Applies(rule.FramingAdvice, row.Options.Rules) || (reason != BadSyntax && reason != UnknownSchema && reason != BadSchema) {
 		return
 	}
 	if advice := framingAdvice(r, row.Options.Given.Value != ""); advice != "" {

@@ -210,7 +210,7 @@ func SkipValue(s []byte, i, depth int) (next int, fault Reason) {
 			return 0, TooDeep
 		}
 		return skipContainer(s, i, depth+1)
-	case c == '-' || c >= '0' && c <= '9':
+	case c == '-' || (c >= '0' && c <= '9'):
 		return skipNumber(s, i)
 	}
 	if n := LiteralLength(s, i); n > 0 {
@@ -225,10 +225,13 @@ func skipContainer(s []byte, i, depth int) (next int, fault Reason) {
 	if object {
 		closer = '}'
 	}
+
+	// Only an empty container may close here. Within the loop, a comma must be followed by a value.
 	i = Space(s, i+1)
 	if i < len(s) && s[i] == closer {
 		return i + 1, ""
 	}
+
 	for {
 		if object {
 			if i >= len(s) || s[i] != '"' {
@@ -243,6 +246,7 @@ func skipContainer(s []byte, i, depth int) (next int, fault Reason) {
 			}
 			i = Space(s, i+1)
 		}
+
 		if i, fault = SkipValue(s, i, depth); fault != "" {
 			return 0, fault
 		}
@@ -306,38 +310,46 @@ func escapedRune(raw []byte, i int) (r rune, n int) {
 // CopyString appends the string at i if it has no escapes, and returns the position after it, or 0.
 // It copies eight bytes at a time while it searches for the end, and keeps the copy if the text is
 // valid.
-func CopyString(s []byte, i int, k *batch.ColumnBuilder) (next int) {
+func CopyString(s []byte, i int, builder *batch.ColumnBuilder) (next int) {
 	if i >= len(s) || s[i] != '"' {
 		return 0
 	}
+
+	// The copy goes to the builder's spare capacity, and counts only after AppendScratch. seen
+	// collects the bits of all bytes, so that ASCII needs no validation.
 	start := i + 1
-	tail := k.Scratch()
+	tail := builder.Scratch()
 	buf := tail[len(tail):cap(tail)]
 	var seen uint64
-	in, n := s[start:], 0
+	in := s[start:]
+	n := 0
 	for n+8 <= len(in) && n+8 <= len(buf) {
-		v := binary.LittleEndian.Uint64(in[n:])
-		binary.LittleEndian.PutUint64(buf[n:], v)
-		m := stringEnds(v)
-		if m == 0 {
-			seen |= v
+		word := binary.LittleEndian.Uint64(in[n:])
+		binary.LittleEndian.PutUint64(buf[n:], word)
+		ends := stringEnds(word)
+		if ends == 0 {
+			seen |= word
 			n += 8
 			continue
 		}
-		b := firstByte(m)
-		seen |= v & (1<<(8*b) - 1)
-		n += int(b)
-		if in[n] != '"' || seen&highs != 0 && !utf8.Valid(in[:n]) {
+
+		// The bytes after the end of the string must not count as seen.
+		before := firstByte(ends)
+		seen |= word & (1<<(8*before) - 1)
+		n += int(before)
+		if in[n] != '"' || (seen&highs != 0 && !utf8.Valid(in[:n])) {
 			return 0
 		}
-		k.AppendScratch(tail[:len(tail)+n])
+		builder.AppendScratch(tail[:len(tail)+n])
 		return start + n + 1
 	}
+
+	// Fewer than eight bytes are left in the record or in the buffer, so the search starts over.
 	end, high := scanString(s, start)
-	if end < 0 || s[end] != '"' || high && !utf8.Valid(s[start:end]) {
+	if end < 0 || s[end] != '"' || (high && !utf8.Valid(s[start:end])) {
 		return 0
 	}
-	k.AppendBytes(s[start:end])
+	builder.AppendBytes(s[start:end])
 	return end + 1
 }
 
@@ -355,7 +367,7 @@ func MembersOf(text []byte) Members { return Members{text: text} }
 
 // Next advances to the next member, and reports whether there is one.
 func (m *Members) Next() bool {
-	if m.at >= len(m.text) || m.at > 0 && m.text[m.at] != ',' {
+	if m.at >= len(m.text) || (m.at > 0 && m.text[m.at] != ',') {
 		return false
 	}
 	if m.text[0] == '{' {

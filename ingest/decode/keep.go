@@ -20,7 +20,8 @@ func (row *Row) Keep(column int) {
 		}
 	}
 	row.ClearColumns([]int{column})
-	k, c := &row.Columns[column], &row.Options.Schema.Columns[column]
+	k := &row.Columns[column]
+	c := &row.Options.Schema.Columns[column]
 	switch {
 	case c.Default != nil:
 		k.AppendValue(*c.Default)
@@ -40,7 +41,7 @@ func (row *Row) Keep(column int) {
 func (row *Row) keepsAbsent(column int) bool {
 	s := row.Options.Schema
 	c := &s.Columns[column]
-	return (c.Nullable || c.Default != nil && !slices.Contains(s.Key, column)) && !c.IsVersion && !slices.Contains(row.nulls, column)
+	return (c.Nullable || (c.Default != nil && !slices.Contains(s.Key, column))) && !c.IsVersion && !slices.Contains(row.nulls, column)
 }
 
 // adviseMissing explains why a column must have a value.
@@ -64,7 +65,7 @@ func (row *Row) Null(columns ...int) {
 	}
 	for _, column := range columns {
 		c := &row.Options.Schema.Columns[column]
-		if (c.Nullable && c.Default != nil || row.Options.Op == batch.Merge) && !slices.Contains(row.nulls, column) {
+		if ((c.Nullable && c.Default != nil) || row.Options.Op == batch.Merge) && !slices.Contains(row.nulls, column) {
 			row.nulls = append(row.nulls, column)
 		}
 	}

@@ -56,10 +56,14 @@ func (row *Row) BareKey(column int, key []byte) Reason {
 // KeyColumnBy lets another format with the same options fill a column from the record's key.
 func (row *Row) KeyColumnBy(f Format, column int, key []byte) Reason {
 	other := f.AsRow()
-	other.Columns, other.Above, other.Fault = row.Columns, row.Above, row.Fault
+	other.Columns = row.Columns
+	other.Above = row.Above
+	other.Fault = row.Fault
 	reason := other.KeyColumn(column, key)
-	row.Fault, other.Columns = other.Fault, nil
-	row.nulls, other.nulls = append(row.nulls, other.nulls...), other.nulls[:0]
+	row.Fault = other.Fault
+	other.Columns = nil
+	row.nulls = append(row.nulls, other.nulls...)
+	other.nulls = other.nulls[:0]
 	return reason
 }
 

@@ -14,6 +14,7 @@ func SkipLoose(s []byte, i, depth int) (next int, fault Reason) {
 	start := i
 	var closers [DepthMax]byte // for the open brackets
 	open := 0
+
 	for {
 		i = Space(s, i)
 		if i >= len(s) {
@@ -54,6 +55,8 @@ func SkipLoose(s []byte, i, depth int) (next int, fault Reason) {
 				return 0, BadSyntax
 			}
 		}
+
+		// Only a string without its closing quote leads past the end.
 		if i > len(s) {
 			return 0, BadSyntax
 		}

@@ -48,7 +48,7 @@ func parseMoment(s []byte) (m moment, ok bool) {
 	if digits(s, 0) <= 2 {
 		return dayFirst(s)
 	}
-	if m.days, s, ok = isoDay(s); !ok || len(s) == 0 || s[0]|0x20 != 't' && s[0] != ' ' {
+	if m.days, s, ok = isoDay(s); !ok || len(s) == 0 || (s[0]|0x20 != 't' && s[0] != ' ') {
 		return m, false
 	}
 	if s, ok = m.clock(s[1:]); !ok {
@@ -61,7 +61,7 @@ func parseMoment(s []byte) (m moment, ok bool) {
 func isoDay(s []byte) (days int64, rest []byte, ok bool) {
 	switch digits(s, 0) {
 	case 4:
-		if len(s) < 8 || s[4] != '-' && s[4] != '/' {
+		if len(s) < 8 || (s[4] != '-' && s[4] != '/') {
 			return 0, nil, false
 		}
 		month, rest, ok1 := oneOrTwo(s[5:])
@@ -109,15 +109,15 @@ func fourDigits(s []byte) int64 {
 // clock reads 15:04, 15:04:05, 1504 or 150405, and fractional seconds after a point or a comma.
 func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	var hour, minute, second int64
-	seconds := false
+	hasSeconds := false
 	switch n := digits(s, 0); {
 	case n == 2 && len(s) >= 5 && s[2] == ':' && digits(s[:5], 3) == 5:
 		hour, _ = twoDigits(s, 0)
 		minute, _ = twoDigits(s, 3)
 		s = s[5:]
 		if len(s) >= 3 && s[0] == ':' {
-			second, seconds = twoDigits(s, 1)
-			if !seconds {
+			second, hasSeconds = twoDigits(s, 1)
+			if !hasSeconds {
 				return nil, false
 			}
 			s = s[3:]
@@ -125,22 +125,25 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	case n == 4 || n == 6:
 		hour, _ = twoDigits(s, 0)
 		minute, _ = twoDigits(s, 2)
-		seconds = n == 6
-		if seconds {
+		hasSeconds = n == 6
+		if hasSeconds {
 			second, _ = twoDigits(s, 4)
 		}
 		s = s[n:]
 	default:
 		return nil, false
 	}
+
+	// The hour is checked through the total, because 24:00:00 is valid but nothing after it is.
 	m.second = hour*3600 + minute*60 + second
 	if m.second > endOfDay || minute > 59 || second > 59 {
 		return nil, false
 	}
-	if seconds && len(s) > 0 && (s[0] == '.' || s[0] == ',') {
+
+	if hasSeconds && len(s) > 0 && (s[0] == '.' || s[0] == ',') {
 		next := 0
 		m.micros, next, _ = fraction(s, 1)
-		if next == 0 || m.second == endOfDay && len(bytes.Trim(s[1:next], "0")) > 0 {
+		if next == 0 || (m.second == endOfDay && len(bytes.Trim(s[1:next], "0")) > 0) {
 			return nil, false
 		}
 		s = s[next:]
@@ -187,11 +190,15 @@ func offset(s []byte) (seconds int64, rest []byte, ok bool) {
 		}
 		rest = s[1:]
 	}
+
 	hours, rest, ok := twoDigitNumber(rest)
 	if !ok || hours > 23 {
 		return 0, nil, false
 	}
 	seconds = hours * 3600
+
+	// Minutes and seconds are optional, but a colon promises two digits. The first separator
+	// decides for both, so that the two forms cannot be mixed.
 	colon := len(rest) > 0 && rest[0] == ':'
 	for _, unit := range [...]int64{60, 1} {
 		if colon {
@@ -209,6 +216,7 @@ func offset(s []byte) (seconds int64, rest []byte, ok bool) {
 		}
 		seconds, rest = seconds+v*unit, next
 	}
+
 	if west {
 		seconds = -seconds
 	}
@@ -286,7 +294,7 @@ func dayFirst(s []byte) (m moment, ok bool) {
 		return m, false
 	}
 	monthDelimited := s[0] == s[4] && (s[0] == ' ' || s[0] == '/' || s[0] == '-')
-	if !monthDelimited || digits(s, 5) != 9 || s[9] != ' ' && s[9] != ':' {
+	if !monthDelimited || digits(s, 5) != 9 || (s[9] != ' ' && s[9] != ':') {
 		return m, false
 	}
 	month, ok := findName(s[1:], months)

@@ -124,12 +124,14 @@ func (n *nesting) plan(column int) *cellPlan {
 		return p
 	}
 	p := n.options.cellPlan(column)
-	p.drops, n.plans[column] = n.options.DropsInside(column), p
+	p.drops = n.options.DropsInside(column)
+	n.plans[column] = p
 	return p
 }
 
 func (o *Options) cellPlan(column int) *cellPlan {
-	c, listed := &o.Schema.Columns[column], Drops(nil)
+	c := &o.Schema.Columns[column]
+	var listed Drops
 	for _, path := range o.DroppedColumns {
 		listed = append(listed, strings.Split(path, "."))
 	}
@@ -143,13 +145,20 @@ func (o *Options) cellPlan(column int) *cellPlan {
 // Nested appends valid JSON to a list, map or struct column. source describes the value if
 // the record has a schema, and is otherwise nil.
 func (row *Row) Nested(column int, text []byte, source Composite) Reason {
-	n, k := row.nesting, &row.Columns[column]
+	n := row.nesting
+	k := &row.Columns[column]
 	p := n.plan(column)
 	for _, path := range p.drops {
 		text = n.remover.Without(nil, text, path)
 	}
-	n.row, n.column, n.text, n.source = row, column, text, n.sourceTypes(p.Column, source)
-	n.path, n.spans, n.memberBytes, n.leaves.times = n.path[:0], n.spans[:0], 0, row.times[column:]
+	n.row = row
+	n.column = column
+	n.text = text
+	n.source = n.sourceTypes(p.Column, source)
+	n.path = n.path[:0]
+	n.spans = n.spans[:0]
+	n.memberBytes = 0
+	n.leaves.times = row.times[column:]
 	start := len(k.Scratch())
 	cell, _, reason := n.value(k.Scratch(), 0, p)
 	if reason == "" {
@@ -164,32 +173,39 @@ func (row *Row) Nested(column int, text []byte, source Composite) Reason {
 }
 
 // value appends the value at i, which is not null, and returns the position after it.
-func (n *nesting) value(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
-	switch kind, c := p.Type.Kind, n.text[i]; {
-	case !p.Type.Nested():
-		return n.leaf(dst, i, p)
+func (n *nesting) value(dst []byte, i int, plan *cellPlan) (_ []byte, next int, reason Reason) {
+	switch kind, c := plan.Type.Kind, n.text[i]; {
+	case !plan.Type.Nested():
+		return n.leaf(dst, i, plan)
 	case c != '[' && c != '{', kind == schema.List && c == '{', kind == schema.Struct && c == '[':
-		return nil, 0, n.reject(BadType, i, p.TypeText())
+		return nil, 0, n.reject(BadType, i, plan.TypeText())
 	}
-	s, start, above, depth := n.text, len(dst), len(n.spans), len(n.path)
+
+	// The text has been validated, so the loop needs no checks of its syntax or its end.
+	s := n.text
+	start := len(dst)
+	above := len(n.spans)
+	depth := len(n.path)
 	isArray := s[i] == '['
-	n.path = append(n.path, step{in: p})
+	n.path = append(n.path, step{in: plan})
 	for i = Space(s, i+1); s[i] != ']' && s[i] != '}'; {
-		if p.Type.Kind != schema.Struct {
-			n.memberBytes += p.children[len(p.children)-1].slotBytes
+		// An element costs space for all its fields, so a short text such as [{},{}] can grow very
+		// large.
+		if plan.Type.Kind != schema.Struct {
+			n.memberBytes += plan.children[len(plan.children)-1].slotBytes
 		}
 		switch {
 		case n.memberBytes > memberBytesMax:
 			reason = n.reject(TooLarge, i, "at most 128 MiB when written with all fields, including null ones")
-		case p.Type.Kind == schema.List:
-			dst, i, reason = n.item(dst, i, &p.children[0])
+		case plan.Type.Kind == schema.List:
+			dst, i, reason = n.item(dst, i, &plan.children[0])
 			n.path[depth].index++
-		case p.Type.Kind == schema.Struct:
-			dst, i, reason = n.field(dst, i, p)
+		case plan.Type.Kind == schema.Struct:
+			dst, i, reason = n.field(dst, i, plan)
 		case isArray:
-			dst, i, reason = n.pair(dst, i, p)
+			dst, i, reason = n.pair(dst, i, plan)
 		default:
-			dst, i, reason = n.entry(dst, i, n.afterName(i), p)
+			dst, i, reason = n.entry(dst, i, n.afterName(i), plan)
 		}
 		if reason != "" {
 			return nil, 0, reason
@@ -199,7 +215,9 @@ func (n *nesting) value(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 			i = Space(s, i+1)
 		}
 	}
-	dst = n.sort(dst, start, n.spans[above:], p.Type.Kind == schema.Map)
+
+	// A cell has its fields and keys in order, whatever order the record has.
+	dst = n.sort(dst, start, n.spans[above:], plan.Type.Kind == schema.Map)
 	n.path, n.spans = n.path[:depth], n.spans[:above]
 	return dst, i + 1, ""
 }
@@ -237,7 +255,8 @@ func (n *nesting) item(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 	}
 	n.path, n.spans = n.path[:depth], n.spans[:above]
 	next, _ = SkipValue(n.text, i, 0)
-	cause := Rescued{n.pathText(false), reason, remedyFor(p.Type, &misfit{reason: reason, fault: n.row.Fault}, n.text[i:next]), 1}
+	remedy := remedyFor(p.Type, &misfit{reason: reason, fault: n.row.Fault}, n.text[i:next])
+	cause := Rescued{Column: n.pathText(false), Reason: reason, Remedy: remedy, Values: 1}
 	n.row.ClearFault()
 	return schema.AppendNullItem(dst[:start]), next, n.rescue(n.text[i:next], cause)
 }
@@ -254,7 +273,8 @@ func (n *nesting) field(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 		}
 		return dst, next, reason
 	}
-	from, f := len(dst), &p.children[at]
+	from := len(dst)
+	f := &p.children[at]
 	n.path[len(n.path)-1].index, next = at, n.nullAt(i, f)
 	if next == 0 {
 		dst = schema.AppendFieldID(dst, f.ID)
@@ -263,7 +283,7 @@ func (n *nesting) field(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 			dst = dst[:from]
 		}
 	}
-	n.spans = append(n.spans, span{at, from, len(dst)}) // also for null, which replaces a duplicate
+	n.spans = append(n.spans, span{field: at, from: from, to: len(dst)}) // also for null, which replaces a duplicate
 	return dst, next, reason
 }
 
@@ -289,7 +309,8 @@ func (n *nesting) key(i int) []byte {
 // are not strings, and OpenTelemetry its attributes.
 func (n *nesting) pair(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
 	next, _ = SkipValue(n.text, i, 0)
-	at, count := map[string]int{}, 0
+	at := map[string]int{}
+	count := 0
 	for m := MembersOf(n.text[i:next]); (n.text[i] == '[' || n.text[i] == '{') && count <= 2 && m.Next(); count++ {
 		name := cmp.Or(string(m.Name), [...]string{`"key"`, `"value"`, ""}[count])
 		at[name] = i + cap(n.text[i:]) - cap(m.Value)
@@ -334,45 +355,53 @@ func (n *nesting) sort(dst []byte, start int, spans []span, byKey bool) []byte {
 }
 
 // leaf appends a value as a column of the same type, unit and zone would take it.
-func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
-	s, kind := n.text, p.Type.Kind
+func (n *nesting) leaf(dst []byte, i int, plan *cellPlan) (_ []byte, next int, reason Reason) {
+	s := n.text
+	kind := plan.Type.Kind
 	if n.source != nil || n.debezium {
-		if want := n.misread(p, s[i]); want != "" {
+		if want := n.misread(plan, s[i]); want != "" {
 			return nil, 0, n.reject(BadType, i, want)
 		}
 	}
+
+	// The common values are appended directly, which saves the detour through a column.
 	if kind == schema.String && s[i] == '"' {
 		text, next, _ := StringAt(s, i, &n.name)
 		return append(dst, text...), next, ""
 	}
 	if v, next, ok := FastInt(s, i); ok && isInteger(kind) && Fits(kind, v) {
-		return schema.AppendLeaf(dst, p.Type, schema.Value{Int: v}), next, ""
+		return schema.AppendLeaf(dst, plan.Type, schema.Value{Int: v}), next, ""
 	}
 	if kind == schema.Float64 {
 		if v, next, ok := FastFloat(s, i); ok {
-			return schema.AppendLeaf(dst, p.Type, schema.Value{Float: v}), next, ""
+			return schema.AppendLeaf(dst, plan.Type, schema.Value{Float: v}), next, ""
 		}
 	}
 	next, _ = SkipValue(s, i, 0)
 	if kind == schema.JSON {
 		return append(dst, s[i:next]...), next, ""
 	}
-	if p.builder == nil {
-		p.builder = batch.NewBuilder([]schema.Column{{Type: p.Type}}, 1).Columns
+
+	// Any other value is converted in a column of one row, so that leaves and columns share their
+	// rules.
+	if plan.builder == nil {
+		plan.builder = batch.NewBuilder([]schema.Column{{Type: plan.Type}}, 1).Columns
 	}
 	row := &n.leaves
-	row.Columns, row.Fault = p.builder, (Fault{})
+	row.Columns = plan.builder
+	row.Fault = (Fault{})
 	if reason = row.jsonValue(0, s[i:next], &n.name); reason != "" {
 		if reason == OutOfRange || (reason == Inexact && kind == schema.Float32) {
-			n.widen(p, n.options.WideFor(p.Type, s[i:next]))
+			n.widen(plan, n.options.WideFor(plan.Type, s[i:next]))
 		}
-		return nil, 0, n.reject(reason, i, cmp.Or(row.Fault.hint, p.Type.String()))
+		return nil, 0, n.reject(reason, i, cmp.Or(row.Fault.hint, plan.Type.String()))
 	}
-	converted := p.builder[0].View()
-	dst = schema.AppendLeaf(dst, p.Type, converted.Value(0))
-	p.builder[0].Truncate(0)
-	if next-i > removerScratchMax {
-		p.builder = nil
+
+	converted := plan.builder[0].View()
+	dst = schema.AppendLeaf(dst, plan.Type, converted.Value(0))
+	plan.builder[0].Truncate(0)
+	if next-i > removerScratchMax { // one huge value must not hold memory permanently
+		plan.builder = nil
 	}
 	return dst, next, ""
 }

@@ -31,7 +31,7 @@ func (n *nesting) sourceTypes(c *schema.Column, source Composite) sourceTypes {
 	if source == nil {
 		return nil
 	}
-	key := sourceKey{c.ID, source}
+	key := sourceKey{column: c.ID, source: source}
 	if n.sources[key] == nil {
 		if len(n.sources) > sourcesMax+len(n.plans) {
 			clear(n.sources)
@@ -64,7 +64,8 @@ func EachSource(c *schema.Column, f Field, visit func(*schema.Column, Field)) {
 // misread returns what a leaf expects if it would misread a value that starts with c, and otherwise
 // "". JSON has no bytes and no times, and Debezium writes decimals as base64.
 func (n *nesting) misread(p *cellPlan, c byte) string {
-	to, isNumber := p.Type.Kind, c == '-' || c-'0' <= 9
+	to := p.Type.Kind
+	isNumber := c == '-' || c-'0' <= 9
 	if n.source == nil {
 		switch o := n.options; {
 		case to > schema.Decimal && to != schema.Timestamp:
@@ -141,7 +142,7 @@ func (n *nesting) wants(key growthKey) bool {
 
 func (n *nesting) widen(p *cellPlan, to schema.Type) {
 	if to != p.Type && to.Holds(p.Type) && n.wants(growthKey{id: p.ID}) {
-		n.growth = append(n.growth, Growth{p.ID, Field{Type: to}})
+		n.growth = append(n.growth, Growth{ID: p.ID, Field: Field{Type: to}})
 	}
 }
 
@@ -152,7 +153,7 @@ func (n *nesting) add(p *cellPlan, name string, value []byte) {
 	}
 	f := n.options.newField("", name, value)
 	f.Name = name
-	if !f.Type.Valid() || !n.wants(growthKey{p.ID, name}) {
+	if !f.Type.Valid() || !n.wants(growthKey{id: p.ID, name: name}) {
 		return
 	}
 	if source := n.source[p.ID].Inner; source != nil {
@@ -161,5 +162,5 @@ func (n *nesting) add(p *cellPlan, name string, value []byte) {
 			f = fields[at]
 		}
 	}
-	n.growth = append(n.growth, Growth{p.ID, f})
+	n.growth = append(n.growth, Growth{ID: p.ID, Field: f})
 }

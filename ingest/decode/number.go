@@ -20,6 +20,8 @@ func skipNumber(s []byte, i int) (next int, fault Reason) {
 	if i < len(s) && s[i] == '-' {
 		i++
 	}
+
+	// JSON has no leading zeros, so a zero is the entire integer part.
 	switch {
 	case i < len(s) && s[i] == '0':
 		i++
@@ -28,6 +30,7 @@ func skipNumber(s []byte, i int) (next int, fault Reason) {
 	default:
 		return 0, BadSyntax
 	}
+
 	if i < len(s) && s[i] == '.' {
 		j := digits(s, i+1)
 		if j == i+1 {
@@ -35,6 +38,7 @@ func skipNumber(s []byte, i int) (next int, fault Reason) {
 		}
 		i = j
 	}
+
 	if i < len(s) && s[i]|0x20 == 'e' {
 		i++
 		if i < len(s) && (s[i] == '+' || s[i] == '-') {
@@ -80,15 +84,18 @@ func eightDigits(w uint64) (v uint64, n int) {
 // FastInt reads a plain integer of at most 18 digits at i: no fraction, no exponent, no leading
 // zero. ok is false for everything else, which the caller then reads with skipNumber and exact.
 func FastInt(s []byte, i int) (v int64, next int, ok bool) {
-	neg := i < len(s) && s[i] == '-'
-	if neg {
+	negative := i < len(s) && s[i] == '-'
+	if negative {
 		i++
 	}
+
+	// Digits are converted eight at a time, and singly near the end of the text. The sum may
+	// overflow, but only for a number that is then rejected for its length.
 	start := i
-	var u uint64
+	var magnitude uint64
 	for i+8 <= len(s) && i-start <= 16 {
 		w, n := eightDigits(binary.LittleEndian.Uint64(s[i:]))
-		u = u*uint64(powersInt[n]) + w
+		magnitude = magnitude*uint64(powersInt[n]) + w
 		i += n
 		if n < 8 {
 			break
@@ -99,20 +106,22 @@ func FastInt(s []byte, i int) (v int64, next int, ok bool) {
 		if d > 9 {
 			break
 		}
-		u = u*10 + uint64(d)
+		magnitude = magnitude*10 + uint64(d)
 		i++
 	}
+
 	n := i - start
-	if n == 0 || n > 18 || n > 1 && s[start] == '0' {
+	if n == 0 || n > 18 || (n > 1 && s[start] == '0') {
 		return 0, 0, false
 	}
 	if i < len(s) && (s[i] == '.' || s[i]|0x20 == 'e') {
 		return 0, 0, false
 	}
-	if neg {
-		return -int64(u), i, true
+
+	if negative {
+		return -int64(magnitude), i, true
 	}
-	return int64(u), i, true
+	return int64(magnitude), i, true
 }
 
 // splitNumber splits text * 10^scale into its parts. point is the position of the mantissa's
@@ -136,9 +145,10 @@ func splitNumber(text []byte, scale int) (negative bool, mantissa []byte, point 
 // exact returns text * 10^scale. text must satisfy IsNumber. The result is exact, or the reason is
 // Inexact if decimal places remain, or OutOfRange if it does not fit an int64.
 func exact(text []byte, scale int) (int64, Reason) {
-	neg, text, point, exponent := splitNumber(text, scale)
+	negative, text, point, exponent := splitNumber(text, scale)
 	end := len(text)
 	exponent -= int64(max(end-point-1, 0)) // now that of the last digit
+
 	// Trailing zeros belong to the exponent: 1.0 and 100e-2 are integers.
 	for end > 0 && (text[end-1] == '0' || text[end-1] == '.') {
 		if text[end-1] == '0' {
@@ -149,30 +159,35 @@ func exact(text []byte, scale int) (int64, Reason) {
 	if end == 0 {
 		return 0, ""
 	}
+
+	// The last digit is not zero now, so it must not be a decimal place.
 	if exponent < 0 {
 		return 0, Inexact
 	}
-	var u uint64
+
+	var magnitude uint64
 	for _, c := range text[:end] {
 		if c == '.' {
 			continue
 		}
-		if u > math.MaxUint64/10-1 {
+		if magnitude > math.MaxUint64/10-1 {
 			return 0, OutOfRange
 		}
-		u = u*10 + uint64(c-'0')
+		magnitude = magnitude*10 + uint64(c-'0')
 	}
 	for ; exponent > 0; exponent-- {
-		if u > math.MaxUint64/10-1 {
+		if magnitude > math.MaxUint64/10-1 {
 			return 0, OutOfRange
 		}
-		u *= 10
+		magnitude *= 10
 	}
+
+	// The range of an int64 has one more negative value than positive ones.
 	switch {
-	case neg && u <= 1<<63:
-		return -int64(u), ""
-	case !neg && u < 1<<63:
-		return int64(u), ""
+	case negative && magnitude <= 1<<63:
+		return -int64(magnitude), ""
+	case !negative && magnitude < 1<<63:
+		return int64(magnitude), ""
 	}
 	return 0, OutOfRange
 }
@@ -209,16 +224,18 @@ var powers = [...]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10
 // then exact float64s and their quotient is correctly rounded (Clinger, How to Read Floating Point
 // Numbers Accurately, 1990).
 func FastFloat(s []byte, i int) (v float64, next int, ok bool) {
-	neg := i < len(s) && s[i] == '-'
-	if neg {
+	negative := i < len(s) && s[i] == '-'
+	if negative {
 		i++
 	}
+
 	start := i
-	u, i := readDigits(s, i)
+	mantissa, i := readDigits(s, i)
 	n := i - start
-	if n == 0 || n > 15 || n > 1 && s[start] == '0' {
+	if n == 0 || n > 15 || (n > 1 && s[start] == '0') {
 		return 0, 0, false
 	}
+
 	places := 0
 	if i < len(s) && s[i] == '.' {
 		point := i + 1
@@ -228,13 +245,14 @@ func FastFloat(s []byte, i int) (v float64, next int, ok bool) {
 		if places == 0 || n+places > 15 {
 			return 0, 0, false
 		}
-		u = u*uint64(powersInt[places]) + fraction
+		mantissa = mantissa*uint64(powersInt[places]) + fraction
 	}
 	if i < len(s) && s[i]|0x20 == 'e' {
 		return 0, 0, false
 	}
-	v = float64(u) / powers[places]
-	if neg {
+
+	v = float64(mantissa) / powers[places]
+	if negative {
 		v = -v
 	}
 	return v, i, true

@@ -214,9 +214,17 @@ func (o *Options) FieldPath(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
-	o.partOfRescued, o.HashedFields = o.partOfRescued || o.Rescue != "", nil
-	o.Enclosing, o.Rescue = Enclosing{}, ""
-	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
+	o.partOfRescued = o.partOfRescued || o.Rescue != ""
+	o.HashedFields = nil
+	o.Enclosing = Enclosing{}
+	o.Rescue = ""
+	o.Paths = paths
+	o.Rows = ""
+	o.Drop = nil
+	o.Ignored = nil
+	o.Changes = false
+	o.Evolve = false
+	o.RefuseUnknownFields = false
 	return o
 }
 

@@ -102,12 +102,13 @@ func NewPlans[T any](row *Row, part Part, schemaType string, compile func(*Write
 	p := &Plans[T]{row: row, part: part, schemaType: schemaType, compile: compile, byID: map[SchemaID]*compiled[T]{}}
 	text := row.Options.Given.Value
 	if part == OfKey {
-		text, p.singleKey = row.Options.Given.Key, row.takesSingleKey()
+		text = row.Options.Given.Key
+		p.singleKey = row.takesSingleKey()
 	}
 	if text != "" {
 		plan, err := compile(&WriterSchema{Type: schemaType, Text: text})
 		if err != nil {
-			return nil, fmt.Errorf("decode: %w", &SettingError{parts[part].setting, err})
+			return nil, fmt.Errorf("decode: %w", &SettingError{Setting: parts[part].setting, Err: err})
 		}
 		p.given = &compiled[T]{plan: plan}
 	}
@@ -137,35 +138,43 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 		}
 		return p.given.plan, f, reason
 	}
+
 	if !f.read(p.row.Record.Header(parts[p.part].header), data) {
 		return plan, f, p.unframed(data, f.InHeader)
 	}
+
+	// The id is completed before the lookup, because plans are cached under all of its fields.
 	if rule.Applies(rule.SchemaIDsBySubject, p.row.Options.Rules) && !f.ID.IsGUID() {
-		f.ID.Topic, f.ID.Part, f.ID.Doubtful = p.row.Record.Topic, p.part, p.mayBeLong(data, &f)
+		f.ID.Topic = p.row.Record.Topic
+		f.ID.Part = p.part
+		f.ID.Doubtful = p.mayBeLong(data, &f)
 		f.ID.Strict = f.ID.Doubtful && rule.Applies(rule.StrictEightByteKeys, p.row.Options.Rules)
 	}
 	if f.ID.Doubtful && f.ID.Number == 0 { // registry ids start at 1
 		p.row.Fault.Got = "a key of 8 bytes that names no schema"
 		return plan, f, p.row.Stop(BadKey, -1, 0, "a key with a schema, text or JSON")
 	}
+
+	// Most topics use a few schemas, so a small array saves hashing the id for each record.
 	recent := &p.recent[int(byte(f.ID.Number)^f.ID.GUID[0])%len(p.recent)]
-	c := *recent
-	if c == nil || c.id != f.ID {
-		if c, reason = p.find(f.ID); reason != "" {
+	cached := *recent
+	if cached == nil || cached.id != f.ID {
+		if cached, reason = p.find(f.ID); reason != "" {
 			return plan, f, reason
 		}
-		*recent = c
+		*recent = cached
 	}
-	if c.fault != "" {
-		p.row.Fault.Got = c.fault
+	if cached.fault != "" {
+		p.row.Fault.Got = cached.fault
 		return plan, f, p.row.Stop(BadSchema, -1, 0, "a valid schema of type "+p.schemaType+", to match the connector's format")
 	}
-	return c.plan, f, ""
+	return cached.plan, f, ""
 }
 
 // unframed rejects data without a schema id.
 func (p *Plans[T]) unframed(data []byte, inHeader bool) Reason {
-	part, row := &parts[p.part], p.row
+	part := &parts[p.part]
+	row := p.row
 	if inHeader {
 		row.Fault.Got = "a header " + part.header + " that names no schema"
 		return row.Stop(BadSyntax, -1, 0, "the byte 1 and a GUID of 16 bytes")
@@ -180,13 +189,16 @@ func (p *Plans[T]) unframed(data []byte, inHeader bool) Reason {
 
 // find returns the cached plan for a schema, compiling it if necessary.
 func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
-	if c := p.byID[id]; c != nil {
-		return c, ""
+	if entry := p.byID[id]; entry != nil {
+		return entry, ""
 	}
+
+	// Only the registry's answer that it lacks the schema makes a bad record. After any other
+	// failure the record waits, because its outcome must not depend on an outage.
 	if p.row.Options.Schemas == nil {
 		return nil, Wait
 	}
-	s, err := p.row.Options.Schemas.Schema(id)
+	writerSchema, err := p.row.Options.Schemas.Schema(id)
 	if errors.Is(err, ErrUnknownSchema) && id.Doubtful {
 		return nil, p.unknownKeySchema(id)
 	} else if errors.Is(err, ErrUnknownSchema) {
@@ -196,12 +208,15 @@ func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 	} else if err != nil {
 		return nil, Wait
 	}
-	c := &compiled[T]{id: id, bytes: s.Bytes()}
-	if s.Type != p.schemaType {
-		c.fault = fmt.Sprintf("schema %s of type %.20s", id, s.Type)
-	} else if c.plan, err = p.compile(s); err != nil {
-		c.fault = fmt.Sprintf("schema %s (%.300v)", id, err)
+
+	// A fault is cached too, so that a bad schema is not compiled again for each record.
+	entry := &compiled[T]{id: id, bytes: writerSchema.Bytes()}
+	if writerSchema.Type != p.schemaType {
+		entry.fault = fmt.Sprintf("schema %s of type %.20s", id, writerSchema.Type)
+	} else if entry.plan, err = p.compile(writerSchema); err != nil {
+		entry.fault = fmt.Sprintf("schema %s (%.300v)", id, err)
 	}
+
 	for _, old := range p.byID { // evict any: it is recompiled when needed
 		if len(p.byID) < plansMax && p.bytes <= planBytesMax {
 			break
@@ -209,7 +224,7 @@ func (p *Plans[T]) find(id SchemaID) (*compiled[T], Reason) {
 		p.bytes -= old.bytes
 		delete(p.byID, old.id)
 	}
-	p.byID[id] = c
-	p.bytes += c.bytes
-	return c, ""
+	p.byID[id] = entry
+	p.bytes += entry.bytes
+	return entry, ""
 }

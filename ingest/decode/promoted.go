@@ -80,7 +80,8 @@ func newPromoter(o *Options) (*promoter, error) {
 func (p *promoter) add(s *schema.Schema, source int, steps []schema.OriginStep) *origin {
 	i := slices.IndexFunc(p.sources, func(root *origin) bool { return root.position == source })
 	if i < 0 {
-		i, p.sources = len(p.sources), append(p.sources, &origin{column: &s.Columns[source], position: source})
+		i = len(p.sources)
+		p.sources = append(p.sources, &origin{column: &s.Columns[source], position: source})
 	}
 	at := p.sources[i]
 	for _, step := range steps {
@@ -92,7 +93,8 @@ func (p *promoter) add(s *schema.Schema, source int, steps []schema.OriginStep) 
 			if step.Field != 0 {
 				next.column = s.ByID(step.Field)
 			}
-			at.byStep[step], at.inside = next, append(at.inside, next)
+			at.byStep[step] = next
+			at.inside = append(at.inside, next)
 		}
 		at = at.byStep[step]
 	}
@@ -105,9 +107,12 @@ func (o *origin) find(item []byte) {
 	if o.inside == nil {
 		return
 	}
+
+	// A member that this item lacks must not keep its value from the previous row.
 	for _, next := range o.inside {
 		next.item = nil
 	}
+
 	take := func(step schema.OriginStep, member []byte) {
 		if next := o.byStep[step]; next != nil {
 			next.item = member
@@ -129,6 +134,8 @@ func (o *origin) find(item []byte) {
 			take(schema.OriginStep{Key: string(name)}, member)
 		}
 	}
+
+	// The descent comes last, so that only the last of duplicate members is searched.
 	for _, next := range o.inside {
 		next.find(next.item)
 	}
@@ -154,8 +161,10 @@ func (row *Row) promote() Reason {
 // A direct write may have a value for the column, so that a row can be read and written back. It must be
 // the right one, or it would be lost silently.
 func (row *Row) promoteColumn(p *promotedColumn) Reason {
-	k, c := &row.Columns[p.position], &row.Options.Schema.Columns[p.position]
-	keeps, given := row.Columns[p.source].KeepsLast(), schema.Null
+	k := &row.Columns[p.position]
+	c := &row.Options.Schema.Columns[p.position]
+	keeps := row.Columns[p.source].KeepsLast()
+	given := schema.Null
 	if row.Options.CurrentNames && !k.KeepsLast() {
 		row.round(p.position)
 		given = lastValue(k)
@@ -188,14 +197,17 @@ func (row *Row) rejectGiven(p *promotedColumn, got string) Reason {
 
 // appendPromoted appends what the source has at the column's path, converted like a field of JSON.
 func (row *Row) appendPromoted(column *promotedColumn) Reason {
-	p, k, value := row.promoter, &row.Columns[column.position], column.shared
+	p := row.promoter
+	k := &row.Columns[column.position]
+	value := column.shared
 	if !slices.Contains(row.deferred, column.source) {
 		value = p.jsonOf(column.origin)
 		if row.Options.Rows != "" {
 			column.shared = append(column.shared[:0], value...)
 		}
 	}
-	p.values.Columns, p.values.Above = row.Columns, k.Rows()
+	p.values.Columns = row.Columns
+	p.values.Above = k.Rows()
 	p.values.ClearFault()
 	if reason := p.convert(column.position, value); reason != "" {
 		c := &row.Options.Schema.Columns[column.position]

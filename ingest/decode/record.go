@@ -114,7 +114,7 @@ func DescribeJSON(s []byte, i int) string {
 			return "a malformed string"
 		}
 		return fmt.Sprintf("a string of %d bytes", len(raw))
-	case c == '-' || c >= '0' && c <= '9':
+	case c == '-' || (c >= '0' && c <= '9'):
 		next, fault := SkipValue(s, i, 0)
 		if fault != "" {
 			return "a malformed number"
@@ -126,7 +126,7 @@ func DescribeJSON(s []byte, i int) string {
 		return "an array"
 	}
 	switch n := LiteralLength(s, i); {
-	case n == 5 || n == 4 && s[i] == 't':
+	case n == 5 || (n == 4 && s[i] == 't'):
 		return "a bool"
 	case n == 4:
 		return "null"

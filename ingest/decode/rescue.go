@@ -138,7 +138,7 @@ func (r *rescuer) noteOtherCase() {
 	}
 	if spelled != "" {
 		const remedy = "a producer writes this hashed field in another letter case, so those values were left out instead: fix it there"
-		r.leaves = append(r.leaves, Rescued{spelled, UnknownField, remedy, 1})
+		r.leaves = append(r.leaves, Rescued{Column: spelled, Reason: UnknownField, Remedy: remedy, Values: 1})
 	}
 }
 
@@ -152,7 +152,12 @@ func (row *Row) ResetRescue() {
 		r.places[m.column] = 0
 	}
 	r.patches = row.Options.Op == batch.Merge
-	r.pending, r.misfits, r.values, r.removed, r.unknown, r.inside = r.patches, r.misfits[:0], r.values[:0], r.removed[:0], 0, nil
+	r.pending = r.patches
+	r.misfits = r.misfits[:0]
+	r.values = r.values[:0]
+	r.removed = r.removed[:0]
+	r.unknown = 0
+	r.inside = nil
 	r.leaves = nil
 }
 
@@ -227,7 +232,9 @@ func (r *rescuer) adopt(level *rescuer) int {
 			r.places[m.column] = int32(len(r.misfits))
 		}
 	}
-	r.values, r.removed, r.unknown = append(r.values, level.values...), append(r.removed, level.removed...), r.unknown+level.unknown
+	r.values = append(r.values, level.values...)
+	r.removed = append(r.removed, level.removed...)
+	r.unknown += level.unknown
 	r.leaves = append(r.leaves, level.leaves...)
 	return len(level.values) + len(level.removed)
 }
@@ -261,38 +268,44 @@ func (row *Row) checkMisfits() Reason {
 // fillRescue fills the rescue column, and the columns of the misfits. These are null: a default
 // would stand for a value that the record does have, and a merge would keep an outdated one.
 func (row *Row) fillRescue(op batch.Op) Reason {
-	r := row.rescue
+	rescuer := row.rescue
 	if reason := row.checkMisfits(); reason != "" || op == batch.Delete || op == batch.Truncate {
 		return reason
 	}
-	for _, m := range r.misfits {
-		if m.reason != "" {
-			row.Columns[m.column].AppendNull()
+
+	for _, misfit := range rescuer.misfits {
+		if misfit.reason != "" {
+			row.Columns[misfit.column].AppendNull()
 			row.Filled++
 		}
 	}
-	k := &row.Columns[r.column]
-	text := k.Scratch()
+
+	// Each member ends with a comma. The last comma becomes the closing brace, and without one
+	// there is nothing to store.
+	builder := &row.Columns[rescuer.column]
+	text := builder.Scratch()
 	start := len(text)
-	if r.patches {
-		text = append(append(text, batch.PatchPrefix...), r.removed...)
+	if rescuer.patches {
+		text = append(append(text, batch.PatchPrefix...), rescuer.removed...)
 	} else {
 		text = append(text, '{')
 	}
-	text = append(text, r.values...)
+	text = append(text, rescuer.values...)
 	if text[len(text)-1] == ',' {
 		text[len(text)-1] = '}'
-		k.AppendScratch(text)
+		builder.AppendScratch(text)
 		row.Expanded += len(text) - start
 	} else {
-		k.AppendNull()
+		builder.AppendNull()
 	}
 	row.Filled++
-	if r.patches {
-		k.KeepLast()
+	if rescuer.patches {
+		builder.KeepLast()
 	}
-	if max(cap(r.values), cap(r.removed), cap(r.key)) > removerScratchMax {
-		r.values, r.removed, r.key = nil, nil, nil
+
+	// One huge record must not hold memory permanently.
+	if max(cap(rescuer.values), cap(rescuer.removed), cap(rescuer.key)) > removerScratchMax {
+		rescuer.values, rescuer.removed, rescuer.key = nil, nil, nil
 	}
 	return ""
 }
@@ -305,7 +318,7 @@ func (row *Row) AppendRescued(list []Rescued) []Rescued {
 	}
 	for _, m := range r.misfits {
 		if m.reason != "" && m.remedy != "" {
-			list = append(list, Rescued{row.Options.Schema.Columns[m.column].Name, m.reason, m.remedy, 1})
+			list = append(list, Rescued{Column: row.Options.Schema.Columns[m.column].Name, Reason: m.reason, Remedy: m.remedy, Values: 1})
 		}
 	}
 	list = append(list, r.leaves...)
@@ -316,12 +329,13 @@ func (row *Row) AppendRescued(list []Rescued) []Rescued {
 	if row.Options.Evolve {
 		remedy = "evolve cannot add them, so add their columns to the definition"
 	}
-	return append(list, Rescued{"", UnknownField, remedy + "; or list them in drop_fields", int64(r.unknown)})
+	return append(list, Rescued{Reason: UnknownField, Remedy: remedy + "; or list them in drop_fields", Values: int64(r.unknown)})
 }
 
 // remedyFor names the change after which a column takes a value.
 func remedyFor(t schema.Type, m *misfit, value []byte) string {
-	to, number := "string", value[0] == '-' || value[0]-'0' <= 9
+	to := "string"
+	number := value[0] == '-' || value[0]-'0' <= 9
 	switch {
 	case t.Kind == schema.JSON, m.reason == BadUTF8 && t.Kind == schema.String:
 		return "the producer writes invalid JSON or UTF-8: fix it there"

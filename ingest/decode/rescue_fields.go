@@ -53,7 +53,8 @@ func (row *Row) rescueInside(column int, path []string, value []byte, cause Resc
 	if value[0] == 'n' {
 		return ""
 	}
-	hidden, dropped := r.hidden, false // not former: this column may have replaced a dropped one
+	hidden := r.hidden
+	dropped := false // not former: this column may have replaced a dropped one
 	r.begin(&row.Options)
 	for _, name := range slices.Concat(row.Options.Path(column), path) {
 		if index := strings.Trim(name, "[]"); len(index) == len(name)-2 && name[0] == '[' && IsNumber([]byte(index)) {
@@ -69,7 +70,8 @@ func (row *Row) rescueInside(column int, path []string, value []byte, cause Resc
 	}
 	from := len(r.values)
 	reason := row.save(value, hidden)
-	r.inside, r.values = append(r.inside, insideValue{column, bytes.Clone(r.values[from:]), cause}), r.values[:from]
+	r.inside = append(r.inside, insideValue{column: column, text: bytes.Clone(r.values[from:]), cause: cause})
+	r.values = r.values[:from]
 	return reason
 }
 
@@ -106,10 +108,11 @@ func (r *rescuer) enter(name []byte) {
 // adjacent.
 func (row *Row) rescueFields(text []byte, in scope) (reason Reason) {
 	r := row.rescue
-	first, above := len(r.members), len(r.key)
+	first := len(r.members)
+	above := len(r.key)
 	for name, at := range FieldsOf(text, 0) {
 		if end, fault := SkipLoose(text, at, 1); fault == "" {
-			r.members = append(r.members, member{name, text[at:end], len(r.members)})
+			r.members = append(r.members, member{name: name, value: text[at:end], order: len(r.members)})
 		}
 	}
 	members := r.members[first:]
@@ -131,13 +134,14 @@ func (row *Row) rescueFields(text []byte, in scope) (reason Reason) {
 
 // isMetadata reports whether a field of the row describes the event instead.
 func (row *Row) isMetadata(m *member) bool {
-	return row.Options.Changes && string(m.name) == DeletedField || row.Event.Skips != nil && row.Event.Skips(m.name, m.value)
+	return (row.Options.Changes && string(m.name) == DeletedField) || (row.Event.Skips != nil && row.Event.Skips(m.name, m.value))
 }
 
 // rescueField handles the field at the current path. replaced counts the values that a later one of
 // the same name replaces, and is 0 for the last.
 func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
-	r, name := row.rescue, string(m.name)
+	rescuer := row.rescue
+	name := string(m.name)
 	hidden, isHidden := in.hidden.Below(name, nil)
 	former, isFormer := in.former.Below(name, nil)
 	if isFormer {
@@ -145,30 +149,34 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 	}
 	at := scope{tree: in.tree.Inside[name], hidden: hidden, former: former, held: in.held}
 	if len(in.array) > 1 && in.array[0] == name {
-		at.array, at.tree = in.array[1:], cmp.Or(at.tree, &PathTree{})
+		at.array = in.array[1:]
+		at.tree = cmp.Or(at.tree, &PathTree{})
 	}
+
+	// A hidden field is recognized before any case that would save its value as an unknown field.
 	mayStray := row.Options.Enclosing.strays && len(in.array) > 0 && in.array[0] == name
 	switch null := string(m.value) == "null"; {
 	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):
 		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
 		if at.tree == nil && !null && rule.Applies(rule.HashedInAnyCase, row.Options.Rules) {
-			r.noteOtherCase()
+			rescuer.noteOtherCase()
 		}
 		return ""
 	case replaced > 0:
-		r.key = strconv.AppendInt(append(r.key, '#'), int64(replaced), 10)
+		// A column takes only the last of duplicate fields, so the earlier ones count as unknown.
+		rescuer.key = strconv.AppendInt(append(rescuer.key, '#'), int64(replaced), 10)
 		fallthrough
 	case at.tree == nil:
-		if in.held || isFormer || r.isDroppedColumn() {
+		if in.held || isFormer || rescuer.isDroppedColumn() {
 			return ""
 		} else if !null {
-			r.unknown++
+			rescuer.unknown++
 			return row.save(m.value, former)
 		}
 		fallthrough
 	case null:
-		r.remove()
+		rescuer.remove()
 		return ""
 	}
 	return row.rescueMapped(m.value, at)
@@ -176,7 +184,8 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 
 // rescueStrays handles a field on the way to a batch's array that is not an object, or the array itself.
 func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
-	r, above := row.rescue, len(row.rescue.key)
+	r := row.rescue
+	above := len(row.rescue.key)
 	if !isArray || value[0] != '[' {
 		r.unknown++
 		return row.save(value, nil)
@@ -184,7 +193,8 @@ func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
 	for i, at := 0, Space(value, 1); value[at] != ']' && reason == ""; i++ {
 		end, _ := SkipLoose(value, at, 1) // the splitter has passed over it
 		if value[at] != '{' && value[at] != 'n' {
-			r.key, r.unknown = fmt.Appendf(r.key[:above], "[%d]", i), r.unknown+1
+			r.key = fmt.Appendf(r.key[:above], "[%d]", i)
+			r.unknown++
 			reason = row.save(value[at:end], nil)
 		}
 		at = Space(value, end)
@@ -197,33 +207,40 @@ func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
 
 // rescueMapped handles a field that leads to columns.
 func (row *Row) rescueMapped(value []byte, at scope) Reason {
-	r, t := row.rescue, at.tree
-	taken := slices.ContainsFunc(t.Columns, func(column int) bool { return row.misfitOf(column) == nil })
-	if object := objectIn(value); object != nil && (t.Inside != nil || at.array != nil) {
-		at.held = at.held || len(t.Columns) > 0
+	rescuer := row.rescue
+	tree := at.tree
+	taken := slices.ContainsFunc(tree.Columns, func(column int) bool { return row.misfitOf(column) == nil })
+
+	// The fields inside come first, so that each misfit is saved at the deepest path that has it.
+	if object := objectIn(value); object != nil && (tree.Inside != nil || at.array != nil) {
+		at.held = at.held || len(tree.Columns) > 0
 		if reason := row.rescueFields(object, at); reason != "" {
 			return reason
 		}
 	}
+
+	// A misfit that is still unsaved failed at this value, or on its way through it. In the latter
+	// case, the value is not rescued if another column has taken it.
 	rescued := false
-	for _, column := range t.All {
-		m := row.misfitOf(column)
+	for _, column := range tree.All {
+		misfit := row.misfitOf(column)
 		switch {
-		case m == nil || m.saved:
+		case misfit == nil || misfit.saved:
 			continue
-		case slices.Contains(t.Columns, column):
-			m.remedy, rescued = remedyFor(row.Columns[column].Type, m, value), true
+		case slices.Contains(tree.Columns, column):
+			misfit.remedy, rescued = remedyFor(row.Columns[column].Type, misfit, value), true
 		case !taken:
-			m.remedy, rescued = "add a json column for the field on its path that is not always an object", true
+			misfit.remedy, rescued = "add a json column for the field on its path that is not always an object", true
 		}
-		m.saved = true
+		misfit.saved = true
 	}
 	if rescued {
 		return row.save(value, at.hidden)
 	}
-	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) &&
+
+	if len(tree.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, tree.Columns[0]) &&
 		!rule.Applies(rule.DerivedColumns, row.Options.Rules) {
-		r.remove() // clearRescued does this under later rules
+		rescuer.remove() // clearRescued does this under later rules
 	}
 	return ""
 }
@@ -267,10 +284,11 @@ const (
 // save adds a value to the cell, without the fields in drops. Text that is not valid JSON, such as NaN
 // or half of a surrogate pair, is saved as a string.
 func (row *Row) save(value []byte, drops Drops) Reason {
-	r, valid := row.rescue, isJSON(value)
+	r := row.rescue
+	valid := isJSON(value)
 	drops = append(slices.Clip(drops), row.Options.Enclosing.hidden...)
 	if len(drops) > 0 && bytes.IndexByte(value, '{') >= 0 {
-		if object := objectIn(value); !valid || object != nil && !isJSON(bytes.TrimSpace(object)) {
+		if object := objectIn(value); !valid || (object != nil && !isJSON(bytes.TrimSpace(object))) {
 			row.Fault.Got = "invalid JSON around a dropped or hashed field"
 			return row.Stop(BadSyntax, -1, 0, "valid JSON, from which rescue can remove the field")
 		}

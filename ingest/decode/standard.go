@@ -11,7 +11,7 @@ import "encoding/binary"
 // lower case. It truncates to microseconds; truncated is true if a dropped digit was not zero. It
 // rejects leap seconds.
 func parseTimestamp(s []byte) (v int64, truncated bool, fault Reason) {
-	if len(s) < 20 || s[10]|0x20 != 't' && s[10] != ' ' || s[13] != ':' || s[16] != ':' {
+	if len(s) < 20 || (s[10]|0x20 != 't' && s[10] != ' ') || s[13] != ':' || s[16] != ':' {
 		return 0, false, BadType
 	}
 	days, fault := parseDate(s[:10])
@@ -56,7 +56,7 @@ func parseZone(s []byte) (int64, Reason) {
 	if len(s) == 1 && s[0]|0x20 == 'z' {
 		return 0, ""
 	}
-	if len(s) != 6 || s[0] != '+' && s[0] != '-' || s[3] != ':' {
+	if len(s) != 6 || (s[0] != '+' && s[0] != '-') || s[3] != ':' {
 		return 0, BadType
 	}
 	hours, ok1 := twoDigits(s, 1)

@@ -113,6 +113,8 @@ func compileTimes(o Options) ([]times, error) {
 	for i := range out {
 		out[i] = newTimes(o.TimestampUnit, zone)
 	}
+
+	// A column's own unit and zone replace those of the connector.
 	for name, form := range o.Times {
 		i := o.Schema.Position(name)
 		if i < 0 {
@@ -131,6 +133,8 @@ func compileTimes(o Options) ([]times, error) {
 		}
 		out[i] = newTimes(form.Unit, own)
 	}
+
+	// This comes last, because the loop above replaces entire elements.
 	for i := range out {
 		c := &o.Schema.Columns[i]
 		out[i].permanent = (c.Merge != "" || c.Round.IsSet()) && rule.Applies(rule.MisreadTimes, o.Rules)
@@ -184,7 +188,7 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 			return row.timeNumber(Milliseconds, ms)
 		}
 		m, ok := row.readMoment(text)
-		if !ok || m.second == endOfDay && !rule.Applies(rule.EndOfDay, row.Options.Rules) {
+		if !ok || (m.second == endOfDay && !rule.Applies(rule.EndOfDay, row.Options.Rules)) {
 			return 0, row.Refuse(BadType, WantTime)
 		}
 		if v, fault = row.momentMicros(t, &m); fault != "" {
@@ -246,7 +250,7 @@ const nearEpoch = 1e13
 func isWrittenDate(text []byte) bool {
 	n := digits(text, 0)
 	hasDateLength := n == 8 || n == 12 || n == 14 || n == 17
-	if !hasDateLength || n < len(text) && text[n] != '.' {
+	if !hasDateLength || (n < len(text) && text[n] != '.') {
 		return false
 	}
 	if century, _ := twoDigits(text, 0); century < 19 || century > 20 {
@@ -269,7 +273,8 @@ func isWrittenDate(text []byte) bool {
 func floorScaled(text []byte, scale int) (v int64, truncated, ok bool) {
 	negative, mantissa, point, exponent := splitNumber(text, scale)
 	whole := int64(point) + exponent // digits before the point after scaling
-	var u uint64
+
+	var magnitude uint64
 	for _, c := range mantissa {
 		if c == '.' {
 			continue
@@ -279,18 +284,23 @@ func floorScaled(text []byte, scale int) (v int64, truncated, ok bool) {
 			truncated = truncated || c != '0'
 			continue
 		}
-		if u > math.MaxInt64/10-1 {
+		if magnitude > math.MaxInt64/10-1 {
 			return 0, false, false
 		}
-		u = u*10 + uint64(c-'0')
+		magnitude = magnitude*10 + uint64(c-'0')
 	}
-	for ; whole > 0 && u > 0; whole-- {
-		if u > math.MaxInt64/10-1 {
+
+	// The exponent may be huge. The loop still ends soon: zero needs no scaling, and any other
+	// value overflows.
+	for ; whole > 0 && magnitude > 0; whole-- {
+		if magnitude > math.MaxInt64/10-1 {
 			return 0, false, false
 		}
-		u *= 10
+		magnitude *= 10
 	}
-	v = int64(u)
+
+	// Dropping digits rounds towards zero, which is upwards for a negative number.
+	v = int64(magnitude)
 	if negative {
 		v = -v
 		if truncated {

@@ -73,7 +73,7 @@ func (row *Row) Uint(column int, v uint64) Reason {
 
 // Float appends a float of 32 or 64 bits.
 func (row *Row) Float(column int, v float64, bits int) Reason {
-	if k := &row.Columns[column]; k.Type.Kind == schema.Float64 && bits == 64 || k.Type.Kind == schema.Float32 && bits == 32 {
+	if k := &row.Columns[column]; (k.Type.Kind == schema.Float64 && bits == 64) || (k.Type.Kind == schema.Float32 && bits == 32) {
 		if math.IsNaN(v) {
 			v = math.NaN() // canonicalize the bit pattern
 		}

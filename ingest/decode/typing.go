@@ -72,7 +72,8 @@ func (o *Options) newField(name, own string, v []byte) Field {
 		return f
 	}
 	if f.Type.Valid() && isJSON(v) {
-		typing, values := o.Typing(), [][]byte{v}
+		typing := o.Typing()
+		values := [][]byte{v}
 		c := typing.Choose(name, values)
 		f.Type = c.Type
 		if c.Truncates { // nobody would see a warning
@@ -125,7 +126,8 @@ func (t Typing) numberCandidates(values [][]byte) []schema.Type {
 	if !slices.ContainsFunc(values, isFraction) {
 		return []schema.Type{{Kind: schema.Int64}, {Kind: schema.Decimal, Precision: 20}}
 	}
-	float, scale := schema.Type{Kind: schema.Float64}, scaleOf(values[0])
+	float := schema.Type{Kind: schema.Float64}
+	scale := scaleOf(values[0])
 	if !t.Relational || scale == 0 || !every(values, func(v []byte) bool { return scaleOf(v) == scale }) {
 		return []schema.Type{float, decimal(9), decimal(18)}
 	}

@@ -15,73 +15,81 @@ import (
 // Text appends the content of a string, a key or a header. Surrounding whitespace is ignored unless
 // the column stores text.
 func (row *Row) Text(column int, text []byte) Reason {
-	k := &row.Columns[column]
-	if k.Type.Nested() {
+	builder := &row.Columns[column]
+	if builder.Type.Nested() {
 		return row.nestedText(column, text)
 	}
 	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
 		return row.firstText(column, text)
 	}
+
 	//nyala:allow kinds the next switch has the other kinds
-	switch k.Type.Kind {
+	switch builder.Type.Kind {
 	case schema.String:
-		k.AppendBytes(text)
+		builder.AppendBytes(text)
 		return ""
 	case schema.Bool:
 		return row.boolText(column, text)
 	case schema.Binary:
-		return row.base64Text(k, text)
+		return row.base64Text(builder, text)
 	}
-	if row.Options.Lossless() && k.Type.Kind != schema.UUID && k.Type.Kind != schema.Date && row.losesCharacters(column, text) {
-		return row.Refuse(BadType, k.Type.String()+wantPlainNumber)
+
+	// The check for lost characters needs the text as written, so it precedes the trimming.
+	if row.Options.Lossless() && builder.Type.Kind != schema.UUID && builder.Type.Kind != schema.Date && row.losesCharacters(column, text) {
+		return row.Refuse(BadType, builder.Type.String()+wantPlainNumber)
 	}
 	text = bytes.Trim(text, " \t\r\n")
 	if len(text) == 0 {
 		return BadType
 	}
-	switch k.Type.Kind {
+
+	switch builder.Type.Kind {
 	case schema.UUID:
 		var u [16]byte
 		if !ParseUUID(&u, bareUUID(text)) {
 			return BadType
 		}
-		k.AppendFixed16(u)
+		builder.AppendFixed16(u)
 		return ""
 	case schema.Date:
 		if row.roundsToDate(column) {
 			return row.dateOrTimeText(column, text)
 		}
 		v, reason := row.dateText(text)
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Timestamp:
 		v, reason := row.timeText(&row.times[column], text)
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Float32, schema.Float64:
 		if v, ok := writtenFloat(text); ok {
-			k.AppendFloat(v)
+			builder.AppendFloat(v)
 			return ""
 		}
 	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.String, schema.Binary,
 		schema.JSON, schema.List, schema.Map, schema.Struct:
 	}
+
+	// What remains can only be a number.
 	if !isWrittenNumber(text) {
 		if bytes.ContainsAny(text, "0123456789") {
-			return row.Refuse(BadType, k.Type.String()+" in plain digits, with a decimal point and no thousands separators")
+			return row.Refuse(BadType, builder.Type.String()+" in plain digits, with a decimal point and no thousands separators")
 		}
 		return BadType
 	}
 	if text[0] == '+' {
 		text = text[1:]
 	}
-	if isInteger(k.Type.Kind) {
+
+	// Number would accept 12.000 and 1.23457E+11, but as text they probably mean another integer.
+	if isInteger(builder.Type.Kind) {
 		if column < len(row.keyWidths) && row.keyWidths[column].isKey {
 			row.noteWidth(column, text)
 		}
 		if maybeThousands(text) {
-			return row.Refuse(BadType, k.Type.String()+" without a point: followed by three digits, it may be a thousands separator")
+			return row.Refuse(BadType, builder.Type.String()+" without a point: followed by three digits, it may be a thousands separator")
 		}
 		if roundedForDisplay(text) {
-			return row.Refuse(Inexact, k.Type.String()+" with all its digits: a spreadsheet has rounded this one")
+			return row.Refuse(Inexact, builder.Type.String()+" with all its digits: a spreadsheet has rounded this one")
 		}
 	}
 	return row.Number(column, text)
@@ -93,25 +101,26 @@ func (row *Row) Number(column int, text []byte) Reason {
 	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
 		return row.firstNumber(column, text)
 	}
-	k := &row.Columns[column]
-	switch k.Type.Kind {
+
+	builder := &row.Columns[column]
+	switch builder.Type.Kind {
 	case schema.Timestamp:
 		v, reason := row.timeInUnit(&row.times[column], text)
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Date:
 		if row.roundsToDate(column) {
 			return row.dateOrTimeNumber(column, text)
 		}
 		v, reason := row.dateNumber(text)
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Bool:
 		if v, reason := exact(text, 0); reason == "" && (v == 0 || v == 1) {
-			k.AppendBool(v == 1)
+			builder.AppendBool(v == 1)
 			return ""
 		}
 		return row.Refuse(BadType, "bool: true, false, 1 or 0")
 	case schema.String:
-		k.AppendBytes(text)
+		builder.AppendBytes(text)
 		return ""
 	case schema.Float32, schema.Float64:
 		if row.Options.Lossless() {
@@ -120,37 +129,40 @@ func (row *Row) Number(column int, text []byte) Reason {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.Binary, schema.UUID, schema.JSON, schema.List,
 		schema.Map, schema.Struct:
 	}
-	return appendNumber(k, text)
+	return appendNumber(builder, text)
 }
 
 // appendNumber appends a number to a numeric column. All rules read these alike, so a change here
 // also changes FirstRules.
-func appendNumber(k *batch.ColumnBuilder, text []byte) Reason {
+func appendNumber(builder *batch.ColumnBuilder, text []byte) Reason {
 	//nyala:allow kinds the other kinds are rejected
-	switch kind := k.Type.Kind; kind {
+	switch kind := builder.Type.Kind; kind {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		v, reason := exact(text, 0)
 		if reason == "" && !Fits(kind, v) {
 			reason = OutOfRange
 		}
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Decimal:
-		if k.Type.IsDecimal128() {
-			return appendDecimal128(k, text)
+		if builder.Type.IsDecimal128() {
+			return appendDecimal128(builder, text)
 		}
-		v, reason := exact(text, int(k.Type.Scale))
-		if limit := powersInt[k.Type.Precision]; reason == "" && (v >= limit || v <= -limit) {
+
+		// A decimal is stored unscaled, so its precision bounds that integer.
+		v, reason := exact(text, int(builder.Type.Scale))
+		if limit := powersInt[builder.Type.Precision]; reason == "" && (v >= limit || v <= -limit) {
 			reason = OutOfRange
 		}
-		return appendInt(k, v, reason)
+		return appendInt(builder, v, reason)
 	case schema.Float32, schema.Float64:
+		// Parsing at the column's size rounds once. Narrowing a float64 would round twice.
 		size := 64
 		if kind == schema.Float32 {
 			size = 32
 		}
 		v, reason := parseFloat(text, size)
 		if reason == "" {
-			k.AppendFloat(v)
+			builder.AppendFloat(v)
 		}
 		return reason
 	}
@@ -201,7 +213,8 @@ func (row *Row) base64Text(k *batch.ColumnBuilder, text []byte) Reason {
 	if !row.Options.TrustBase64 && isHash(text) {
 		return row.Refuse(BadType, "binary as base64: these are hexadecimal digits")
 	}
-	encodings, padded := &base64Standard, 0
+	encodings := &base64Standard
+	padded := 0
 	if bytes.ContainsAny(text, "-_") {
 		encodings = &base64URL
 	}
@@ -297,7 +310,8 @@ func maybeThousands(text []byte) bool {
 // roundedForDisplay reports whether a spreadsheet has rounded a number for display, as in
 // 1.23457E+11: its exponent implies more digits than it has. Powers of ten such as 1E+03 are exact.
 func roundedForDisplay(text []byte) bool {
-	e, point := bytes.IndexAny(text, "eE"), bytes.IndexByte(text, '.')
+	e := bytes.IndexAny(text, "eE")
+	point := bytes.IndexByte(text, '.')
 	if e < 0 || point < 0 || text[e+1] != '+' {
 		return false
 	}
@@ -308,7 +322,7 @@ func roundedForDisplay(text []byte) bool {
 // writtenFloat parses NaN, inf and -Infinity, case-insensitively.
 func writtenFloat(text []byte) (float64, bool) {
 	negative := len(text) > 0 && text[0] == '-'
-	if negative || len(text) > 0 && text[0] == '+' {
+	if negative || (len(text) > 0 && text[0] == '+') {
 		text = text[1:]
 	}
 	switch {

@@ -42,7 +42,7 @@ func AppendFloat(dst []byte, v float64, bits int) []byte {
 		return append(dst, `"Infinity"`...)
 	case math.IsInf(v, -1):
 		return append(dst, `"-Infinity"`...)
-	case size >= 1e21 || size > 0 && size < 1e-6:
+	case size >= 1e21 || (size > 0 && size < 1e-6):
 		return strconv.AppendFloat(dst, v, 'e', -1, bits)
 	}
 	return strconv.AppendFloat(dst, v, 'f', -1, bits)

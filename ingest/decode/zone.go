@@ -38,24 +38,26 @@ func LoadZone(name string) (*time.Location, error) {
 			return time.FixedZone(name, int(east)), nil
 		}
 	}
+
+	// time.LoadLocation would prefer the machine's files, which may differ between nodes.
 	files, err := openZones()
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range files.File {
-		if f.Name != name || strings.HasSuffix(name, "/") {
+	for _, file := range files.File {
+		if file.Name != name || strings.HasSuffix(name, "/") {
 			continue
 		}
-		r, err := f.Open()
+		reader, err := file.Open()
 		if err != nil {
 			return nil, err
 		}
-		defer r.Close()
-		data, err := io.ReadAll(r)
+		defer reader.Close()
+		data, err := io.ReadAll(reader)
 		if err != nil {
 			return nil, err
 		}
-		return time.LoadLocationFromTZData(f.Name, data)
+		return time.LoadLocationFromTZData(file.Name, data)
 	}
 	return nil, fmt.Errorf("%q is not a time zone, want a name such as Europe/Berlin, America/New_York or UTC, or an offset such as +05:30",
 		name)

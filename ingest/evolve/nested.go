@@ -53,10 +53,13 @@ func (t *typing) column(f decode.Field, above []decode.Composite) schema.Column 
 		}
 		return schema.Column{Type: f.ColumnType(t.edition2)}
 	}
-	c, names, seen := schema.StructOf(), FieldNames(nil), map[string]bool{}
+	c := schema.StructOf()
+	names := FieldNames(nil)
+	seen := map[string]bool{}
 	for _, child := range children {
 		if t.left >= 0 && !seen[child.Name] {
-			c.Fields, seen[child.Name] = append(c.Fields, names.Field(child.Name, t.column(child, above))), true
+			c.Fields = append(c.Fields, names.Field(child.Name, t.column(child, above)))
+			seen[child.Name] = true
 		}
 	}
 	return c
@@ -97,7 +100,8 @@ func (c *change) grow(g decode.Growth) error {
 		return errTooMany
 	default:
 		field := FieldNames(to.Fields).Field(g.Field.Name, c.column(g.Field, schema.DepthMax-depthOf(c.next.Columns, g.ID)))
-		field.Field, c.added = g.Field.Name, c.added+schema.Leaves(field)
+		field.Field = g.Field.Name
+		c.added += schema.Leaves(field)
 		c.next.AddField(to, field)
 	}
 	c.changed = true

@@ -93,10 +93,13 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 	if i < 0 || !t.options.MayHaveFloatTwin(i) {
 		return nil
 	}
-	path, c := t.options.Path(i), t.newChange()
+	path := t.options.Path(i)
+	c := t.newChange()
 	var f decode.Field
 	for _, name := range path {
-		at := slices.IndexFunc(fields, func(f decode.Field) bool { return f.Name == name || c.aliases && slices.Contains(f.Aliases, name) })
+		at := slices.IndexFunc(fields, func(f decode.Field) bool {
+			return f.Name == name || (c.aliases && slices.Contains(f.Aliases, name))
+		})
 		if at < 0 {
 			return nil
 		}
@@ -184,7 +187,9 @@ func (c *change) begin() {
 	if c.next != nil {
 		return
 	}
-	c.next, c.names, c.added = c.old.Next(), Names{}, evolvedLeaves(c.old.Columns)
+	c.next = c.old.Next()
+	c.names = Names{}
+	c.added = evolvedLeaves(c.old.Columns)
 	for _, k := range c.old.Columns {
 		c.names[strings.ToLower(k.Name)] = true
 	}
@@ -193,7 +198,7 @@ func (c *change) begin() {
 func (c *change) widen(columns []int, to schema.Type) {
 	for _, i := range columns {
 		k := &c.old.Columns[i]
-		if k.Type != to && (k.Type.Wide() == to || k.Name == c.overflown && to.Holds(k.Type)) && !slices.Contains(c.old.Key, i) {
+		if k.Type != to && (k.Type.Wide() == to || (k.Name == c.overflown && to.Holds(k.Type))) && !slices.Contains(c.old.Key, i) {
 			c.begin()
 			c.next.Evolve(i, to)
 			c.changed = true
@@ -209,10 +214,13 @@ func (c *change) add(names []string, f decode.Field, suffix ...string) error {
 	if err != nil {
 		return err
 	}
+
 	c.begin()
-	if slices.ContainsFunc(c.next.Columns[len(c.old.Columns):], func(k schema.Column) bool { return k.Field == path }) {
+	if slices.ContainsFunc(c.next.Columns[len(c.old.Columns):], func(column schema.Column) bool { return column.Field == path }) {
 		return nil // the list has it twice
 	}
+
+	// A field of an enclosing element is named after its array too.
 	if n := len(c.level.Prefix); n > 1 {
 		names = append([]string{strings.TrimSuffix(c.level.Prefix[n-1], decode.EachElement)}, names...)
 	}
@@ -221,24 +229,37 @@ func (c *change) add(names []string, f decode.Field, suffix ...string) error {
 	if c.ascii {
 		name = ascii
 	}
+
 	// The field's column may have been created, and dropped, under older rules.
 	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) || strings.EqualFold(d, ascii) }) {
 		return nil
 	}
+
 	c.names[strings.ToLower(name)] = true
 	if c.added >= ColumnsMax {
 		return errTooMany
 	}
-	k := c.column(f, schema.DepthMax)
-	k.Name, k.Nullable, k.Since, k.Field = name, true, c.next.Version, path
+
+	// A new column is nullable, because the stored rows have no value for it.
+	column := c.column(f, schema.DepthMax)
+	column.Name = name
+	column.Nullable = true
+	column.Since = c.next.Version
+	column.Field = path
+
+	// Versions are recorded by the cell's name, so that must be unique and not look like a wide
+	// delete.
 	if c.old.CellVersionsColumn() >= 0 {
-		k.Cell = strings.Join(names, ".")
-		if strings.HasSuffix(k.Cell, batch.AllCells) ||
-			slices.ContainsFunc(c.next.Columns, func(o schema.Column) bool { return o.Cell == k.Cell }) {
+		column.Cell = strings.Join(names, ".")
+		if strings.HasSuffix(column.Cell, batch.AllCells) ||
+			slices.ContainsFunc(c.next.Columns, func(o schema.Column) bool { return o.Cell == column.Cell }) {
 			return errCell
 		}
 	}
-	numbered, _ := schema.Numbered([]schema.Column{k}, c.next.LastID())
-	c.next.Columns, c.added, c.changed = append(c.next.Columns, numbered...), c.added+schema.Leaves(k), true
+
+	numbered, _ := schema.Numbered([]schema.Column{column}, c.next.LastID())
+	c.next.Columns = append(c.next.Columns, numbered...)
+	c.added += schema.Leaves(column)
+	c.changed = true
 	return nil
 }

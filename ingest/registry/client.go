@@ -155,7 +155,7 @@ func isAbsent(err error, absent *sr.Error) bool {
 // missing one. A non-empty subject selects the schema's context, and may be missing too.
 func (c *Client) getWithReferences(ctx context.Context, path string, absent *sr.Error, subject string) (*decode.WriterSchema, error) {
 	a, err := c.get(sr.WithParams(ctx, sr.Subject(subject)), path)
-	if isAbsent(err, absent) || subject != "" && isAbsent(err, sr.ErrSubjectNotFound) {
+	if isAbsent(err, absent) || (subject != "" && isAbsent(err, sr.ErrSubjectNotFound)) {
 		return nil, decode.ErrUnknownSchema
 	} else if err != nil {
 		return nil, c.explain(err)
@@ -189,7 +189,8 @@ func (c *Client) addReferences(
 			return fmt.Errorf("reference to version %d of subject %q: %w", r.Version, r.Subject, c.explain(err))
 		}
 		// It is counted before its dependencies are fetched, and then moved after them.
-		own, at := &decode.WriterSchema{Name: r.Name, Type: a.Type, Text: a.Text}, len(s.References)
+		own := &decode.WriterSchema{Name: r.Name, Type: a.Type, Text: a.Text}
+		at := len(s.References)
 		s.References = append(s.References, own)
 		if len(s.References) > referencesMax || s.Bytes() > schemaBytesMax {
 			return c.explain(fmt.Errorf("the schema has more than %d references or %d MiB", referencesMax, schemaBytesMax>>20))

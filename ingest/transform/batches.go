@@ -74,7 +74,7 @@ func (d *Decoder) noteCommon(rows *batch.Builder) {
 		}
 		stored := d.hasher.hide(d.hasher.hidingOf(column), batch.Upsert, schema.Value{Bytes: text})
 		stored.Bytes = bytes.Clone(stored.Bytes)
-		d.common.values[column] = commonValue{text, stored}
+		d.common.values[column] = commonValue{tested: text, stored: stored}
 		d.Format.(*decode.Batches).Defer(column)
 	}
 }

@@ -40,7 +40,9 @@ func (h *hasher) addCopies(sources []hashedSource, o *decode.Options) {
 		if h.hidingOf(column) != nil || slices.Contains(h.table.Key, column) {
 			continue
 		}
-		c, inside, same := &h.table.Columns[column], decode.Drops(nil), -1
+		c := &h.table.Columns[column]
+		var inside decode.Drops
+		same := -1
 		for i, source := range sources {
 			inside = append(inside, source.within(o, images, column)...)
 			if slices.ContainsFunc(inside, func(path []string) bool { return len(path) == 0 }) {

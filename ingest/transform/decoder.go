@@ -44,6 +44,9 @@ type Decoder struct {
 // New creates a decoder. newFormat creates the format that the options select.
 func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
 	d = &Decoder{}
+
+	// The transforms adjust the options, which a format copies. So their order matters: the hidden
+	// fields are set before any format is created, and the format of the rows follows the filter.
 	o.Unread = droppedColumns(&o)
 	o.CloudEvents = t.CloudEvents
 	if d.hasher, err = newHasher(t, &o); err != nil {
@@ -52,6 +55,7 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 	if err := checkPromoted(&o, d.hasher); err != nil {
 		return nil, err
 	}
+
 	if t.Where != "" {
 		unchecked := o // the format of the rows has checked each record that the filter's probe reads
 		unchecked.Check = nil
@@ -59,12 +63,15 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 			return nil, err
 		}
 		o.Tested = d.filter.columns
+
+		// A field that only the filter tests has no column, but is not unknown.
 		if d.filter.fields != nil && o.RefuseUnknownFields {
 			for _, path := range d.filter.fields.paths {
 				ignoreField(&o, path)
 			}
 		}
 	}
+
 	if d.counter, err = newCounter(&o, newFormat); err != nil {
 		return nil, err
 	}
@@ -75,13 +82,16 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 		d.events = cloudevents.New(&o)
 	}
 	d.remover = newRemover(&o)
+
+	// Only the format knows which columns name the source table.
 	if d.filter != nil {
 		if d.gate, err = newGate(d.filter, d.Format.AsRow().Event.Origin, o, newFormat); err != nil {
 			return nil, err
 		}
 	}
+
 	if batches, ok := d.Format.(*decode.Batches); ok && (d.remover != nil || d.filter != nil || d.hasher != nil) {
-		d.common = &common{batches.Common(), map[int]commonValue{}}
+		d.common = &common{columns: batches.Common(), values: map[int]commonValue{}}
 	}
 	return d, nil
 }
@@ -90,7 +100,8 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 func NewProbe(t Options, o decode.Options, reads func(column int) bool,
 	newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
 	d = &Decoder{}
-	o.Unread, o.CloudEvents = droppedColumns(&o), t.CloudEvents
+	o.Unread = droppedColumns(&o)
+	o.CloudEvents = t.CloudEvents
 	if t.CloudEvents {
 		d.events = cloudevents.New(&o)
 	}

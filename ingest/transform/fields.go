@@ -30,7 +30,8 @@ func newFieldReader(o decode.Options, s *schema.Schema, positions []int,
 		return nil, errors.New("change streams and the formats raw and hbase read only the fields that have a column")
 	}
 
-	f, kind := &fieldReader{isText: format.Delimited}, schema.JSON
+	f := &fieldReader{isText: format.Delimited}
+	kind := schema.JSON
 	if f.isText {
 		kind = schema.String
 	}
@@ -40,8 +41,15 @@ func newFieldReader(o decode.Options, s *schema.Schema, positions []int,
 	}
 
 	// The probe sees the record as it is, and the format of the rows has checked it.
-	o.Schema, o.Op, o.Unread, o.Check = s, batch.Upsert, map[int]bool{}, nil
-	o.Counted, o.Drop, o.Ignored, o.Tested, o.OtherRescues = nil, nil, nil, nil, nil
+	o.Schema = s
+	o.Op = batch.Upsert
+	o.Unread = map[int]bool{}
+	o.Check = nil
+	o.Counted = nil
+	o.Drop = nil
+	o.Ignored = nil
+	o.Tested = nil
+	o.OtherRescues = nil
 	if f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(positions, i) }, newFormat); err != nil {
 		return nil, err
 	}

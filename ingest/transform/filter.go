@@ -37,6 +37,8 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	if err != nil {
 		return nil, fmt.Errorf("transform: where: %w", err)
 	}
+
+	// The filter runs right after decoding, so it cannot test what is filled in later.
 	f := &filter{condition: condition, table: table, values: make([]schema.Value, len(table.Columns)), byKey: true}
 	for _, id := range condition.Columns() {
 		if id == recordColumn.ID {
@@ -46,29 +48,35 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 			f.byKey = false
 			continue
 		}
+
 		column := f.table.PositionOf(id)
 		if f.table.Columns[column].Name == o.Rescue {
 			return nil, &decode.SettingError{Setting: "where",
 				Err: fmt.Errorf("column %s has the rescued values, which a condition cannot test", o.Rescue)}
 		}
-		c := &f.table.Columns[column]
-		if c.IsWriteTime {
+		definition := &f.table.Columns[column]
+		if definition.IsWriteTime {
 			return nil, &decode.SettingError{Setting: "where",
-				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", c.Name)}
+				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", definition.Name)}
 		}
-		if slices.Contains(o.Counted, c.Name) {
+		if slices.Contains(o.Counted, definition.Name) {
 			return nil, &decode.SettingError{Setting: "where",
-				Err: fmt.Errorf("column %s is a count: test its field, as in $.name", c.Name)}
+				Err: fmt.Errorf("column %s is a count: test its field, as in $.name", definition.Name)}
 		}
-		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
-		if condition.TestsNull(id) && isRequired(c) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {
+
+		f.columns = append(f.columns, column)
+		f.byKey = f.byKey && slices.Contains(f.table.Key, column)
+		if condition.TestsNull(id) && isRequired(definition) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {
 			f.required = append(f.required, column)
 		}
 	}
+
+	// The probe decodes a bad record again, for the tested columns only. If a mismatch becomes a
+	// delete, it also needs the columns of that delete.
 	f.deletes = o.Changes && !f.byKey
 	o.Schema = withNullable(o.Schema, f.required)
 	o.Tested = slices.DeleteFunc(slices.Clone(f.columns), func(i int) bool { return !f.table.Columns[i].Round.IsSet() }) // left unrounded
-	f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(f.columns, i) || f.deletes && o.ReadsInDelete(i) }, newFormat)
+	f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(f.columns, i) || (f.deletes && o.ReadsInDelete(i)) }, newFormat)
 	return f, err
 }
 
@@ -89,7 +97,10 @@ func withNullable(s *schema.Schema, columns []int) *schema.Schema {
 // probeOf creates a format that reads only some columns, and accepts anything in the others.
 func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decode.Options) (decode.Format, error)) (decode.Format, error) {
 	loose := withNullable(o.Schema, nil)
-	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = loose, maps.Clone(o.Unread), false, false
+	o.Schema = loose
+	o.Unread = maps.Clone(o.Unread)
+	o.RefuseUnknownFields = false
+	o.Evolve = false
 	sources := map[int]bool{} // of the promoted columns that it reads
 	for i := range loose.Columns {
 		if reads(i) {
@@ -101,9 +112,10 @@ func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decod
 			o.Unread[i], loose.Columns[i].Nullable = true, true
 		}
 	}
-	o.Probe, o.HashedFields = true, nil
+	o.Probe = true
+	o.HashedFields = nil
 	for i := range loose.Columns {
-		if add := o.Add[loose.Columns[i].Name]; o.Path(i) != nil || !o.Unread[i] && (add == "key" || add == "type" || add == "index") {
+		if add := o.Add[loose.Columns[i].Name]; o.Path(i) != nil || (!o.Unread[i] && (add == "key" || add == "type" || add == "index")) {
 			return newFormat(o)
 		}
 	}
@@ -122,20 +134,25 @@ func (b *blind) Describe([]byte, int) string            { return "" }
 // could not compare with its constant.
 func (d *Decoder) TakeMistyped() (rows int64) {
 	if d.filter != nil {
-		rows, d.filter.mistyped = d.filter.mistyped, 0
+		rows = d.filter.mistyped
+		d.filter.mistyped = 0
 	}
 	return rows
 }
 
 // apply evaluates the condition on the last row. On error the row is removed.
-func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, shared *common) (_ batch.Op, err error) {
+func (f *filter) apply(op batch.Op, record *decode.Record, rows *batch.Builder, shared *common) (_ batch.Op, err error) {
+	// A delete has only its key, so no other condition can be decided for it.
 	if op == batch.Delete && !f.byKey {
 		return op, nil
 	}
+
 	defer clear(f.values) // they would pin the chunk
 	for _, column := range f.columns {
-		v, kept := last(&rows.Columns[column])
-		f.values[column] = shared.tested(column, v)
+		value, kept := last(&rows.Columns[column])
+		f.values[column] = shared.tested(column, value)
+
+		// A kept cell stands for the stored row's value, which is not known here.
 		if kept && op == batch.Merge && slices.Contains(f.required, column) { // only the probe lets a merge omit it
 			f.values[column] = schema.Null
 		} else if kept {
@@ -151,11 +168,12 @@ func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, share
 		}
 	}
 	if f.fields != nil {
-		if f.values[len(f.values)-1], err = f.fields.of(r); err != nil {
+		if f.values[len(f.values)-1], err = f.fields.of(record); err != nil {
 			rows.Truncate(rows.Rows() - 1)
 			return 0, err
 		}
 	}
+
 	fits, mistyped := f.condition.FitsOrMistyped(f.table, f.values)
 	if fits {
 		return op, nil
@@ -163,6 +181,9 @@ func (f *filter) apply(op batch.Op, r *decode.Record, rows *batch.Builder, share
 	if mistyped {
 		f.mistyped++
 	}
+
+	// In a change stream, the table may hold an older version that did match. So the row becomes a
+	// delete, which keeps its key and its version.
 	lacksKey := slices.ContainsFunc(f.table.Key, func(column int) bool { return f.values[column].Null })
 	if !f.deletes || lacksKey { // no row has a null key
 		rows.Truncate(rows.Rows() - 1)

@@ -50,7 +50,8 @@ type testedFields struct {
 // newTestedFields takes the results of bindWhere.
 func newTestedFields(condition *where.Condition, wide *schema.Schema, o decode.Options,
 	newFormat func(decode.Options) (decode.Format, error)) (_ *testedFields, err error) {
-	t, s := &testedFields{}, withNullable(o.Schema, nil)
+	t := &testedFields{}
+	s := withNullable(o.Schema, nil)
 	if condition.TestsNull(recordColumn.ID) {
 		return nil, errEntireRecord
 	}
@@ -69,8 +70,10 @@ func newTestedFields(condition *where.Condition, wide *schema.Schema, o decode.O
 		}
 		c := schema.Column{ID: recordColumn.ID - schema.ColumnID(len(positions)), Name: fmt.Sprint("$", len(positions)), Since: s.Version}
 		t.tree.Add(names, len(s.Columns))
-		t.paths, positions = append(t.paths, field), append(positions, len(s.Columns))
-		s.Columns, o.Fields = append(s.Columns, c), withField(o.Fields, c.Name, field)
+		t.paths = append(t.paths, field)
+		positions = append(positions, len(s.Columns))
+		s.Columns = append(s.Columns, c)
+		o.Fields = withField(o.Fields, c.Name, field)
 	}
 	if positions == nil {
 		return nil, errEntireRecord

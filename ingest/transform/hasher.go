@@ -58,7 +58,11 @@ func newHasher(t Options, o *decode.Options) (*hasher, error) {
 	for _, name := range t.Hash {
 		all = append(all, TableHash{Column: name, Secret: t.Secret})
 	}
-	h, sources := &hasher{table: o.Schema}, []hashedSource(nil)
+
+	// If the connector and the table both hash a column, the connector's entry comes first and
+	// wins.
+	h := &hasher{table: o.Schema}
+	var sources []hashedSource
 	for i, each := range append(all, t.TableHashes...) {
 		column := h.table.Position(each.Column)
 		if column < 0 || !takesHash(&h.table.Columns[column]) {
@@ -76,10 +80,13 @@ func newHasher(t Options, o *decode.Options) (*hasher, error) {
 	if h.columns == nil {
 		return nil, nil
 	}
+
+	// Other columns may hold a copy of a hashed field, which would reveal it.
 	if rule.Applies(rule.HashedCopies, o.Rules) {
 		h.addCopies(sources, o)
 	}
 	h.hidePromoted()
+
 	o.Hashed = nil
 	for _, how := range h.columns {
 		if how.inside == nil {

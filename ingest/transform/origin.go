@@ -29,14 +29,18 @@ type gate struct {
 // newGate returns nil if the condition uses none of the columns in origin.
 func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (g *gate, err error) {
 	g = &gate{condition: f.condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns))}
-	narrow, fields, add := &schema.Schema{}, map[string]string{}, map[string]string{}
+	narrow := &schema.Schema{}
+	fields := map[string]string{}
+	add := map[string]string{}
 	for _, column := range origin {
 		if !slices.Contains(f.columns, column) {
 			continue
 		}
 		c := o.Schema.Columns[column]
 		c.Nullable = true
-		narrow.Key, narrow.Columns, g.columns = append(narrow.Key, len(g.columns)), append(narrow.Columns, c), append(g.columns, column)
+		narrow.Key = append(narrow.Key, len(g.columns))
+		narrow.Columns = append(narrow.Columns, c)
+		g.columns = append(g.columns, column)
 		if from, ok := o.Add[c.Name]; ok {
 			add[c.Name] = from
 		} else if path, ok := o.Fields[c.Name]; ok {
@@ -46,8 +50,15 @@ func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Op
 	if len(g.columns) == 0 || !o.Changes {
 		return nil, nil
 	}
-	o.Schema, o.Fields, o.Add, o.Times, o.Unread, o.RefuseUnknownFields, o.Evolve = narrow, fields, add, nil, nil, false, false
-	o.Rescue, o.OriginOnly = "", true
+	o.Schema = narrow
+	o.Fields = fields
+	o.Add = add
+	o.Times = nil
+	o.Unread = nil
+	o.RefuseUnknownFields = false
+	o.Evolve = false
+	o.Rescue = ""
+	o.OriginOnly = true
 	g.rows = batch.NewBuilder(narrow.Columns, 1)
 	g.probe, err = newFormat(o)
 	return g, err
@@ -59,6 +70,7 @@ func (g *gate) check(r *decode.Record) error {
 	if r.Element > 0 {
 		return nil // all rows of a record have the same source table
 	}
+
 	if batches, ok := g.probe.(*decode.Batches); ok {
 		defer batches.Release()
 	}
@@ -67,6 +79,8 @@ func (g *gate) check(r *decode.Record) error {
 	if err != nil {
 		return err
 	}
+
+	// A truncation has no row, so its values are in the event.
 	for i, column := range g.columns {
 		if op == batch.Truncate {
 			g.values[column] = g.probe.AsRow().Event.Truncated[i]
@@ -80,6 +94,9 @@ func (g *gate) check(r *decode.Record) error {
 			}
 		}
 	}
+
+	// Only the origin is known here, so a record is skipped only if no values of the other columns
+	// could make it match.
 	known := func(column int) bool {
 		return slices.Contains(g.columns, column) && (op != batch.Truncate || !g.values[column].Null)
 	}
@@ -98,8 +115,9 @@ func (d *Decoder) Scope() batch.Scope {
 	var columns []schema.Column
 	var values []schema.Value
 	for i, column := range row.Event.Origin {
-		c, v := row.Options.Schema.Columns[column], row.Event.Truncated[i]
-		if v.Null || row.Options.Add[c.Name] == "topic" && !slices.Contains(row.Options.Schema.Key, column) {
+		c := row.Options.Schema.Columns[column]
+		v := row.Event.Truncated[i]
+		if v.Null || (row.Options.Add[c.Name] == "topic" && !slices.Contains(row.Options.Schema.Key, column)) {
 			continue
 		}
 		if how := d.hasher.hidingOf(column); how != nil && how.mac != nil {

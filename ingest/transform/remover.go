@@ -42,7 +42,7 @@ func newRemover(o *decode.Options) *remover {
 	for i, column := range o.Schema.Columns {
 		for _, path := range o.DropsInside(i) {
 			if column.Type.Kind == schema.JSON { // the converter of a nested column removes its own
-				removals = append(removals, removal{i, path})
+				removals = append(removals, removal{column: i, path: path})
 			}
 		}
 	}

@@ -61,7 +61,9 @@ func New(o decode.Options) (d *Decoder, err error) {
 	if err = d.Init(o); err != nil {
 		return nil, err
 	}
-	d.Wants, d.KeyColumn, d.key = wants, d.keyColumn, d.KeyColumns()
+	d.Wants = wants
+	d.KeyColumn = d.keyColumn
+	d.key = d.KeyColumns()
 	if rule.Applies(rule.AvroHeaders, d.Options.Rules) {
 		d.BodyAt = d.bodyAt
 	}
@@ -102,7 +104,8 @@ func (d *Decoder) planRows(t *Type) (records []recordPlan) {
 	for _, t := range rowTypes(t) {
 		r := recordPlan{t: t, row: d.Bind(t, false), fields: t.Columns(), deleted: t.field(deletedField)}
 		if d.Options.Changes && r.deleted >= 0 {
-			r.deletion, r.fields = d.Bind(t, true), slices.Delete(r.fields, r.deleted, r.deleted+1)
+			r.deletion = d.Bind(t, true)
+			r.fields = slices.Delete(r.fields, r.deleted, r.deleted+1)
 		}
 		records = append(records, r)
 	}
@@ -169,7 +172,7 @@ func (d *Decoder) isMarkedDeleted(r *recordPlan, s []byte, at int) bool {
 		return false
 	}
 	_, b, _ := t.scalar(s, at)
-	return t.Kind == String && string(b) == "true" || t.Kind == Boolean && string(b) == "\x01"
+	return (t.Kind == String && string(b) == "true") || (t.Kind == Boolean && string(b) == "\x01")
 }
 
 // Fields implements decode.FieldLister.

@@ -41,7 +41,8 @@ func (d *Decoder) compileKey(s *decode.WriterSchema) (*keyPlan, error) {
 // tombstonePath returns the path of a primary key column in a key of type t. It never uses a field
 // with another name: a guess could delete the wrong row.
 func (d *Decoder) tombstonePath(t *Type, column int) []string {
-	path, name := d.Options.Path(column), d.Options.Schema.Columns[column].Name
+	path := d.Options.Path(column)
+	name := d.Options.Schema.Columns[column].Name
 	switch {
 	case path == nil || !slices.Contains(d.key, column):
 		return nil

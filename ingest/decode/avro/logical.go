@@ -51,7 +51,7 @@ func (t *Type) carries(l decode.Logical) bool {
 	case decode.AsVariableDecimal:
 		return len(t.Fields) == 2 && t.Fields[0].Type.Kind == Int && t.Fields[1].Type.Kind == Bytes
 	case decode.AsUUID:
-		return t.Kind == String || t.Kind == Fixed && t.size == 16
+		return t.Kind == String || (t.Kind == Fixed && t.size == 16)
 	case decode.AsJSON, decode.AsZonedText, decode.AsDateText:
 		return t.Kind == String
 	}

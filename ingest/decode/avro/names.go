@@ -46,10 +46,12 @@ func (b *binder) union(p, q *decode.PathTree) *decode.PathTree {
 // branchLabels names the branches of a union that are objects in JSON, if there are several. As in
 // Avro's own JSON encoding, a record has its full name.
 func branchLabels(branches []*Type) [][]byte {
-	labels, objects := make([][]byte, len(branches)), 0
+	labels := make([][]byte, len(branches))
+	objects := 0
 	for i, t := range branches {
-		if t.Kind == Map || t.Kind == Record && !t.isScalar() {
-			labels[i], objects = labelOf(cmp.Or(t.Name, kinds[t.Kind].name)), objects+1
+		if t.Kind == Map || (t.Kind == Record && !t.isScalar()) {
+			labels[i] = labelOf(cmp.Or(t.Name, kinds[t.Kind].name))
+			objects++
 		}
 	}
 	if objects < 2 {

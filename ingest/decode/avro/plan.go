@@ -79,7 +79,7 @@ func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf fun
 	if root.All == nil && d.Options.Rescue != "" {
 		return &Plan{step: skipUnmapped, t: t, PathTree: root}
 	}
-	b := binder{d, strict, map[binding]*Plan{}, map[[2]*decode.PathTree]*decode.PathTree{}}
+	b := binder{d: d, strict: strict, made: map[binding]*Plan{}, unions: map[[2]*decode.PathTree]*decode.PathTree{}}
 	return b.bind(t, root, position{drops: drops})
 }
 
@@ -104,6 +104,7 @@ type position struct {
 }
 
 func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
+	// Plans are shared, because unions can lead to the same type and path in very many ways.
 	key := binding{t, to, fmt.Sprintf("%q %t %s", at.drops, at.renamed, at.label)}
 	if p := b.made[key]; p != nil {
 		return p
@@ -113,6 +114,7 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 	if to != nil {
 		p.drops = slices.Concat(p.drops, b.d.hashedInside(to))
 	}
+
 	switch {
 	case to != nil && t.Kind == Null && b.d.Options.SeesNulls():
 		p.step = takeNull
@@ -131,17 +133,18 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 			p.step = anyValue
 		}
 	case to.Inside != nil && t.Kind == Record:
-		for _, f := range t.Fields {
-			part, known := b.bindMember(f.Type, to, at, f.Name, b.d.aliasesOf(&f))
-			if b.strict && !known && b.d.isUnknown(to, f.Name) {
-				part = &Plan{step: rejectField, name: f.Name}
-			} else if !known && b.d.Options.Rescue != "" && b.d.isUnknown(to, f.Name) {
-				part = &Plan{step: skipUnmapped, t: f.Type}
+		for _, field := range t.Fields {
+			part, known := b.bindMember(field.Type, to, at, field.Name, b.d.aliasesOf(&field))
+			if b.strict && !known && b.d.isUnknown(to, field.Name) {
+				part = &Plan{step: rejectField, name: field.Name}
+			} else if !known && b.d.Options.Rescue != "" && b.d.isUnknown(to, field.Name) {
+				part = &Plan{step: skipUnmapped, t: field.Type}
 			}
 			p.parts = append(p.parts, part)
 		}
 	case to.Inside != nil && t.Kind == Map:
-		p.byKey, p.strict = map[string]*Plan{}, b.strict
+		p.byKey = map[string]*Plan{}
+		p.strict = b.strict
 		for key := range to.Inside {
 			p.byKey[key], _ = b.bindMember(t.items, to, at, key, nil)
 		}
@@ -179,7 +182,7 @@ func (d *Decoder) hashedInside(field *decode.PathTree) (inside decode.Drops) {
 
 // isUnknown reports whether the settings do not mention a field.
 func (d *Decoder) isUnknown(in *decode.PathTree, name string) bool {
-	if len(in.Path) == 0 && (d.Options.Changes && name == deletedField || d.Ignored != nil && d.Ignored(name)) {
+	if len(in.Path) == 0 && ((d.Options.Changes && name == deletedField) || (d.Ignored != nil && d.Ignored(name))) {
 		return false
 	}
 	return in.Inside[name] == nil && !d.Options.Dropped(append(in.Path, name))

@@ -36,6 +36,8 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		}
 		return d.Read(p.parts[slices.Index(p.t.Branches, branch)], s, next)
 	}
+
+	// A value may fill columns and also lead to others. Each reads it from its start.
 	for _, column := range p.Columns {
 		if next, reason = d.cell(p, s, at, column); reason != "" {
 			next, reason = d.misfit(reason, p, s, at, column)
@@ -44,6 +46,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 			return 0, reason
 		}
 	}
+
 	switch {
 	case p.Inside == nil:
 		return next, ""
@@ -61,6 +64,8 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 			return next, ""
 		}
 	}
+
+	// Columns need fields inside this value, and it has none.
 	d.Fault.Got = "an Avro " + kinds[p.t.Kind].name
 	return d.misfit(d.Stop(decode.BadType, p.All[0], at, "a record or a map on the path to it"), p, s, at, p.Below()...)
 }
@@ -71,23 +76,28 @@ const wantKnownFields = "only fields that a column takes"
 // Read.
 func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason decode.Reason) {
 	for _, p := range fields {
+		// Most fields are unions with null. A branch's index is a zigzag varint, so the mask
+		// accepts one byte with a number that is not negative.
 		if p.step == chooseBranch && at < len(s) && s[at]&0x81 == 0 && int(s[at]>>1) < len(p.parts) {
 			p, at = p.parts[s[at]>>1], at+1
 			if p.t.Kind == Null && p.step == skipValue {
 				continue
 			}
 		}
+
+		// The cases report no errors. If one leaves next negative, Read takes the value from its
+		// start.
 		next = -1
-		k := &d.Columns[p.column]
+		builder := &d.Columns[p.column]
 		switch p.step {
 		case longToInt64:
 			if v, end := readLong(s, at); end >= 0 {
-				k.AppendInt64(v)
+				builder.AppendInt64(v)
 				next = end
 			}
 		case intToInt32:
 			if v, end := readLong(s, at); end >= 0 && v == int64(int32(v)) {
-				k.AppendInt32(int32(v))
+				builder.AppendInt32(int32(v))
 				next = end
 			}
 		case longToTimestamp:
@@ -96,20 +106,21 @@ func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason
 			}
 		case stringToString:
 			if b, end := ReadBytes(s, at); len(b) > 0 && d.Withheld == nil && utf8.Valid(b) {
-				k.AppendBytes(b)
+				builder.AppendBytes(b)
 				next = end
 			}
 		case doubleToFloat64:
 			if at+8 <= len(s) && !math.IsNaN(floatOf(s[at:at+8])) {
-				k.AppendFloat(floatOf(s[at : at+8]))
+				builder.AppendFloat(floatOf(s[at : at+8]))
 				next = at + 8
 			}
 		case booleanToBool:
 			if at < len(s) && s[at] <= 1 {
-				k.AppendBool(s[at] == 1)
+				builder.AppendBool(s[at] == 1)
 				next = at + 1
 			}
 		}
+
 		if next >= 0 {
 			d.Filled++
 		} else if next, reason = d.Read(p, s, at); reason != "" {
@@ -157,6 +168,7 @@ func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason deco
 		d.Fault.Got = "an Avro " + kinds[t.Kind].name
 		return 0, d.Stop(decode.BadType, column, at, d.Columns[column].Type.String()+"; a column of type json takes any value")
 	}
+
 	v, b, next := t.scalar(s, at)
 	if next < 0 {
 		return 0, d.broken(t, at)
@@ -164,6 +176,7 @@ func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason deco
 	if d.Withheld != nil && (t.Kind == String || t.Kind == Bytes) && d.Withheld(column, b) {
 		return next, ""
 	}
+
 	switch t.Kind {
 	case Boolean:
 		reason = d.Bool(column, b[0] == 1)
@@ -173,7 +186,7 @@ func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason deco
 		reason = d.Float(column, floatOf(b), 8*len(b))
 	case Bytes, Fixed:
 		reason = d.LogicalBytes(column, t.logical, b)
-	case Record:
+	case Record: // the only scalar record is a decimal with its own scale
 		reason = d.Decimal(column, b, int(v))
 	default:
 		if p.drops != nil && d.Columns[column].Type.Kind == schema.JSON {
@@ -181,6 +194,7 @@ func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason deco
 		}
 		reason = d.LogicalString(column, t.logical, b)
 	}
+
 	if reason != "" {
 		d.Fault.Got = "an Avro " + kinds[t.Kind].name
 	}

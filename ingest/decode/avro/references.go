@@ -44,7 +44,8 @@ func parseRepeated(s *decode.WriterSchema) (*Type, error) {
 	if err == nil || len(s.References) == 0 {
 		return t, err
 	}
-	seen, distinct := definitions{}, &decode.WriterSchema{}
+	seen := definitions{}
+	distinct := &decode.WriterSchema{}
 	for _, r := range s.References {
 		distinct.References = append(distinct.References, &decode.WriterSchema{Name: r.Name, Text: seen.withoutRepeats(r.Text)})
 	}
@@ -101,7 +102,8 @@ func (seen definitions) walk(node any, namespace string, conflicts *int) (kept, 
 }
 
 func (seen definitions) walkObject(n map[string]any, namespace string, conflicts *int) (any, any) {
-	outline, before := maps.Clone(n), *conflicts
+	outline := maps.Clone(n)
+	before := *conflicts
 	delete(outline, "doc")
 	delete(outline, "namespace")
 	name, _ := n["name"].(string)
@@ -111,7 +113,8 @@ func (seen definitions) walkObject(n map[string]any, namespace string, conflicts
 			namespace = own
 		}
 		name = fullName(name, namespace)
-		namespace, outline["name"] = name[:max(strings.LastIndexByte(name, '.'), 0)], name
+		namespace = name[:max(strings.LastIndexByte(name, '.'), 0)]
+		outline["name"] = name
 	}
 	for _, key := range []string{"type", "fields", "items", "values"} {
 		if n[key] != nil {

@@ -13,7 +13,8 @@ import (
 // RescueRow rescues what Read has left over of the complete row at an offset.
 func (d *Decoder) RescueRow(p *Plan, s []byte, at int) (reason decode.Reason) {
 	w := d.newWriter(s, d.rowText[:0])
-	w.unlabelled, w.paths = true, p.PathTree
+	w.unlabelled = true
+	w.paths = p.PathTree
 	if _, reason = w.value(p.t, at, 1, d.Hidden()); reason == "" {
 		reason = d.RescueObject(p.PathTree, w.out)
 	}

@@ -78,13 +78,13 @@ func (d splitter) splitArray(t *Type, level, at int) (int, decode.Reason) {
 	if t.Kind != Array {
 		return 0, d.NoArray("an Avro "+kinds[t.Kind].name, at)
 	}
-	items := d.plan.elements[arrayAt{t, level}]
+	items := d.plan.elements[arrayAt{t: t, level: level}]
 	if items == nil {
 		if len(rowTypes(t.items)) == 0 {
 			return 0, d.NoArray("an Avro array of "+kinds[t.items.Kind].name, at)
 		}
 		items = &valuePlan{t: t.items}
-		d.plan.elements[arrayAt{t, level}] = items
+		d.plan.elements[arrayAt{t: t, level: level}] = items
 	}
 	return d.eachItem(t, d.s, at, func(_ []byte, at int) (next int, reason decode.Reason) {
 		if level < len(d.to.Arrays) {

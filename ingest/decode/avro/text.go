@@ -40,7 +40,8 @@ func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason 
 	if k.Type.Nested() {
 		out = d.rowText[:0]
 	}
-	start, w := len(out), d.newWriter(s, out)
+	start := len(out)
+	w := d.newWriter(s, out)
 	w.limit -= d.Expanded
 	if next, reason = w.labelled(p.label, p.t, at, 1, p.drops); reason != "" {
 		d.Fault.Column = column
@@ -99,7 +100,8 @@ func (w *textWriter) value(t *Type, at, depth int, drops decode.Drops) (next int
 
 func (w *textWriter) record(t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
 	w.out = append(w.out, '{')
-	first, in := len(w.out), w.paths
+	first := len(w.out)
+	in := w.paths
 	for i := 0; i < len(t.Fields) && reason == ""; i++ {
 		f := &t.Fields[i]
 		within, dropped := drops.Below(f.Name, f.aliases)
@@ -123,12 +125,16 @@ func (w *textWriter) items(t *Type, at, depth int, drops decode.Drops) (next int
 		brackets = "{}"
 	}
 	w.out = append(w.out, brackets[0])
-	first, in := len(w.out), w.paths
+
+	// Writing an item changes w.paths, so each item sets it again from the saved paths.
+	first := len(w.out)
+	in := w.paths
 	next, reason = w.d.eachItem(t, w.s, at, func(key []byte, at int) (int, decode.Reason) {
 		w.paths = nil
 		if in != nil && t.Kind == Map {
 			w.paths = in.Inside[string(key)]
 		}
+
 		within, dropped := drops, false
 		if t.Kind == Map && drops != nil {
 			within, dropped = drops.Below(string(key), nil)
@@ -136,6 +142,8 @@ func (w *textWriter) items(t *Type, at, depth int, drops decode.Drops) (next int
 		if dropped {
 			return w.d.skip(t.items, w.s, at, depth+1)
 		}
+
+		// The comma depends on what was written, because the first items may have been dropped.
 		if len(w.out) > first {
 			w.out = append(w.out, ',')
 		}

@@ -106,10 +106,13 @@ type namedTypes map[string]*Type
 
 // convert builds the Type for a node in a namespace.
 func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Type, err error) {
-	kind := slices.IndexFunc(kinds[:], func(k kindTraits) bool { return k.name == n.Type || k.name == "record" && n.Type == "error" })
-	if kind < 0 || Kind(kind) == Array && n.Items == nil || Kind(kind) == Map && n.Values == nil {
+	// Anything that is not a complete definition refers to a named type.
+	kind := slices.IndexFunc(kinds[:], func(k kindTraits) bool { return k.name == n.Type || (k.name == "record" && n.Type == "error") })
+	if kind < 0 || (Kind(kind) == Array && n.Items == nil) || (Kind(kind) == Map && n.Values == nil) {
 		return named.find(n.Type, namespace)
 	}
+
+	// A type is registered before its fields are converted, because they may refer to it.
 	t = &Type{Kind: Kind(kind), size: kinds[kind].size, empty: Kind(kind) == Null}
 	if t.Kind == Record || t.Kind == Enum || t.Kind == Fixed {
 		if n.Name == "" { // a type may be called "record"
@@ -118,6 +121,7 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 		t.Name = fullName(n.Name, n.Namespace)
 		named[t.Name] = t
 	}
+
 	switch t.Kind {
 	case Fixed:
 		t.size, t.empty = n.Size, n.Size == 0
@@ -143,6 +147,7 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 	case Record:
 		err = named.convertFields(t, n.Fields)
 	}
+
 	t.preset = n.Props["connect.default"]
 	if l := logicalOf(n); t.carries(l) {
 		t.logical = l
@@ -152,10 +157,13 @@ func (named namedTypes) convert(n *library.SchemaNode, namespace string) (t *Typ
 
 func (named namedTypes) convertFields(record *Type, fields []library.SchemaField) error {
 	namespace := record.Name[:max(strings.LastIndexByte(record.Name, '.'), 0)]
+
+	// An alias must not capture the name of another field, so all names are reserved first.
 	taken := map[string]bool{}
 	for i := range fields {
 		taken[fields[i].Name] = true
 	}
+
 	for i := range fields {
 		f := &fields[i]
 		t, err := named.convert(&f.Type, namespace)
@@ -168,11 +176,14 @@ func (named namedTypes) convertFields(record *Type, fields []library.SchemaField
 			taken[alias] = true
 			return known
 		})
-		record.Fields = append(record.Fields, Field{f.Name, t, aliases, labelOf(f.Name), hasDefault})
+		record.Fields = append(record.Fields,
+			Field{Name: f.Name, Type: t, aliases: aliases, label: labelOf(f.Name), hasDefault: hasDefault})
 		if !t.empty {
 			record.solid = append(record.solid, t)
 		}
 	}
+
+	// Derived aliases come last, so that they yield to the declared ones.
 	for i := range record.Fields {
 		if f := &record.Fields[i]; decode.LowerAlias(f.Name) != "" && !taken[decode.LowerAlias(f.Name)] {
 			f.aliases = append(f.aliases, decode.LowerAlias(f.Name))

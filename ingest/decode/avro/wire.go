@@ -73,7 +73,7 @@ func (t *Type) scalar(s []byte, at int) (v int64, b []byte, next int) {
 		}
 		b = t.symbols[v]
 	default:
-		if t.size > len(s)-at || t.Kind == Boolean && s[at] > 1 {
+		if t.size > len(s)-at || (t.Kind == Boolean && s[at] > 1) {
 			return 0, nil, -1
 		}
 		b, next = s[at:at+t.size], at+t.size

@@ -70,7 +70,8 @@ func (p *Opener) Open(r *decode.Record, deletes bool) (*decode.Record, error) {
 		return nil, reject(decode.Envelope, 0, "a structured CloudEvent that is not JSON", "application/cloudevents+json, or binary mode")
 	}
 	headers := append(p.record.Headers[:0], r.Headers...)
-	p.record, p.scratch = *r, p.scratch[:0]
+	p.record = *r
+	p.scratch = p.scratch[:0]
 	p.record.Value, p.record.Headers = noData[:0], headers
 	if p.json {
 		p.record.Value = noData
@@ -103,6 +104,8 @@ func (p *Opener) Release() {
 // read reads an event in structured mode.
 func (p *Opener) read(s []byte) error {
 	const want = "a CloudEvent: the header ce_specversion, or a JSON object with specversion"
+
+	// The entire value is validated first, so that the loop below can trust its syntax.
 	at := decode.Space(s, len(s)-len(bytes.TrimPrefix(s, []byte("\xef\xbb\xbf"))))
 	end, reason := decode.SkipValue(s, at, 0)
 	if reason == "" && (s[at] != '{' || decode.Space(s, end) != len(s)) {
@@ -111,23 +114,25 @@ func (p *Opener) read(s []byte) error {
 	if reason != "" {
 		return reject(reason, at, fmt.Sprintf("a value of %d bytes that is not a valid JSON object", len(s)), want)
 	}
-	event := false
-	for m := decode.MembersOf(s[at:end]); m.Next(); {
-		if m.Value[0] == 'n' {
+
+	// Attributes become headers, so that later steps see the event as if it were in binary mode.
+	hasSpecVersion := false
+	for member := decode.MembersOf(s[at:end]); member.Next(); {
+		if member.Value[0] == 'n' {
 			continue
 		}
-		name := p.text(m.Name)
+		name := p.text(member.Name)
 		if i, ok := p.wanted[string(name)]; ok {
-			p.headers[i].Value = p.text(m.Value)
+			p.headers[i].Value = p.text(member.Value)
 		} else if p.debezium && bytes.HasPrefix(name, []byte(DebeziumPrefix)) {
-			p.record.Headers = append(p.record.Headers, decode.Header{Key: "ce_" + string(name), Value: p.text(m.Value)})
+			p.record.Headers = append(p.record.Headers, decode.Header{Key: "ce_" + string(name), Value: p.text(member.Value)})
 		}
-		event = event || string(name) == "specversion"
-		if err := p.data(name, m.Value); err != nil {
+		hasSpecVersion = hasSpecVersion || string(name) == "specversion"
+		if err := p.data(name, member.Value); err != nil {
 			return err
 		}
 	}
-	if !event {
+	if !hasSpecVersion {
 		return reject(decode.Envelope, at, "an object without specversion", want)
 	}
 	return nil

@@ -42,7 +42,8 @@ func New(o decode.Options) (d *Decoder, err error) {
 	d.Wants = map[decode.Reason]string{decode.NoValue: "a line of CSV"}
 	d.plain = settingsLayout(&o)
 	for _, column := range d.KeyColumns() {
-		d.key.columns, d.key.least = append(d.key.columns, []int{column}), d.key.least+1
+		d.key.columns = append(d.key.columns, []int{column})
+		d.key.least++
 	}
 	d.KeyColumn = func(column int, key []byte) decode.Reason { return d.KeyColumnBy(d.textKeys, column, key) }
 	d.textKeys, err = json.New(o)
@@ -122,25 +123,29 @@ func (d *Decoder) findRow(data []byte) (*layout, csvline.Line, decode.Reason) {
 	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
 		return nil, csvline.Line{}, d.reject(decode.BadUTF8, 0, "text in UTF-16", "UTF-8: change the encoding")
 	}
+
 	first, found := d.line(data, len(data)-len(bytes.TrimPrefix(data, []byte(byteOrderMark))))
 	if !found {
 		return nil, first, decode.NoRow
 	}
-	header, inOrder := d.plain.isHeader(first)
-	if !header && !d.Options.CSV.Header {
+	isHeader, inOrder := d.plain.isHeader(first)
+	if !isHeader && !d.Options.CSV.Header {
 		return d.plain, first, ""
 	}
+
+	// The first line is or may be a header. That holds only for this record, so the row must follow
+	// in it.
 	end := first.End()
 	second, found := d.line(data, end.Rest)
 	switch {
 	case end.Fault != "":
 		return nil, first, d.checkShape(d.plain, end)
 	case found:
-		l, reason := d.headerLayout(first, end)
-		return l, second, reason
-	case header && inOrder:
+		named, reason := d.headerLayout(first, end)
+		return named, second, reason
+	case isHeader && inOrder:
 		return nil, first, decode.NoRow
-	case header:
+	case isHeader:
 		return nil, first, d.reject(decode.BadSyntax, 0, "a header without a row, whose order differs from the configured one",
 			"this order in csv.names: a header does not apply to later records")
 	case len(d.Options.CSV.Names) == 0:
@@ -209,7 +214,8 @@ func (d *Decoder) otherSeparator(data []byte) string {
 
 // cell appends a value. It appends nothing for null.
 func (d *Decoder) cell(column int, c *csvline.Cell) decode.Reason {
-	text, to := c.Content(&d.scratch), &d.Options.Schema.Columns[column]
+	text := c.Content(&d.scratch)
+	to := &d.Options.Schema.Columns[column]
 	kind := to.Type.Kind
 	if kind != schema.String {
 		text = bytes.Trim(text, " \t")

@@ -112,14 +112,17 @@ func (d *Decoder) headerLayout(header, end csvline.Line) (*layout, decode.Reason
 	case !utf8.Valid(text):
 		return nil, d.reject(decode.BadUTF8, 0, "a header in another encoding", "")
 	}
-	names, seen := make([]string, 0, end.Filled), map[string]bool{}
+	names := make([]string, 0, end.Filled)
+	seen := map[string]bool{}
 	for header.Next() && header.Values <= end.Filled {
 		name := string(header.Name())
 		if name != "" && seen[name] {
 			return nil, d.reject(decode.BadSyntax, header.At, "a header with a duplicate name", "each name once")
 		}
-		names, seen[name] = append(names, name), true
+		names = append(names, name)
+		seen[name] = true
 	}
-	d.header, d.headerText = newLayout(&d.Options, names), string(text)
+	d.header = newLayout(&d.Options, names)
+	d.headerText = string(text)
 	return d.header, ""
 }

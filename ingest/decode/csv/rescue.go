@@ -17,9 +17,11 @@ import (
 // rescue rescues what the columns have not taken of a line. A value is named like the path of its
 // column, which may differ in case, and by its position if it has no name.
 func (d *Decoder) rescue(l *layout, row csvline.Line) decode.Reason {
-	text, paths := []byte{'{'}, &decode.PathTree{}
+	text := []byte{'{'}
+	paths := &decode.PathTree{}
 	for row.Next() && row.Values <= len(l.columns) {
-		name, columns := l.names[row.Values-1], l.columns[row.Values-1]
+		name := l.names[row.Values-1]
+		columns := l.columns[row.Values-1]
 		if l.dropped[row.Values-1] || slices.ContainsFunc(columns, d.isHashed) || d.namesHashed(name) {
 			continue
 		} else if len(columns) > 0 {

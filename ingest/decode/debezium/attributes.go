@@ -27,7 +27,7 @@ func attributesOf(o *decode.Options) (list []attribute) {
 			if path[0] == "transaction" {
 				name = "tx" + name
 			}
-			list = append(list, attribute{column, attributePrefix + name})
+			list = append(list, attribute{column: column, header: attributePrefix + name})
 		}
 	}
 	return list
@@ -48,7 +48,7 @@ func (e *events) readEnvelope(value []byte, deletion bool) decode.Reason {
 	}
 	for _, a := range e.attributes {
 		text := e.row.Record.Header(a.header)
-		if text == nil || !e.lacks(a.column) || deletion && !slices.Contains(e.ofDeletion, a.column) {
+		if text == nil || !e.lacks(a.column) || (deletion && !slices.Contains(e.ofDeletion, a.column)) {
 			continue
 		}
 		if reason := e.row.Took(a.column, 0, e.row.BareText(a.column, text)); reason != "" {

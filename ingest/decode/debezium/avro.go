@@ -60,7 +60,9 @@ func NewAvro(o decode.Options) (*Avro, error) {
 	}
 	d := &Avro{Row: plain.AsRow(), plain: plain}
 	d.events = newEvents(d.Row, d)
-	plain.Withheld, plain.Ignored, d.Event.Skips = d.events.withhold, isAdded, d.events.skips
+	plain.Withheld = d.events.withhold
+	plain.Ignored = isAdded
+	d.Event.Skips = d.events.skips
 	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
 		return nil, err
 	}
@@ -85,31 +87,36 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &avroPlan{root: root, record: branchOf(root, avro.Record)}
-	p.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
-	if p.record == nil && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) {
-		p.record = branchOf(root, avro.String) // from the outbox router
+	plan := &avroPlan{root: root, record: branchOf(root, avro.Record)}
+	plan.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
+	if plan.record == nil && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) {
+		plan.record = branchOf(root, avro.String) // from the outbox router
 	}
-	if p.record == nil {
+	if plan.record == nil {
 		return nil, errors.New("it is not a record, but every Debezium event is")
 	}
+
+	// The fields show whether this is an envelope. If not, the record itself is the row, for
+	// upserts and for deletes.
 	var records [parts]*avro.Type
-	for _, f := range p.record.Fields {
-		part := partsByName[f.Name]
-		p.parts, records[part] = append(p.parts, part), branchOf(f.Type, avro.Record)
-		p.add(part, records[part] != nil)
+	for _, field := range plan.record.Fields {
+		part := partsByName[field.Name]
+		plan.parts = append(plan.parts, part)
+		records[part] = branchOf(field.Type, avro.Record)
+		plan.add(part, records[part] != nil)
 	}
-	if !p.isEnvelope() {
-		records[before], records[after] = p.record, p.record
+	if !plan.isEnvelope() {
+		records[before], records[after] = plan.record, plan.record
 	}
-	p.upsert, p.deletion = d.bind(p, after, records[after]), d.bind(p, before, records[before])
-	if p.upsert.t != nil {
-		p.fields = withoutAdded(p.upsert.t.Columns())
+
+	plan.upsert, plan.deletion = d.bind(plan, after, records[after]), d.bind(plan, before, records[before])
+	if plan.upsert.t != nil {
+		plan.fields = withoutAdded(plan.upsert.t.Columns())
 	}
-	for _, f := range p.fields {
-		p.names = append(p.names, f.Name)
+	for _, field := range plan.fields {
+		plan.names = append(plan.names, field.Name)
 	}
-	return p, nil
+	return plan, nil
 }
 
 // bind creates the plans for a row of type t, which an envelope has in before or after.
@@ -170,30 +177,38 @@ func (d *Avro) Fields() []decode.Field { return d.listed }
 
 // outline validates an entire value, and finds its plan and its parts.
 func (d *Avro) outline(value []byte) decode.Reason {
-	p, frame, reason := d.plans.For(value)
+	plan, frame, reason := d.plans.For(value)
 	if reason == decode.BadSyntax && byteAt(value, 0) == '{' {
 		d.Fault.Want = "Avro: this looks like JSON, which format: debezium-json reads"
 	}
 	if reason != "" {
 		return reason
 	}
-	t, at, reason := d.plain.Branch(p.root, value, frame.At)
+
+	t, at, reason := d.plain.Branch(plan.root, value, frame.At)
 	if reason != "" {
 		return reason
 	}
-	if t != p.record {
+	if t != plan.record {
 		return d.Stop(decode.BadType, -1, at, "an Avro record")
 	}
-	d.plan, d.at, d.parts = p, at, [parts]avroValue{}
+
+	// Avro has no offsets, so a part can only be found by skipping all before it. Which part is the
+	// row depends on op, which may come last.
+	d.plan = plan
+	d.at = at
+	d.parts = [parts]avroValue{}
 	for i := range t.Fields {
-		v := &d.parts[p.parts[i]]
-		if v.t, v.at, reason = d.plain.Branch(t.Fields[i].Type, value, at); reason != "" {
+		part := &d.parts[plan.parts[i]]
+		if part.t, part.at, reason = d.plain.Branch(t.Fields[i].Type, value, at); reason != "" {
 			return reason
 		}
-		if at, reason = d.plain.Skip(v.t, value, v.at); reason != "" {
+		if at, reason = d.plain.Skip(part.t, value, part.at); reason != "" {
 			return reason
 		}
 	}
+
+	// Bytes that are left over are often the only sign of a wrong schema.
 	if t.Kind == avro.String {
 		_, at = avro.ReadBytes(value, at)
 	}
@@ -226,7 +241,7 @@ func (d *Avro) side(deletion bool) *avroSide {
 
 // rowAt finds the row of a side.
 func (d *Avro) rowAt(side *avroSide) (row avroValue, found bool) {
-	row = (avroValue{d.plan.record, d.at})
+	row = (avroValue{t: d.plan.record, at: d.at})
 	if d.plan.isEnvelope() {
 		row = d.parts[side.part]
 	}

@@ -69,9 +69,10 @@ func (e *events) confirmKey(value, key []byte) decode.Reason {
 	}
 	unnamed := 1 // a key that is not a record has one of the fields
 	reason = e.encoding.eachOfKey(key, func(inKey, _ []byte, _ bool) {
-		sent, unnamed = slices.DeleteFunc(sent, func(name []byte) bool { return bytes.Equal(name, inKey) }), 0
+		sent = slices.DeleteFunc(sent, func(name []byte) bool { return bytes.Equal(name, inKey) })
+		unnamed = 0
 	})
-	if complete := len(sent) > unnamed; reason != "" || complete && !slices.ContainsFunc(doubtful, e.lacks) {
+	if complete := len(sent) > unnamed; reason != "" || (complete && !slices.ContainsFunc(doubtful, e.lacks)) {
 		return reason
 	}
 	return e.takeFromKey(key, doubtful)
@@ -88,7 +89,7 @@ func (e *events) sentFields(value []byte) (sent [][]byte, doubtful []int, reason
 	doubtful = slices.DeleteFunc(slices.Clone(e.keyInRow), func(column int) bool {
 		field := e.row.Options.Path(column)[0]
 		return !e.lacks(column) && slices.ContainsFunc(sent, func(name []byte) bool {
-			return string(name) == field || e.row.Options.Edition2() && decode.LowerAlias(string(name)) == field
+			return string(name) == field || (e.row.Options.Edition2() && decode.LowerAlias(string(name)) == field)
 		})
 	})
 	return sent, doubtful, reason
@@ -135,5 +136,5 @@ var positionFields = []string{"ts_ms", "ts_us", "ts_ns", "lsn", "change_lsn", "c
 func takesPosition(o *decode.Options, column int) bool {
 	add := o.Add[o.Schema.Columns[column].Name]
 	_, path := paths(o, column)
-	return add == "offset" || add == "timestamp" || len(path) == 2 && path[0] == "source" && slices.Contains(positionFields, path[1])
+	return add == "offset" || add == "timestamp" || (len(path) == 2 && path[0] == "source" && slices.Contains(positionFields, path[1]))
 }

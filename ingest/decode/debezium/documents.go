@@ -30,7 +30,10 @@ type documentPart struct {
 }
 
 func (d *documents) init(o *decode.Options, ofDeletion []int) {
-	d.row.paths, d.deletion.paths, d.id.paths, d.row.entire = map[int][]string{}, map[int][]string{}, map[int][]string{}, true
+	d.row.paths = map[int][]string{}
+	d.deletion.paths = map[int][]string{}
+	d.id.paths = map[int][]string{}
+	d.row.entire = true
 	for column := range o.Schema.Columns {
 		path, inEnvelope := paths(o, column)
 		if path == nil || inEnvelope != nil {
@@ -51,7 +54,8 @@ func (p *documentPart) read(row *decode.Row, text []byte) decode.Reason {
 		o := row.Options.Part(p.paths)
 		if p.entire {
 			o = row.Options
-			o.Paths, o.Changes = p.paths, false
+			o.Paths = p.paths
+			o.Changes = false
 		}
 		p.decoder = json.NewPart(o)
 	}
@@ -162,7 +166,8 @@ func withExtendedTypes(fields []decode.Field, text []byte) []decode.Field {
 		}
 		i := slices.IndexFunc(fields, func(f decode.Field) bool { return f.Name == string(c.name) })
 		if inner := enter(text, c.at); i >= 0 && inner.next() && extendedKinds[string(inner.name)] != 0 {
-			fields[i].Type, fields[i].Fields = schema.Type{Kind: extendedKinds[string(inner.name)]}, nil
+			fields[i].Type = schema.Type{Kind: extendedKinds[string(inner.name)]}
+			fields[i].Fields = nil
 		}
 	}
 	return fields

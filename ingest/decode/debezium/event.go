@@ -77,9 +77,11 @@ func newEvents(row *decode.Row, e encoding) events {
 	if !rule.Applies(rule.DebeziumEventMetadata, o.Rules) {
 		return out
 	}
-	row.Event.Origin, out.ofDeletion = originColumns(o), nil
+	row.Event.Origin = originColumns(o)
+	out.ofDeletion = nil
 	for column := range o.Schema.Columns {
-		inKey, ofOrigin := slices.Contains(out.key, column), slices.Contains(row.Event.Origin, column)
+		inKey := slices.Contains(out.key, column)
+		ofOrigin := slices.Contains(row.Event.Origin, column)
 		_, inEnvelope := paths(o, column)
 		if inKey && ofOrigin {
 			out.keyOrigin = append(out.keyOrigin, column)
@@ -89,9 +91,10 @@ func newEvents(row *decode.Row, e encoding) events {
 		if inKey || ofOrigin || out.history || o.Schema.Columns[column].IsVersion {
 			out.ofDeletion = append(out.ofDeletion, column)
 		}
-		out.byPosition = out.byPosition || takesPosition(o, column) && slices.Contains(o.Schema.Key, column)
+		out.byPosition = out.byPosition || (takesPosition(o, column) && slices.Contains(o.Schema.Key, column))
 	}
-	row.Event.Infinities, out.attributes = true, attributesOf(o)
+	row.Event.Infinities = true
+	out.attributes = attributesOf(o)
 	out.documents.init(o, out.ofDeletion)
 	return out
 }
@@ -160,7 +163,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 	for _, column := range e.withheld {
 		// The value is in the old key's row, which is deleted and may be in another tablet.
 		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil
-		if moved && !e.history || slices.Contains(e.key, column) {
+		if (moved && !e.history) || slices.Contains(e.key, column) {
 			e.row.Fault.Got = unavailable + " for a key, or in a row whose key is new"
 			return e.row.Stop(decode.MissingValue, column, 0,
 				"the value: set REPLICA IDENTITY FULL for the source's table, then update this row there")

@@ -50,18 +50,23 @@ func (n *tableName) appendTo(dst []byte) []byte {
 
 // admit returns "" if the current record is to be decoded. value is nil for a tombstone.
 func (e *events) admit(value, op []byte) decode.Reason {
-	o, about, r := &e.row.Options, &e.about, e.row.Record
+	o := &e.row.Options
+	about := &e.about
+	r := e.row.Record
 	if !o.ChecksSource() || o.OriginOnly || e.row.Event.Former {
 		return ""
 	}
 	about.Reset()
-	about.Rows, about.Tombstone = string(op) != "t" && string(op) != "m", value == nil
+	about.Rows = string(op) != "t" && string(op) != "m"
+	about.Tombstone = value == nil
 	if value != nil && e.encoding.currentShape().isEnvelope() {
-		name, inHeaders := e.encoding.tableName(value), e.encoding.currentShape().isEventData()
+		name := e.encoding.tableName(value)
+		inHeaders := e.encoding.currentShape().isEventData()
 		for i := 0; inHeaders && i < len(TableFields); i++ {
 			name.set(TableFields[i], r.Header(attributePrefix+TableFields[i]))
 		}
-		about.Table, about.Keyless = name.appendTo(about.Table), about.Rows && r.Key == nil
+		about.Table = name.appendTo(about.Table)
+		about.Keyless = about.Rows && r.Key == nil
 		e.encoding.describeColumns(value, about)
 	}
 	if about.Rows && r.Key != nil && !o.KeyFormat.Bare() && !e.history {
@@ -158,7 +163,8 @@ func payloadOf(key []byte, at int) (payload int, last bool) {
 		case "schema":
 			hasSchema = true
 		case "payload":
-			payload, last = c.at, hasSchema
+			payload = c.at
+			last = hasSchema
 		default:
 			return 0, false
 		}

@@ -71,7 +71,8 @@ func NewJSON(o decode.Options) (*JSON, error) {
 	for _, column := range d.events.ofDeletion {
 		d.keyOnly.add(&d.Options, column)
 	}
-	d.upper, d.inText = upperNames(&d.Options, &d.all.row), map[*decode.PathTree]*json.InText{}
+	d.upper = upperNames(&d.Options, &d.all.row)
+	d.inText = map[*decode.PathTree]*json.InText{}
 	return d, d.registry.init(d.Row)
 }
 
@@ -87,7 +88,8 @@ func (d *JSON) Value(value []byte) (batch.Op, decode.Reason) {
 }
 
 func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
-	d.listed, d.unknown = nil, false
+	d.listed = nil
+	d.unknown = false
 	clear(d.inRow)
 	e := &d.event
 	if reason := d.open(value, decode.OfValue, e); reason != "" {
@@ -129,7 +131,9 @@ func (d *JSON) Fields() []decode.Field { return d.listed }
 
 func (d *JSON) dropLargeScratch() {
 	if max(cap(d.text), cap(d.binary), cap(d.nested)) > scratchMax {
-		d.text, d.binary, d.nested = nil, nil, nil
+		d.text = nil
+		d.binary = nil
+		d.nested = nil
 	}
 }
 
@@ -151,13 +155,14 @@ func (d *JSON) open(text []byte, of decode.Part, doc *document) decode.Reason {
 	}
 	if byteAt(text, at) == '"' && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) { // from the outbox router
 		if end, fault := decode.SkipValue(text, at, 0); fault == "" && decode.Space(text, end) == len(text) {
-			*doc = document{span: span{at, end}}
+			*doc = document{span: span{at: at, end: end}}
 			return ""
 		}
 	}
 	if byteAt(text, at) != '{' {
 		return d.Stop(decode.BadSyntax, -1, at, "a JSON object")
 	}
+
 	var payload document
 	if reason := d.outline(text, at, doc, &payload); reason != "" {
 		return reason
@@ -165,8 +170,11 @@ func (d *JSON) open(text []byte, of decode.Part, doc *document) decode.Reason {
 	if end := decode.Space(text, doc.end); end < len(text) {
 		return d.Stop(decode.BadSyntax, -1, end, "nothing after the object")
 	}
+
+	// Kafka Connect's wrapper has exactly a payload and a schema, which is an object or null.
+	// Anything else is the document itself, even if it has a field with one of those names.
 	schema := doc.parts[wrappedSchema]
-	if doc.fields != 2 || !doc.has[wrappedPayload] || !doc.nested[wrappedSchema] && string(schema.of(text)) != "null" {
+	if doc.fields != 2 || !doc.has[wrappedPayload] || (!doc.nested[wrappedSchema] && string(schema.of(text)) != "null") {
 		return d.registry.find(text, of, &doc.schema)
 	}
 	if doc.nested[wrappedSchema] {
@@ -187,7 +195,8 @@ func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reaso
 	*doc = document{}
 	c := enter(text, at)
 	for c.next() {
-		p, nested := partsByName[string(c.name)], c.first() == '{'
+		p := partsByName[string(c.name)]
+		nested := c.first() == '{'
 		switch {
 		case p == wrappedSchema:
 			if known := d.schemas.find(text[c.at:]); known != nil {
@@ -200,12 +209,12 @@ func (d *JSON) outline(text []byte, at int, doc, payload *document) decode.Reaso
 			c.end = payload.end
 		}
 		doc.add(p, nested)
-		doc.parts[p] = span{c.at, c.at + len(c.value())}
+		doc.parts[p] = span{at: c.at, end: c.at + len(c.value())}
 	}
 	if c.fault != "" {
 		return d.Stop(c.fault, -1, c.at, "")
 	}
-	doc.span = span{at, c.end}
+	doc.span = span{at: at, end: c.end}
 	return ""
 }
 

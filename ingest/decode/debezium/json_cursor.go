@@ -62,7 +62,8 @@ func (c *cursor) next() bool {
 		if byteAt(c.text, i) != ':' {
 			return c.stop(i, decode.BadSyntax)
 		}
-		c.name, i = name, decode.Space(c.text, i+1)
+		c.name = name
+		i = decode.Space(c.text, i+1)
 	}
 	c.at, c.end = i, 0
 	return true

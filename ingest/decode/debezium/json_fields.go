@@ -56,6 +56,8 @@ func (d *JSON) object(text []byte, at int, t *connectType, wanted *decode.PathTr
 
 // field reads the member at the cursor. If a field is repeated, the last value wins.
 func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how reading) decode.Reason {
+	// What an earlier occurrence has filled is cleared. But a field of the envelope never replaces
+	// one of the row.
 	for i, column := range wanted.All {
 		if how != ofEnvelope {
 			d.inRow[column] = true
@@ -64,6 +66,7 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 		}
 		d.ClearColumns(wanted.All[i : i+1])
 	}
+
 	for _, column := range wanted.Columns {
 		if how == ofEnvelope && d.inRow[column] {
 			continue
@@ -72,6 +75,7 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 			return reason
 		}
 	}
+
 	switch {
 	case c.first() == 'n':
 		for _, column := range wanted.All {
@@ -85,6 +89,8 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 	case how == allOfRow && len(wanted.Columns) > 0:
 		how = someOfRow // a column holds all its fields
 	}
+
+	// Other columns need fields inside the value, so it must be an object, or a string with one.
 	value := c.value()
 	inText := c.first() == '"' && rule.Applies(rule.ObjectsInStrings, d.Options.Rules) &&
 		(json.IsObject(word(value)) || isUnavailable(word(value)))
@@ -94,6 +100,8 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 		return d.unlessRescued(wanted, d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at,
 			"an object on the path to it; a column of type json takes all of the source's JSON"))
 	}
+
+	// The source did not send the object, so none of its fields is known.
 	if isUnavailable(value) {
 		for _, column := range wanted.All {
 			d.events.withhold(column, value)

@@ -30,7 +30,10 @@ func (r *registered) init(row *decode.Row) (err error) {
 	return err
 }
 
-func (r *registered) reset(row *decode.Row) { r.wanted, r.ambiguous = row.Options.Edition2(), false }
+func (r *registered) reset(row *decode.Row) {
+	r.wanted = row.Options.Edition2()
+	r.ambiguous = false
+}
 
 // again reports whether the record must be read again with its schemas, and empties the row if so.
 func (r *registered) again(row *decode.Row) bool {
@@ -42,7 +45,9 @@ func (r *registered) again(row *decode.Row) bool {
 	}
 	row.ClearFault()
 	row.ResetRescue()
-	r.wanted, row.Event.Moved, row.Expanded = true, false, 0
+	r.wanted = true
+	row.Event.Moved = false
+	row.Expanded = 0
 	return true
 }
 
@@ -118,7 +123,9 @@ func (t *connectType) addProperties(properties map[string]any, depth int) {
 	position := map[string]float64{}
 	for name, property := range properties {
 		if f := registeredType(property, depth+1); f != nil {
-			f.field, t.byName[name], t.fields = name, f, append(t.fields, f)
+			f.field = name
+			t.byName[name] = f
+			t.fields = append(t.fields, f)
 			position[name], _ = property.(map[string]any)["connect.index"].(float64)
 		}
 	}

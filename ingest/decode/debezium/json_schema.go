@@ -100,6 +100,7 @@ func parseType(text []byte, depth int) (t *connectType, err error) {
 	if text[0] != '{' || depth > schemaDepthMax {
 		return nil, fmt.Errorf("a schema that is not an object, or has more than %d levels", schemaDepthMax)
 	}
+
 	t = &connectType{}
 	var name []byte
 	parameters := map[string]string{}
@@ -129,9 +130,12 @@ func parseType(text []byte, depth int) (t *connectType, err error) {
 			err = t.parseFields(value, depth)
 		}
 	}
+
 	if err == nil && t.kind == 0 {
 		err = errors.New("a schema with a type that Kafka Connect does not have")
 	}
+
+	// The name and the parameters may come in any order, so they are interpreted after the loop.
 	t.logical = decode.ConnectLogical(string(name), parameters)
 	return t, err
 }
@@ -193,6 +197,6 @@ func (s *connectSchemas) parse(text []byte) (*connectType, error) {
 		s.bytes -= len(s.known[0].text)
 		s.known = slices.Delete(s.known, 0, 1)
 	}
-	s.known = append(s.known, knownSchema{bytes.Clone(text), root})
+	s.known = append(s.known, knownSchema{text: bytes.Clone(text), root: root})
 	return root, nil
 }

@@ -110,16 +110,18 @@ func (d *JSON) fromBase64(text []byte) bool {
 const daysDigitsMax = 7
 
 func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reason {
-	c := &d.Options.Schema.Columns[column]
+	definition := &d.Options.Schema.Columns[column]
+
+	// A schema says what the number means. Without one, only the column's type can.
 	var logical decode.Logical
 	switch {
 	case t != nil:
 		logical = t.logical
-	case c.Type.Kind == schema.Date && (!c.Round.IsSet() || len(number) <= daysDigitsMax):
+	case definition.Type.Kind == schema.Date && (!definition.Round.IsSet() || len(number) <= daysDigitsMax):
 		logical.Kind = decode.AsDate
-	case c.Type.Kind == schema.Timestamp, c.Round.IsSet():
+	case definition.Type.Kind == schema.Timestamp, definition.Round.IsSet():
 		// Debezium chooses a unit for each column, so the connector's default would be a guess.
-		form, given := d.Options.Times[c.Name]
+		form, given := d.Options.Times[definition.Name]
 		if !given {
 			form.Unit = d.Options.TimestampUnit
 			if form.Unit == decode.Milliseconds {
@@ -131,13 +133,14 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 			return ""
 		}
 	}
+
 	if logical.Kind != decode.Plain && logical.Kind != decode.AsDecimal {
 		if v, whole := decode.ParseWhole(number); whole {
 			return d.LogicalInt(column, logical, v)
 		}
 		return d.Refuse(decode.BadType, "a time as an integer")
 	}
-	if c.Type.Kind == schema.JSON {
+	if definition.Type.Kind == schema.JSON {
 		return d.BareText(column, number)
 	}
 	return d.Number(column, number)
@@ -197,7 +200,7 @@ func (d *JSON) variableDecimal(value []byte) (scale int, ok bool) {
 // writeNested appends a value to d.nested with its decimals and times formatted as they are for
 // Avro. It fails beyond limit bytes.
 func (d *JSON) writeNested(value []byte, t *connectType, limit int) bool {
-	if t == nil || value[0] != '{' && value[0] != '[' {
+	if t == nil || (value[0] != '{' && value[0] != '[') {
 		d.nested = d.appendScalar(d.nested, value, t)
 		return len(d.nested) <= limit
 	}

@@ -35,7 +35,7 @@ func tableField(o *decode.Options, column int) string {
 // NamesTable reports whether a column takes a part of the name of the source table.
 func NamesTable(o *decode.Options, column int) bool {
 	name := o.Schema.Columns[column].Name
-	return tableField(o, column) != "" || o.Add[name] == "key" && name == RoutedField
+	return tableField(o, column) != "" || (o.Add[name] == "key" && name == RoutedField)
 }
 
 // originColumns computes decode.Event.Origin.

@@ -47,14 +47,14 @@ type shape struct {
 
 func (s *shape) add(p part, nested bool) {
 	s.fields++
-	s.foreign = s.foreign || p != before && p != after && p != updateDescription
+	s.foreign = s.foreign || (p != before && p != after && p != updateDescription)
 	s.has[p], s.nested[p] = true, nested
 }
 
 // isEnvelope requires a nested record, because a flattened row may have columns with all these
 // names.
 func (s *shape) isEnvelope() bool {
-	return s.has[operation] && (s.nested[before] || s.nested[after] || s.nested[source]) || s.isEventData()
+	return (s.has[operation] && (s.nested[before] || s.nested[after] || s.nested[source])) || s.isEventData()
 }
 
 // isEventData reports whether the record is an envelope whose op and source are attributes.

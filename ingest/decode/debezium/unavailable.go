@@ -45,7 +45,8 @@ func isOtherUnavailable(value []byte) bool {
 		return string(value) == unavailableHex
 	}
 	var elements [len(unavailable)][]byte
-	n, c := 0, enter(value, 0)
+	n := 0
+	c := enter(value, 0)
 	for ; c.next(); n++ {
 		if n == len(elements) {
 			return false

@@ -67,7 +67,8 @@ func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string 
 		words = []string{"delete"}
 	}
 	for i, c := range rows.View().Columns {
-		assert.That(err == nil && c.Rows == 1 || err != nil && c.Rows == 0, "decodetest: column %d has %d rows after %v", i, c.Rows, err)
+		assert.That((err == nil && c.Rows == 1) || (err != nil && c.Rows == 0),
+			"decodetest: column %d has %d rows after %v", i, c.Rows, err)
 		if err == nil && !c.IsNull(0) {
 			words = append(words, s.Columns[i].Name+"="+string(s.Columns[i].AppendText(nil, c.Value(0))))
 		}
@@ -85,7 +86,7 @@ func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string 
 // message.
 func Matches(got, want string) bool {
 	reason, part, _ := strings.Cut(want, " ")
-	return got == want || strings.HasPrefix(want, "!") && strings.HasPrefix(got, reason+":") && strings.Contains(got, part)
+	return got == want || (strings.HasPrefix(want, "!") && strings.HasPrefix(got, reason+":") && strings.Contains(got, part))
 }
 
 // Schemas is a registry.

@@ -10,44 +10,46 @@ import (
 
 // cell appends the value at i, which is not null, to one column.
 func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
-	k := &d.Columns[column]
+	// The fast paths report no errors. Whatever they decline is read again by slowCell.
+	builder := &d.Columns[column]
 	//nyala:allow kinds the other kinds take the general path
-	switch k.Type.Kind {
+	switch builder.Type.Kind {
 	case schema.Int64:
 		if v, next, ok := decode.FastInt(s, i); ok {
-			k.AppendInt(v)
+			builder.AppendInt(v)
 			d.Filled++
 			return next, ""
 		}
 	case schema.Int8, schema.Int16, schema.Int32:
-		if v, next, ok := decode.FastInt(s, i); ok && decode.Fits(k.Type.Kind, v) {
-			k.AppendInt(v)
+		if v, next, ok := decode.FastInt(s, i); ok && decode.Fits(builder.Type.Kind, v) {
+			builder.AppendInt(v)
 			d.Filled++
 			return next, ""
 		}
 	case schema.Timestamp:
 		if v, next, ok := decode.FastInt(s, i); ok {
 			if v, ok = d.WholeTime(column, v); ok {
-				k.AppendInt(v)
+				builder.AppendInt(v)
 				d.Filled++
 				return next, ""
 			}
 		}
 	case schema.Float64:
 		if v, next, ok := decode.FastFloat(s, i); ok {
-			k.AppendFloat(v)
+			builder.AppendFloat(v)
 			d.Filled++
 			return next, ""
 		}
 	case schema.String:
 		if !d.emptyNull(s, i, column) {
-			next = decode.CopyString(s, i, k)
+			next = decode.CopyString(s, i, builder)
 			if next > 0 {
 				d.Filled++
 				return next, ""
 			}
 		}
 	}
+
 	if next, reason = d.slowCell(s, i, column, depth); reason != "" {
 		return d.misfit(reason, s, i, depth, column)
 	}
@@ -56,16 +58,17 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 
 // slowCell appends any value that the column accepts, and otherwise returns the reason.
 func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
-	k := &d.Columns[column]
-	if !rule.Applies(rule.LenientConversions, d.Options.Rules) && !k.Type.Nested() {
+	builder := &d.Columns[column]
+	if !rule.Applies(rule.LenientConversions, d.Options.Rules) && !builder.Type.Nested() {
 		return d.firstCell(s, i, column, depth)
 	}
+
 	switch {
 	case i >= len(s):
 		return 0, d.Stop(decode.BadSyntax, column, i, "a value")
-	case k.Type.Kind == schema.JSON:
+	case builder.Type.Kind == schema.JSON:
 		if next, reason = decode.SkipValue(s, i, depth); reason == "" {
-			k.AppendBytes(s[i:next])
+			builder.AppendBytes(s[i:next])
 		}
 	case s[i] == '"':
 		if d.emptyNull(s, i, column) {
@@ -77,9 +80,10 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 			reason = d.Text(column, text)
 		}
 		if reason == decode.BadType && len(text) == 0 && d.table[column].Nullable {
-			d.Refuse(reason, k.Type.String()+"; empty_as_null treats empty text as null")
+			d.Refuse(reason, builder.Type.String()+"; empty_as_null treats empty text as null")
 		}
-	case k.Type.Kind == schema.Float32 || k.Type.Kind == schema.Float64:
+	case builder.Type.Kind == schema.Float32 || builder.Type.Kind == schema.Float64:
+		// NaN and Infinity are not JSON, so SkipValue would reject them.
 		if n := decode.NamedLength(s, i); n > 0 {
 			next, reason = i+n, d.Text(column, s[i:i+n])
 			break
@@ -90,6 +94,7 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 			reason = d.Unquoted(column, s[i:next])
 		}
 	}
+
 	if reason != "" {
 		return 0, d.Stop(reason, column, i, "")
 	}

@@ -74,7 +74,7 @@ func (d *documents) alternatives(refs ...string) subschemas {
 		if _, had := seen[ref]; had || n == nil {
 			continue
 		}
-		seen[ref] = n["type"] != nil && n["type"] != "null" ||
+		seen[ref] = (n["type"] != nil && n["type"] != "null") ||
 			n["properties"] != nil || n["items"] != nil || n["additionalProperties"] != nil
 		if target, ok := n["$ref"].(string); ok {
 			own, _, _ := strings.Cut(ref, "#")
@@ -143,7 +143,8 @@ var declaredKinds = map[string]schema.Kind{
 }
 
 func (s subschemas) field(name string) decode.Field {
-	f, types := decode.Field{Name: name, Optional: true}, s.types()
+	f := decode.Field{Name: name, Optional: true}
+	types := s.types()
 	switch {
 	case len(types) == 0:
 	case len(types) == 1 && declaredKinds[types[0]] != 0:
@@ -151,7 +152,8 @@ func (s subschemas) field(name string) decode.Field {
 	case len(types) == 2 && slices.Contains(types, "integer") && slices.Contains(types, "number"):
 		f.Type.Kind = schema.Float64
 	default:
-		f.Type.Kind, f.Inner = schema.JSON, s
+		f.Type.Kind = schema.JSON
+		f.Inner = s
 	}
 	return f
 }
@@ -159,7 +161,7 @@ func (s subschemas) field(name string) decode.Field {
 // AllowsFractions reports whether a result of Declared may be a number that is not whole.
 func AllowsFractions(f decode.Field) bool {
 	s, several := f.Inner.(subschemas)
-	return f.Type.Kind == schema.Float64 || several && slices.Contains(s.types(), "number")
+	return f.Type.Kind == schema.Float64 || (several && slices.Contains(s.types(), "number"))
 }
 
 // Children implements decode.Composite.

@@ -46,7 +46,8 @@ func New(o decode.Options) (*Decoder, error) {
 	if err := d.Init(o); err != nil {
 		return nil, err
 	}
-	d.Wants, d.KeyColumn = wants, d.keyColumn
+	d.Wants = wants
+	d.KeyColumn = d.keyColumn
 	d.compile()
 	if o.Rescue != "" {
 		d.paths = o.RescueTree()
@@ -65,7 +66,8 @@ func (d *Decoder) compile() {
 	if d.Options.Changes && rule.Applies(rule.DeletedField, d.Options.Rules) {
 		d.deleted = &fieldTree{}
 	}
-	for i, c := range d.table {
+
+	for i, column := range d.table {
 		names := d.Options.Path(i)
 		if names == nil {
 			continue
@@ -75,19 +77,25 @@ func (d *Decoder) compile() {
 		if d.deleted != nil && d.Options.ReadsInDelete(i) {
 			d.deleted.add(names, i)
 		}
+
+		// A tombstone's key may name the column, or have the same path as the value.
 		if slices.Contains(d.Options.Schema.Key, i) {
-			d.key.add([]string{c.Name}, i)
-			if len(names) > 1 || names[0] != c.Name {
+			d.key.add([]string{column.Name}, i)
+			if len(names) > 1 || names[0] != column.Name {
 				d.key.add(names, i)
 			}
 		}
 	}
+
 	if d.Options.CurrentNames {
 		d.addColumnNames()
 	}
+
 	for n, array := &d.root, d.Options.Enclosing.Array; len(array) > 1; array = array[1:] {
 		n = n.field(array[0]).enter() // or the object around the array would be one unknown field
 	}
+
+	// Dropped fields are in the trees too, so that they do not count as unknown.
 	for _, path := range d.Options.DroppedPaths() {
 		d.root.drop(path)
 		d.key.drop(path)
@@ -97,6 +105,8 @@ func (d *Decoder) compile() {
 			d.key.drop([]string{name}) // keyColumn takes it
 		}
 	}
+
+	// finish derives the patterns from the fields, so no field may be added after it.
 	d.root.finish(d.table, d.Options.RefuseUnknownFields)
 	if d.Options.Evolve {
 		d.root.noteUnknown()
@@ -208,8 +218,8 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 	return op, ""
 }
 
-// object decodes the object at i into the columns of n. depth counts the object itself.
-func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, reason decode.Reason) {
+// object decodes the object at i into the columns of tree. depth counts the object itself.
+func (d *Decoder) object(s []byte, i int, tree *fieldTree, depth int) (next int, reason decode.Reason) {
 	i++
 	if i < len(s) && s[i] <= ' ' {
 		i = decode.Space(s, i)
@@ -217,10 +227,13 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 	if i < len(s) && s[i] == '}' {
 		return i + 1, ""
 	}
-	last := len(n.fields) // index of the previous field; len(n.fields) means none
+
+	// run takes as many pairs as it can. pair then takes the one at which it stopped, and run
+	// resumes.
+	last := len(tree.fields) // index of the previous field; len(tree.fields) means none
 	for {
 		var end runEnd
-		i, last, end = d.run(s, i, n, last)
+		i, last, end = d.run(s, i, tree, last)
 		if end == afterObject {
 			return i, ""
 		}
@@ -228,10 +241,11 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 			if i < len(s) && s[i] <= ' ' {
 				i = decode.Space(s, i) // run skips at most one space after a comma
 			}
-			if i, last, reason = d.pair(s, i, n, last, depth); reason != "" {
+			if i, last, reason = d.pair(s, i, tree, last, depth); reason != "" {
 				return 0, reason
 			}
 		}
+
 		if i < len(s) && s[i] <= ' ' {
 			i = decode.Space(s, i)
 		}
@@ -251,32 +265,36 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 	}
 }
 
-// pair decodes the key at i and its value into the columns of n. last is the index of the previous
+// pair decodes the key at i and its value into the columns of tree. last is the index of the previous
 // field. field is the index of this one, or last if it maps to no column.
-func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, field int, reason decode.Reason) {
+func (d *Decoder) pair(s []byte, i int, tree *fieldTree, last, depth int) (next, field int, reason decode.Reason) {
+	// Producers keep their order of fields, so the one that followed last time is tried first.
 	f := -1
-	if len(n.fields) > 0 {
-		f = int(n.nextField[last])
-		if p := &n.patterns[f]; p.at(s, i) {
+	if len(tree.fields) > 0 {
+		f = int(tree.nextField[last])
+		if p := &tree.patterns[f]; p.at(s, i) {
 			i += p.size
 		} else {
-			if f, i, reason = d.fieldName(s, i, n); reason != "" {
+			if f, i, reason = d.fieldName(s, i, tree); reason != "" {
 				return 0, 0, reason
 			}
 			if f >= 0 {
-				n.nextField[last] = int32(f)
+				tree.nextField[last] = int32(f)
 			}
 		}
-	} else if f, i, reason = d.fieldName(s, i, n); reason != "" {
+	} else if f, i, reason = d.fieldName(s, i, tree); reason != "" {
 		return 0, 0, reason
 	}
 	if i < len(s) && s[i] <= ' ' {
 		i = decode.Space(s, i)
 	}
+
+	// SkipValue may accept only the start of a loose value, such as the 0 of 0x1F. So its result
+	// counts only if a delimiter follows.
 	if f < 0 {
 		next, fault := decode.SkipValue(s, i, depth)
 		if rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
-			if fault != "" || next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}' {
+			if fault != "" || (next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}') {
 				next, fault = decode.SkipLoose(s, i, depth)
 			}
 		}
@@ -284,22 +302,23 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 			return 0, 0, d.Stop(fault, -1, i, "")
 		}
 		d.Unmapped()
-		if n.notes && s[i] != 'n' {
+		if tree.notes && s[i] != 'n' {
 			d.unknown = true
 		}
 		return next, last, ""
 	}
-	if leaf := n.patterns[f].leaf; leaf >= 0 && d.Columns[leaf].Rows() == d.Above && i < len(s) && s[i] != 'n' {
+
+	if leaf := tree.patterns[f].leaf; leaf >= 0 && d.Columns[leaf].Rows() == d.Above && i < len(s) && s[i] != 'n' {
 		// The common case: a non-null value for one column that is not filled yet.
 		next, reason = d.cell(s, i, int(leaf), depth)
 	} else {
-		next, reason = d.field(s, i, &n.fields[f], depth)
+		next, reason = d.field(s, i, &tree.fields[f], depth)
 	}
 	return next, f, reason
 }
 
 // fieldName reads a name and the colon after it. f is -1 if the field maps to no column.
-func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason decode.Reason) {
+func (d *Decoder) fieldName(s []byte, i int, tree *fieldTree) (f, next int, reason decode.Reason) {
 	if i >= len(s) || s[i] != '"' {
 		return 0, 0, d.Stop(decode.BadSyntax, -1, i, "a field name")
 	}
@@ -308,6 +327,8 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 	if fault != "" {
 		return 0, 0, d.Stop(fault, -1, at, "")
 	}
+
+	// Names are looked up without their escapes, because producers differ in what they escape.
 	if escaped {
 		var ok bool
 		if d.name, ok = decode.AppendUnescaped(d.name[:0], name); !ok && !rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
@@ -316,18 +337,20 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 		name = d.name
 		if !ok {
 			name = nil // no column's name has an unpaired surrogate
-			if n.notes {
+			if tree.notes {
 				d.listed = unnamed
 			}
 		}
 	}
+
 	f = -1
-	if x, ok := n.index[string(name)]; ok {
-		f = int(x)
-	} else if n.rejectsUnknown && (d.deleted == nil || string(name) != deletedField) {
+	if index, ok := tree.index[string(name)]; ok {
+		f = int(index)
+	} else if tree.rejectsUnknown && (d.deleted == nil || string(name) != deletedField) {
 		d.Fault.Got = fmt.Sprintf("an unknown field with a name of %d bytes", len(name))
 		return 0, 0, d.Stop(decode.UnknownField, -1, at, "only fields that a column takes")
 	}
+
 	if i < len(s) && s[i] != ':' {
 		i = decode.Space(s, i)
 	}
@@ -345,22 +368,26 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 		}
 		return next, reason
 	}
+
+	// The last of duplicate fields wins, so whatever an earlier one has filled is removed first.
 	d.clearField(f)
 	if i < len(s) && s[i] == 'n' {
 		if decode.LiteralLength(s, i) == 0 {
 			return 0, d.Stop(decode.BadSyntax, -1, i, "")
 		}
 		d.Null(f.columns...)
-		for _, b := range f.below {
-			d.Null(b.columns...)
+		for _, inner := range f.below {
+			d.Null(inner.columns...)
 		}
 		return i + 4, ""
 	}
+
+	// A field may fill columns and also lead to others. Each reads the value from its start.
 	if f.child == nil && len(f.columns) == 1 {
 		return d.cell(s, i, f.columns[0], depth)
 	}
-	for _, c := range f.columns {
-		if next, reason = d.cell(s, i, c, depth); reason != "" {
+	for _, column := range f.columns {
+		if next, reason = d.cell(s, i, column, depth); reason != "" {
 			return 0, reason
 		}
 	}

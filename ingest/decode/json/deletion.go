@@ -90,7 +90,7 @@ func foreignKey(key []byte, kind schema.Kind) (got, want string) {
 	}
 	control := bytes.IndexFunc(key, func(r rune) bool { return r < ' ' })
 	switch {
-	case kind == schema.Binary || control < 0 && utf8.Valid(key):
+	case kind == schema.Binary || (control < 0 && utf8.Valid(key)):
 		return "", ""
 	case control >= 0 && (key[control] == '\n' || key[control] == '\r'):
 		return fmt.Sprintf("a key of %d bytes with a line break", len(key)), "the key alone, or JSON"
@@ -135,6 +135,9 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 		}
 		return decode.BadKey
 	}
+
+	// A key that starts with a quote need not be JSON. If it is not, the attempt is undone, and the
+	// key is read as bare text.
 	columns := d.KeyColumns()
 	if len(columns) == 1 && i < len(key) && key[i] == '"' {
 		next, reason := d.slowCell(key, i, columns[0], 0)
@@ -144,6 +147,8 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 		d.ClearColumns(columns)
 		d.ClearFault()
 	}
+
+	// A string column would take nearly any key as text, and the wrong row would be deleted.
 	if rule.Applies(rule.RejectUnreadableKeys, d.Options.Rules) {
 		if got, want := foreignKey(key, d.keyKind(columns)); got != "" {
 			d.Fault.Got = got

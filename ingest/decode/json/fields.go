@@ -69,7 +69,7 @@ func (p *pattern) at(s []byte, i int) bool {
 	if binary.LittleEndian.Uint64(s[i:])&p.mask != p.head {
 		return false
 	}
-	return p.size <= 8 || i+p.size < len(s) && binary.LittleEndian.Uint64(s[i+p.size-8:]) == p.tail
+	return p.size <= 8 || (i+p.size < len(s) && binary.LittleEndian.Uint64(s[i+p.size-8:]) == p.tail)
 }
 
 // field is one key of a fieldTree.

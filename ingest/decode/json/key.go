@@ -39,6 +39,8 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	case !d.Options.Edition2() || kind == schema.Binary:
 		return d.BareText(column, key)
 	}
+
+	// A key that is not JSON is bare text, unless it starts with a zero byte, as binary keys do.
 	defer d.dropLargeScratch()
 	value := d.unframedKey(key, kind)
 	if value == nil {
@@ -47,6 +49,7 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 		}
 		return d.BareText(column, key)
 	}
+
 	if value[0] == '{' && kind != schema.JSON {
 		member := keyMember(value, d.table[column].Name)
 		if member == nil && kind == schema.String {
@@ -56,6 +59,7 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 		}
 		value = member
 	}
+
 	if value[0] == 'n' {
 		d.Null(column)
 		return ""

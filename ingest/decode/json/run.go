@@ -26,43 +26,51 @@ const (
 // It duplicates their logic for speed: the position and the number of filled columns stay in
 // registers. Without it a record takes a third longer. FuzzJSON and TestRunAgrees compare the two
 // with each other and with encoding/json.
-func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int, at runEnd) {
-	columns, base, filled := d.Columns, d.Above, d.Filled
-	if len(n.fields) == 0 || d.noFastPath {
+func (d *Decoder) run(s []byte, i int, tree *fieldTree, last int) (next, field int, at runEnd) {
+	columns := d.Columns
+	base := d.Above
+	filled := d.Filled
+	if len(tree.fields) == 0 || d.noFastPath {
 		return i, last, atKey
 	}
+
 	for {
-		f := int(n.nextField[last])
-		p := &n.patterns[f]
+		// The predicted key is tried first, and then a guess, which becomes the next prediction.
+		f := int(tree.nextField[last])
+		p := &tree.patterns[f]
 		if i+8 > len(s) {
 			break
 		}
-		if word := binary.LittleEndian.Uint64(s[i:]); word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) {
-			f = int(*n.guess(s[i:]))
-			p = &n.patterns[f]
-			if word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) || p.size == 0 {
+		if word := binary.LittleEndian.Uint64(s[i:]); word&p.mask != p.head || (p.size > 8 && !p.endsAt(s, i)) {
+			f = int(*tree.guess(s[i:]))
+			p = &tree.patterns[f]
+			if word&p.mask != p.head || (p.size > 8 && !p.endsAt(s, i)) || p.size == 0 {
 				break
 			}
-			n.nextField[last] = int32(f)
+			tree.nextField[last] = int32(f)
 		}
+
 		if p.leaf < 0 {
 			break
 		}
-		k := &columns[p.leaf]
-		if k.Rows() != base || p.size == 0 {
+		builder := &columns[p.leaf]
+		if builder.Rows() != base || p.size == 0 {
 			break // a repeated field
 		}
-		j := i + p.size
-		if j < len(s) && s[j] == ' ' {
-			j++
+
+		// i stays at the key until the value is appended, so that pair can start over from there.
+		valueAt := i + p.size
+		if valueAt < len(s) && s[valueAt] == ' ' {
+			valueAt++
 		}
-		j = d.plain(s, j, k, p)
-		if j == 0 {
+		valueEnd := d.plain(s, valueAt, builder, p)
+		if valueEnd == 0 {
 			break
 		}
 		filled++
 		last = f
-		i = j
+		i = valueEnd
+
 		if i >= len(s) {
 			d.Filled = filled
 			return i, last, afterValue
@@ -98,57 +106,57 @@ func (p *pattern) endsAt(s []byte, i int) bool {
 
 // plain appends the value at i to p's column if it has the usual form, and returns the position
 // after it. Otherwise it returns 0 and changes nothing.
-func (d *Decoder) plain(s []byte, i int, k *batch.ColumnBuilder, p *pattern) (next int) {
+func (d *Decoder) plain(s []byte, i int, builder *batch.ColumnBuilder, p *pattern) (next int) {
 	//nyala:allow kinds the other kinds take the general path
 	switch p.kind {
 	case schema.String:
-		if d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' {
+		if d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' { // slowCell decides whether "" is null
 			return 0
 		}
-		return decode.CopyString(s, i, k)
+		return decode.CopyString(s, i, builder)
 	case schema.Int64:
 		if v, next, ok := decode.FastInt(s, i); ok {
-			k.AppendInt64(v)
+			builder.AppendInt64(v)
 			return next
 		}
 	case schema.Timestamp:
 		if i < len(s) && s[i] == '"' {
-			return decode.CopyTimestamp(s, i, k)
+			return decode.CopyTimestamp(s, i, builder)
 		}
 		if v, next, ok := decode.FastInt(s, i); ok {
 			if v, ok = d.WholeTime(int(p.leaf), v); ok {
-				k.AppendInt64(v)
+				builder.AppendInt64(v)
 				return next
 			}
 		}
 	case schema.Int32:
 		if v, next, ok := decode.FastInt(s, i); ok && v == int64(int32(v)) {
-			k.AppendInt32(int32(v))
+			builder.AppendInt32(int32(v))
 			return next
 		}
 	case schema.Int8, schema.Int16:
 		if v, next, ok := decode.FastInt(s, i); ok && decode.Fits(p.kind, v) {
-			k.AppendInt(v)
+			builder.AppendInt(v)
 			return next
 		}
 	case schema.Float64:
 		if v, next, ok := decode.FastFloat(s, i); ok {
-			k.AppendFloat(v)
+			builder.AppendFloat(v)
 			return next
 		}
 	case schema.Bool:
 		if i+5 <= len(s) && string(s[i:i+4]) == "true" {
-			k.AppendBool(true)
+			builder.AppendBool(true)
 			return i + 4
 		}
 		if i+5 <= len(s) && string(s[i:i+5]) == "false" {
-			k.AppendBool(false)
+			builder.AppendBool(false)
 			return i + 5
 		}
 	case schema.UUID:
 		var u [16]byte
 		if i+38 <= len(s) && s[i] == '"' && s[i+37] == '"' && decode.ParseUUID(&u, s[i+1:i+37]) {
-			k.AppendFixed16(u)
+			builder.AppendFixed16(u)
 			return i + 38
 		}
 	}

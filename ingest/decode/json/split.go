@@ -65,6 +65,9 @@ func (d *Decoder) splitAt(s []byte, i int, path []string, level int, to *decode.
 		}
 		return 0, d.NoArray("", i)
 	}
+
+	// The members after the array are visited too. The last of duplicate fields should win, but the
+	// elements of the first have already been passed on, so a duplicate is rejected.
 	found := false
 	next, reason = d.eachMember(s, i, func(i int) (int, decode.Reason) {
 		name, colon, fault := decode.StringAt(s, i, new([]byte))
@@ -99,7 +102,7 @@ func (d *Decoder) eachMember(s []byte, i int, read func(int) (int, decode.Reason
 		if i, reason = read(decode.Space(s, i+1)); reason != "" {
 			return 0, reason
 		}
-		if i == len(s) || s[i] != ',' && s[i] != closer {
+		if i == len(s) || (s[i] != ',' && s[i] != closer) {
 			return 0, d.Stop(decode.BadSyntax, -1, i, ", or "+string(closer))
 		}
 	}
@@ -142,7 +145,7 @@ func (d *Decoder) adviseRows(s []byte, i int) {
 	if d.Options.Rows != "" || d.Options.Paths != nil || fault != "" {
 		return
 	}
-	if s[i] == '[' && IsObject(s[i+1:]) || IsObject(s[end:]) {
+	if (s[i] == '[' && IsObject(s[i+1:])) || IsObject(s[end:]) {
 		d.Fault.Want += `; a connector with rows: "." reads each object as a row`
 	}
 }

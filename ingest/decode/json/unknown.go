@@ -43,7 +43,7 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 			if !f.Type.Valid() {
 				continue
 			}
-		} else if !n.notes || d.deleted != nil && string(name) == deletedField {
+		} else if !n.notes || (d.deleted != nil && string(name) == deletedField) {
 			continue
 		} else {
 			f = d.Options.NewField(string(name), valueAt(s, at))
@@ -55,7 +55,8 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 		if before, twice := listed[f.Name]; twice {
 			fields[before] = f
 		} else {
-			listed[f.Name], fields = len(fields), append(fields, f)
+			listed[f.Name] = len(fields)
+			fields = append(fields, f)
 		}
 	}
 	return fields

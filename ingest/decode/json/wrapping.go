@@ -128,11 +128,11 @@ func everyOtherZero(s []byte) bool {
 }
 
 // envelope describes the object at i if it is an envelope, which would otherwise become a row of
-// nulls. An object that has a field of n is not an envelope.
-func envelope(s []byte, i int, n *fieldTree, o *decode.Options) (got, want string) {
+// nulls. An object that has a field of tree is not an envelope.
+func envelope(s []byte, i int, tree *fieldTree, o *decode.Options) (got, want string) {
 	var schema, payload, before, after, op bool
 	for name := range decode.FieldsOf(s, i) {
-		if _, ok := n.index[string(name)]; ok {
+		if _, ok := tree.index[string(name)]; ok {
 			return "", ""
 		}
 		switch string(name) {
@@ -148,6 +148,7 @@ func envelope(s []byte, i int, n *fieldTree, o *decode.Options) (got, want strin
 			op = true
 		}
 	}
+
 	switch {
 	case schema && payload:
 		return "an envelope of schema and payload, as Kafka Connect writes it",

@@ -80,7 +80,7 @@ func (t *target) add(path []string, column int) {
 	case len(path) == 0:
 		t.columns = append(t.columns, column)
 	case f.isMap && f.message.fields[0].kind == protoreflect.StringKind:
-		key := mapKey{path[0], &binding{message: f.message}}
+		key := mapKey{name: path[0], entry: &binding{message: f.message}}
 		key.entry.target(&f.message.fields[1]).add(path[1:], column)
 		t.keys = append(t.keys, key)
 	case f.message != nil && !f.repeated:
@@ -123,7 +123,8 @@ func (d *Decoder) bindValue(m *message) *binding {
 		}
 	}
 	if f := m.byName(deletedField); f != nil && d.Options.Changes {
-		b.deleted, b.deletion = f, d.bindKey(m)
+		b.deleted = f
+		b.deletion = d.bindKey(m)
 		if version := d.Options.Schema.VersionColumn(); version >= 0 && d.Options.Path(version) != nil {
 			b.deletion.add(d.Options.Path(version), version)
 		}

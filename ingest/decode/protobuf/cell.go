@@ -19,42 +19,48 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 		d.text = d.text[:0]
 		return d.textCell(column, f, d.writeField(f, data, s))
 	}
-	v := value{s.n, data[s.from:s.to]}
+
+	// The slot has the last occurrence, which is the value only if there is exactly one. An unset
+	// field has its default, and the occurrences of a message are merged.
+	val := value{n: s.n, b: data[s.from:s.to]}
 	if s.count != 1 {
 		var reason decode.Reason
-		if v, reason = d.single(f, data, s); reason != "" {
+		if val, reason = d.single(f, data, s); reason != "" {
 			return reason
 		}
 	}
+
 	switch f.kind {
 	case protoreflect.StringKind, protoreflect.BytesKind:
-		if len(v.b) == 0 && f.always && d.Columns[column].Type.Layout() != schema.Bytes {
+		if len(val.b) == 0 && f.always && d.Columns[column].Type.Layout() != schema.Bytes {
 			return "" // proto3 has no other way to omit a UUID or a time in text
 		}
 		if f.kind == protoreflect.BytesKind {
-			return d.Bytes(column, v.b)
+			return d.Bytes(column, val.b)
 		}
-		return d.LogicalString(column, decode.Logical{}, v.b)
+		return d.LogicalString(column, decode.Logical{}, val.b)
 	case protoreflect.MessageKind, protoreflect.GroupKind:
-		return d.messageCell(column, f.message, v.b)
+		return d.messageCell(column, f.message, val.b)
 	case protoreflect.BoolKind:
-		return d.Bool(column, v.n != 0)
+		return d.Bool(column, val.n != 0)
 	case protoreflect.FloatKind:
-		return d.Float(column, float64(math.Float32frombits(uint32(v.n))), 32)
+		return d.Float(column, float64(math.Float32frombits(uint32(val.n))), 32)
 	case protoreflect.DoubleKind:
-		return d.Float(column, math.Float64frombits(v.n), 64)
+		return d.Float(column, math.Float64frombits(val.n), 64)
 	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
-		return d.Uint(column, v.n)
+		return d.Uint(column, val.n)
 	case protoreflect.EnumKind:
 		if f.isNull {
 			d.Null(column)
 			return ""
 		}
-		if name := f.names[int32(v.n)]; name != nil && d.Columns[column].Type.Layout() == schema.Bytes {
+
+		// A text column takes the name. A number that the schema does not name stays a number.
+		if name := f.names[int32(val.n)]; name != nil && d.Columns[column].Type.Layout() == schema.Bytes {
 			return d.String(column, name)
 		}
 	}
-	return d.Int(column, f.integer(v.n))
+	return d.Int(column, f.integer(val.n))
 }
 
 // textCell appends the JSON in d.text, unless reason reports that writing it failed.
@@ -106,6 +112,8 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 		if days, ok := daysOf(slots); ok {
 			return d.Date(column, days)
 		}
+
+		// A date of all zeros is unset rather than invalid.
 		if slots[0].n|slots[1].n|slots[2].n == 0 {
 			return ""
 		}
@@ -117,6 +125,7 @@ func (d *Decoder) knownCell(column int, m *message, data []byte, slots []slot) d
 		unscaled, scale := decimalOf(data, slots)
 		return d.Decimal(column, unscaled, scale)
 	}
+
 	return d.Refuse(decode.OutOfRange, "a complete and valid "+m.name)
 }
 
@@ -131,7 +140,8 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	m, at := r.message, len(key)-len(body)
+	m := r.message
+	at := len(key) - len(body)
 	f := m.byName(d.Options.Schema.Columns[column].Name)
 	if len(m.fields) == 1 {
 		f = &m.fields[0]
@@ -152,18 +162,20 @@ type oneofColumn struct{ slot, column int }
 func (b *binding) addOneof(name string, column int) bool {
 	o := b.message.oneofs.ByName(protoreflect.Name(name))
 	if o != nil {
-		b.oneofs = append(b.oneofs, oneofColumn{len(b.message.fields) + o.Index(), column})
+		b.oneofs = append(b.oneofs, oneofColumn{slot: len(b.message.fields) + o.Index(), column: column})
 	}
 	return o != nil
 }
 
 // fillOneof fills a string column. For other types and under older rules, a oneof is absent.
 func (d *Decoder) fillOneof(m *message, o oneofColumn, slots []slot) {
-	k, set := &d.Columns[o.column], slots[o.slot].n
+	k := &d.Columns[o.column]
+	set := slots[o.slot].n
 	if set > 0 && k.Type.Kind == schema.String && rule.Applies(rule.OneofNames, d.Options.Rules) {
 		name := m.fields[set-1].name
 		k.AppendScratch(append(k.Scratch(), name...))
-		d.Filled, d.Expanded = d.Filled+1, d.Expanded+len(name)
+		d.Filled++
+		d.Expanded += len(name)
 	}
 }
 
@@ -184,5 +196,5 @@ func (d *Decoder) isTrue(m *message, f *field, data []byte) bool {
 	if f.message != nil {
 		return f.message.meaning == wrapper && d.isTrue(f.message, &f.message.fields[0], data)
 	}
-	return string(data) == "true" || f.kind == protoreflect.BoolKind && s.n != 0
+	return string(data) == "true" || (f.kind == protoreflect.BoolKind && s.n != 0)
 }

@@ -41,7 +41,8 @@ func newFile(s *decode.WriterSchema, message string, bind func(*message) *bindin
 		return nil, err
 	}
 	f := &file{descriptor: descriptor, unwritten: unwritten, bind: bind, roots: map[protoreflect.FullName]*root{}}
-	f.usual, f.glueIndex = f.root(usual), countBelow(descriptor.Messages(), usual.FullName())
+	f.usual = f.root(usual)
+	f.glueIndex = countBelow(descriptor.Messages(), usual.FullName())
 	return f, f.usual.err
 }
 
@@ -90,7 +91,8 @@ func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 		if n <= 0 || m == nil {
 			return nil, 0
 		}
-		siblings, size = m.Messages(), size+n
+		siblings = m.Messages()
+		size += n
 	}
 	return f.root(m), size
 }
@@ -101,23 +103,27 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	if reason != "" {
 		return nil, nil, reason
 	}
-	size := 0
+
+	// A schema may have several messages. The path to the record's message is in a header or
+	// precedes the body, and without one the usual message applies.
+	prefixBytes := 0
 	switch {
 	case frame.Given && decode.HasGlueHeader(data) && rule.Applies(rule.GlueHeaders, d.Options.Rules): // no field has the tag 3
 		index, n := binary.Uvarint(data[decode.GlueBytes:])
-		r, size = f.usual, decode.GlueBytes+n
+		r, prefixBytes = f.usual, decode.GlueBytes+n
 		if n <= 0 || index != f.glueIndex {
 			d.Fault.Got = "AWS Glue's header for another message than " + r.message.name
 			return nil, nil, d.Stop(decode.BadSchema, -1, decode.GlueBytes,
 				"the producer's complete schema in schema_file, and its message")
 		}
-	case frame.Given || frame.InHeader && len(frame.Rest) == 0:
+	case frame.Given || (frame.InHeader && len(frame.Rest) == 0):
 		r = f.usual
 	case frame.InHeader:
 		r, _ = f.follow(frame.Rest, rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
 	default:
-		r, size = f.follow(data[frame.At:], rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
+		r, prefixBytes = f.follow(data[frame.At:], rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
 	}
+
 	switch {
 	case r == nil:
 		d.Fault.Got = "a message path that leads to no message of the schema"
@@ -125,12 +131,13 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	case r.err != nil:
 		d.Fault.Got = fmt.Sprintf("a message that cannot be read (%v)", r.err)
 		return nil, nil, d.Stop(decode.BadSchema, -1, 0, "a valid schema")
-	case frame.Given && len(data) > 0 && data[0] == 0:
+	case frame.Given && len(data) > 0 && data[0] == 0: // no field has the tag 0
 		d.Fault.Got = "a zero byte, as before a schema id"
 		return nil, nil, d.Stop(decode.BadSyntax, -1, 0, "a bare message: for records with an id, remove the connector's schema")
 	}
+
 	d.begin(data)
-	return r, data[frame.At+size:], ""
+	return r, data[frame.At+prefixBytes:], ""
 }
 
 // begin resets the progress for a value, a key or an element.

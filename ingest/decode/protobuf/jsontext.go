@@ -54,9 +54,11 @@ func (d *Decoder) comma() {
 }
 
 func (d *Decoder) writeValue(f *field, v value) decode.Reason {
+	// Field names and defaults are not in the record, so the text can be far larger than it.
 	if len(d.text) > d.allowed {
 		return d.tooLarge()
 	}
+
 	switch f.kind {
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		return d.writeMessage(f.message, v.b)
@@ -119,6 +121,7 @@ func (d *Decoder) writeObject(m *message, data []byte, slots []slot) decode.Reas
 // writeKnown appends a message that represents a single value. If the value is invalid, such as a
 // date without a year, it writes the fields instead, which JSON can hold.
 func (d *Decoder) writeKnown(m *message, data []byte, slots []slot) decode.Reason {
+	// d.text is replaced only at the end, so that an invalid value leaves nothing in it.
 	text, ok := d.text, true
 	var n int64
 	switch m.meaning {
@@ -143,6 +146,7 @@ func (d *Decoder) writeKnown(m *message, data []byte, slots []slot) decode.Reaso
 		unscaled, scale := decimalOf(data, slots)
 		text = decode.Logical{Kind: decode.AsDecimal, Scale: scale}.AppendBytes(text, unscaled)
 	}
+
 	if !ok {
 		return d.writeObject(m, data, slots)
 	}
@@ -162,9 +166,13 @@ const entryBytes = 24
 // writeMap appends a map sorted by key, because writers have no fixed order. For duplicate keys,
 // the last entry wins.
 func (d *Decoder) writeMap(f *field, data []byte, s *slot) decode.Reason {
+	// An entry can be much smaller on the wire than in d.entries, so that memory is charged to the
+	// budget until the map is written.
 	if reason := d.spend(int(s.count) * entryBytes); reason != "" {
 		return reason
 	}
+
+	// d.entries is a stack, because a value may contain another map.
 	above := len(d.entries)
 	d.entries = slices.Grow(d.entries, int(s.count))
 	for all := valuesOf(f, data, s); all.next(); {
@@ -172,15 +180,20 @@ func (d *Decoder) writeMap(f *field, data []byte, s *slot) decode.Reason {
 		if reason != "" {
 			return reason
 		}
-		key, body := &slots[0], int32(all.at-len(all.b))
-		d.entries = append(d.entries, entry{f.message.fields[0].integer(key.n), body + key.from, body + key.to, int32(all.tagAt)})
+		key := &slots[0]
+		body := int32(all.at - len(all.b))
+		number := f.message.fields[0].integer(key.n)
+		d.entries = append(d.entries, entry{number: number, from: body + key.from, to: body + key.to, tagAt: int32(all.tagAt)})
 		d.release(slots)
 	}
+
+	// Among equal keys the last entry sorts first, because CompactFunc keeps the first.
 	byKey := func(a, b entry) int {
 		return cmp.Or(cmp.Compare(a.number, b.number), bytes.Compare(data[a.from:a.to], data[b.from:b.to]))
 	}
 	entries := d.entries[above:]
 	slices.SortFunc(entries, func(a, b entry) int { return cmp.Or(byKey(a, b), cmp.Compare(b.tagAt, a.tagAt)) })
+
 	d.text = append(d.text, '{')
 	for _, e := range slices.CompactFunc(entries, func(a, b entry) bool { return byKey(a, b) == 0 }) {
 		_, _, from, to, _ := consume(data, int(e.tagAt))
@@ -188,7 +201,9 @@ func (d *Decoder) writeMap(f *field, data []byte, s *slot) decode.Reason {
 			return reason
 		}
 	}
-	d.text, d.entries = append(d.text, '}'), d.entries[:above]
+
+	d.text = append(d.text, '}')
+	d.entries = d.entries[:above]
 	d.allowed += len(entries) * entryBytes
 	return ""
 }

@@ -76,7 +76,8 @@ func (all messages) compile(d protoreflect.MessageDescriptor) (*message, error) 
 		m.near = append(m.near, make([]*field, max(0, int(f.number)+1-len(m.near)))...)
 		m.near[f.number] = f
 	}
-	m.meaning, m.oneofs = meaningOf(d), d.Oneofs()
+	m.meaning = meaningOf(d)
+	m.oneofs = d.Oneofs()
 	return m, nil
 }
 
@@ -88,13 +89,15 @@ func (all messages) compileField(f *field, d protoreflect.FieldDescriptor, count
 		isMap: d.IsMap() && isEntry(d.Message()), always: !d.HasPresence() || d.HasDefault() || d.ContainingMessage().IsMapEntry(),
 	}
 	if o := d.ContainingOneof(); o != nil && !o.IsSynthetic() {
-		f.oneof, f.always = count+o.Index(), false
+		f.oneof = count + o.Index()
+		f.always = false
 	}
 	if d.HasDefault() {
 		f.fallback = wireValue(f.kind, d.Default())
 	}
 	if e := d.Enum(); e != nil {
-		f.names, f.isNull = map[int32][]byte{}, e.FullName() == "google.protobuf.NullValue"
+		f.names = map[int32][]byte{}
+		f.isNull = e.FullName() == "google.protobuf.NullValue"
 		for i := e.Values().Len() - 1; i >= 0; i-- { // among aliases, the first wins
 			f.names[int32(e.Values().Get(i).Number())] = []byte(e.Values().Get(i).Name())
 		}
@@ -193,5 +196,5 @@ func (f *field) integer(n uint64) int64 {
 
 // takes reports whether the field accepts a wire type. Repeated numbers may be packed.
 func (f *field) takes(wire protowire.Type) bool {
-	return wire == f.wire || wire == protowire.BytesType && f.repeated && f.wire != protowire.StartGroupType
+	return wire == f.wire || (wire == protowire.BytesType && f.repeated && f.wire != protowire.StartGroupType)
 }

@@ -65,10 +65,11 @@ func (m *message) looksPrefixed(data []byte) bool {
 		if size < 0 || !valid {
 			return false
 		}
-		prefixed, rest = prefixed+fit, rest[size:]
+		prefixed += fit
+		rest = rest[size:]
 	}
 	bare, exact, valid := m.fit(data)
-	return !valid || !exact && prefixed > bare
+	return !valid || (!exact && prefixed > bare)
 }
 
 // fit counts the known fields in data, less those that are out of order. Serializers write fields by
@@ -80,20 +81,23 @@ func (m *message) fit(data []byte) (fit int, exact, valid bool) {
 		tag, _, from, to, next := consume(data, at)
 		f := m.byNumber(tag >> 3)
 		switch {
-		case next < 0 || f != nil && !f.takes(protowire.Type(tag&7)):
+		case next < 0 || (f != nil && !f.takes(protowire.Type(tag&7))):
 			return 0, false, false
 		case f != nil && f.oneof != 0:
-			fit, tag = fit+1, last<<3
-		case tag>>3 < last || f != nil && tag>>3 == last && !f.repeated:
-			fit, exact = fit-1, false
+			fit++
+			tag = last << 3
+		case tag>>3 < last || (f != nil && tag>>3 == last && !f.repeated):
+			fit--
+			exact = false
 		case f != nil && (f.kind != protoreflect.StringKind || !bytes.ContainsFunc(data[from:to], isBinary)):
 			fit++
 		default:
 			exact = false
 		}
-		at, last = next, tag>>3
+		at = next
+		last = tag >> 3
 	}
 	return fit, exact, true
 }
 
-func isBinary(r rune) bool { return r < ' ' && !unicode.IsSpace(r) || r == unicode.ReplacementChar }
+func isBinary(r rune) bool { return (r < ' ' && !unicode.IsSpace(r)) || r == unicode.ReplacementChar }

@@ -16,7 +16,7 @@ import (
 func (b *binding) hasUnmapped() bool {
 	for i := range b.message.fields {
 		t := b.find(&b.message.fields[i])
-		if t == nil || t.columns == nil && (t.keys != nil || t.below != nil && t.below.hasUnmapped()) {
+		if t == nil || (t.columns == nil && (t.keys != nil || (t.below != nil && t.below.hasUnmapped()))) {
 			return true
 		}
 	}
@@ -46,13 +46,13 @@ func (d *Decoder) writeRow(m *message, data []byte, paths *decode.PathTree, hidd
 	for i := 0; i < len(m.fields) && reason == ""; i++ {
 		f := &m.fields[i]
 		within, dropped := hidden.Below(f.name, nil)
-		if dropped || slots[i].count == 0 && !f.always {
+		if dropped || (slots[i].count == 0 && !f.always) {
 			continue
 		}
 		d.comma()
 		d.text = append(d.text, f.label...)
 		var v value
-		if inner := cmp.Or(paths.Inside[f.name], noPaths); inner.Inside == nil && within == nil || f.message == nil || f.repeated {
+		if inner := cmp.Or(paths.Inside[f.name], noPaths); (inner.Inside == nil && within == nil) || f.message == nil || f.repeated {
 			reason = d.writeField(f, data, &slots[i])
 		} else if v, reason = d.single(f, data, &slots[i]); reason == "" {
 			reason = d.writeRow(f.message, v.b, inner, within)

@@ -26,12 +26,14 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 	if d.depth > depthMax {
 		return nil, d.Refuse(decode.TooDeep, fmt.Sprintf("at most %d levels of messages", depthMax))
 	}
+
 	if d.used+m.slots > len(d.slots) {
 		d.slots = make([]slot, 2*(d.used+m.slots)) // the enclosing messages keep their old slots
 	}
 	slots := d.slots[d.used : d.used+m.slots]
 	d.used += m.slots
 	clear(slots)
+
 	for at := 0; at < len(data); {
 		tag, n, from, to, next := consume(data, at)
 		if next < 0 {
@@ -49,17 +51,25 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 			return nil, d.broken(decode.BadSyntax, at, fmt.Sprintf("wire type %d for field %s", wire, f.name),
 				fmt.Sprintf("its kind %s: the record is not a message %s", f.kind, m.name))
 		}
+
+		// Setting a member of a oneof unsets the previous one. The oneof's own slot has the slot of
+		// that member, plus one.
 		if f.oneof != 0 {
 			if other := int(slots[f.oneof].n) - 1; other >= 0 && other != f.slot {
 				slots[other] = slot{}
 			}
 			slots[f.oneof].n = uint64(f.slot + 1)
 		}
+
+		// Only the last occurrence is recorded. The others can be found again from the first.
 		s := &slots[f.slot]
 		if s.count == 0 {
 			s.first = int32(at)
 		}
-		s.n, s.from, s.to, s.count = n, int32(from), int32(to), s.count+1
+		s.n = n
+		s.from = int32(from)
+		s.to = int32(to)
+		s.count++
 		at = next
 	}
 	return slots, ""
@@ -83,6 +93,7 @@ func (d *Decoder) broken(reason decode.Reason, at int, got, want string) decode.
 // consume reads the field at a position. Its value is n, or data[from:to]. next is the position
 // after the field, or negative if the field is incomplete.
 func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
+	// Most tags, numbers and lengths have one byte, which is read without a call.
 	tag, size := uint64(data[at]), 1
 	if tag >= 0x80 {
 		tag, size = protowire.ConsumeVarint(data[at:])
@@ -91,6 +102,7 @@ func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
 	if size < 0 || tag < 8 || tag>>3 > uint64(protowire.MaxValidNumber) || at >= len(data) {
 		return 0, 0, 0, 0, -1
 	}
+
 	wire := protowire.Type(tag & 7)
 	switch {
 	case wire == protowire.StartGroupType:
@@ -104,9 +116,11 @@ func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
 	default:
 		n, size = consumeNumber(wire, data[at:])
 	}
+
+	// For bytes, the number that was read is their length.
 	at += size
 	switch {
-	case size < 0 || wire == protowire.BytesType && n > uint64(len(data)-at):
+	case size < 0 || (wire == protowire.BytesType && n > uint64(len(data)-at)):
 		return 0, 0, 0, 0, -1
 	case wire == protowire.BytesType:
 		return tag, 0, at, at + int(n), at + int(n)
@@ -149,12 +163,13 @@ func (v *values) next() bool {
 			return false
 		}
 		tag, n, from, to, next := consume(v.data, v.at)
-		v.tagAt, v.at = v.at, next
+		v.tagAt = v.at
+		v.at = next
 		if tag>>3 != uint64(v.field.number) {
 			continue
 		}
 		if protowire.Type(tag&7) == v.field.wire {
-			v.value = value{n, v.data[from:to]}
+			v.value = value{n: n, b: v.data[from:to]}
 			return true
 		}
 		v.packed = v.data[from:to]
@@ -164,7 +179,8 @@ func (v *values) next() bool {
 	if v.damaged {
 		return false
 	}
-	v.n, v.packed = n, v.packed[size:]
+	v.n = n
+	v.packed = v.packed[size:]
 	return true
 }
 
@@ -175,7 +191,7 @@ func (d *Decoder) single(f *field, data []byte, s *slot) (value, decode.Reason) 
 	case s.count == 0:
 		return f.fallback, ""
 	case s.count == 1 || f.message == nil:
-		return value{s.n, data[s.from:s.to]}, ""
+		return value{n: s.n, b: data[s.from:s.to]}, ""
 	}
 	// Protobuf defines merging messages as concatenating their bytes.
 	size := 0

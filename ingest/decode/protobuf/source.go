@@ -126,6 +126,8 @@ func plainOptions(m protoreflect.Message) {
 	if f, ok := m.Interface().(*descriptorpb.FieldDescriptorProto); ok && f.JsonName == nil {
 		f.JsonName = f.Name // generated code omits it, and the compiler needs it
 	}
+
+	// Only a message of options has this method. Any other message is searched for some below.
 	if o, ok := m.Interface().(interface {
 		GetUninterpretedOption() []*descriptorpb.UninterpretedOption
 	}); ok {
@@ -147,6 +149,7 @@ func plainOptions(m protoreflect.Message) {
 		}
 		return
 	}
+
 	for f, v := range m.Range {
 		switch {
 		case f.Message() == nil:
@@ -174,7 +177,8 @@ func named(file protoreflect.FileDescriptor, name string) (protoreflect.MessageD
 			if name == "" || name == full || string(file.Package())+"."+name == full {
 				return m, nil
 			}
-			names, queue = append(names, full), append(queue, m.Messages())
+			names = append(names, full)
+			queue = append(queue, m.Messages())
 		}
 	}
 	if len(names) == 0 {

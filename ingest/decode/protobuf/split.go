@@ -32,9 +32,13 @@ func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
 
 // split splits the array of a level in a message, whose body is at a position in the value.
 func (d *Decoder) split(r *root, body []byte, at, level int, to *decode.Batches) decode.Reason {
-	m, path, depth, used := r.message, to.Arrays[level], d.depth, d.used
+	m := r.message
+	path := to.Arrays[level]
+	depth := d.depth
+	used := d.used
 	for i, name := range path {
-		f, last := m.byName(name), i == len(path)-1
+		f := m.byName(name)
+		last := i == len(path)-1
 		if f == nil || f.message == nil || f.repeated != last {
 			break
 		}
@@ -50,7 +54,9 @@ func (d *Decoder) split(r *root, body []byte, at, level int, to *decode.Batches)
 		if reason != "" {
 			return d.finish(reason, at)
 		}
-		m, body, at = f.message, inner.b, at+int(slots[f.slot].from)
+		m = f.message
+		body = inner.b
+		at = at + int(slots[f.slot].from)
 	}
 	return d.NoArray("a message "+m.name+" without repeated messages there", at)
 }
@@ -76,7 +82,8 @@ func (d *Decoder) splitField(r *root, all values, at, level int, to *decode.Batc
 func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
 	d.last = e.Type.(*root)
 	if d.last.unbound {
-		d.last.binding, d.last.unbound = d.bindValue(d.last.message), false
+		d.last.binding = d.bindValue(d.last.message)
+		d.last.unbound = false
 	}
 	d.begin(e.Bytes)
 	return d.readRow(d.last, e.Bytes, e.Bytes)

@@ -71,7 +71,7 @@ func meaningOf(d protoreflect.MessageDescriptor) meaning {
 // inner returns the field that a wrapper or a choice represents, or nil for null.
 func (m *message) inner(slots []slot) *field {
 	for i := range m.fields {
-		if m.meaning == wrapper || slots[i].count > 0 && !m.fields[i].isNull {
+		if m.meaning == wrapper || (slots[i].count > 0 && !m.fields[i].isNull) {
 			return &m.fields[i]
 		}
 	}
