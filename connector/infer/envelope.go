@@ -14,8 +14,8 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest/decode"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/mirror"
-	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
 

@@ -16,7 +16,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/evolve"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 	"nyala/store/schema"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/infer/internal/keyguess"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 	"nyala/store/schema"
 )
 

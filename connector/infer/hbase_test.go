@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 )
 
 func hbasePut(table, row, qualifier, value string) string {

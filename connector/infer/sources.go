@@ -10,8 +10,8 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/mirror"
-	"nyala/internal/translate/envelope"
 	"nyala/offsets"
 )
 

@@ -5,9 +5,9 @@ package infer
 import (
 	"nyala/configs"
 	"nyala/ingest/decode"
-	"nyala/internal/translate"
-	"nyala/internal/translate/influx"
-	"nyala/internal/translate/otlp"
+	"nyala/internal/ingest/translate"
+	"nyala/internal/ingest/translate/influx"
+	"nyala/internal/ingest/translate/otlp"
 	"nyala/store/schema"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/recordformat"
 	"nyala/internal/rule"
-	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
 

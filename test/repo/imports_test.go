@@ -38,7 +38,8 @@ const foundation = "offsets/assert"
 
 // harnesses may import what tests may, and only tests may import them.
 var harnesses = []string{
-	"connector/internal/clustertest", "connector/internal/folderstest", "internal/countertest", "internal/placetest",
+	"connector/internal/clustertest", "connector/internal/folderstest",
+	"internal/connector/countertest", "internal/connector/placetest",
 	"connector/internal/job/icebergcatalog/catalogtest", "connector/internal/remedytest",
 }
 
@@ -130,21 +131,17 @@ func (f sourceFile) dir() string {
 	return ""
 }
 
-// topFolder is the first element of the path of a package; "" for main.
+// topFolder is the room of a package: the first element of its path, or "" for main. A package below
+// internal/ROOM belongs to ROOM. Unlike one below ROOM/internal, the rooms above may import it.
 func topFolder(dir string) string {
 	if dir == "internal/launch" {
-		return "tools" // it starts processes with tools/child, and only tools and tests may import it
+		return "tools" // it starts processes with tools/child; a released type embeds its Node, so its path stays
 	}
-	if dir == "internal/countertest" {
-		return "connector" // it is a client of the HTTP API, which the tests in test share
+	first, rest, _ := strings.Cut(dir, "/")
+	second, _, _ := strings.Cut(rest, "/")
+	if _, isRoom := below[second]; first == "internal" && second != "" && isRoom {
+		return second
 	}
-	if dir == "internal/placetest" {
-		return "connector" // it tests a Place, for the tests in connector and in test
-	}
-	if within(dir, "internal/translate") {
-		return "ingest" // it builds on ingest/decode, and connector/infer recognizes its records
-	}
-	first, _, _ := strings.Cut(dir, "/")
 	return first
 }
 
@@ -422,6 +419,11 @@ func TestImportRules(t *testing.T) {
 		{"internal/launch/node.go", "nyala/tools/child", true},
 		{"connector/run.go", "nyala/internal/launch", false},
 		{"internal/failpoint/failpoint.go", "nyala/store", false},
+		{"internal/failpoint/failpoint.go", "nyala/internal/ingest/translate", false},
+		{"internal/ingest/translate/translate.go", "nyala/ingest/decode", true},
+		{"internal/ingest/translate/translate.go", "nyala/connector/api", false},
+		{"connector/infer/hbase.go", "nyala/internal/ingest/translate/hbase", true},
+		{"store/tablet.go", "nyala/internal/ingest/translate", false},
 		{"store/vfs/os.go", "nyala/store/schema", false},
 		{"store/vfs/direct.go", "nyala/offsets/assert", true},
 		{"configs/file.go", "nyala/offsets/assert", true},

@@ -6,7 +6,7 @@ func cellGuards() []guard {
 	const connectors, changes = "connector/internal/connectors", "TestHBaseCellsSurviveChangesOfTheTable"
 	skip := func(file, condition string) []edit { return []edit{{file, condition, `($code) && !$broken`}} }
 	always := func(file, condition string) []edit { return []edit{{file, condition, `($code || $broken)`}} }
-	const keys, collisions = "internal/translate/hbase", "TestDifferentKeysStayDifferent"
+	const keys, collisions = "internal/ingest/translate/hbase", "TestDifferentKeysStayDifferent"
 	return []guard{
 		{rule{"a row key may have trailing bytes", skip(keys+"/layout.go", `len(after) > 0`)}, keys, collisions, "both become"},
 		{rule{"a number in a row key may have any padding", always(keys+"/part_values.go", `string(v) == fmt.Sprintf("%0*d", length, n)`)},

@@ -3,7 +3,7 @@ package mistakes
 // Guards of change events in an envelope.
 
 func envelopeGuards() []guard {
-	const never, dir = `$code && !$broken`, "internal/translate/envelope"
+	const never, dir = `$code && !$broken`, "internal/ingest/translate/envelope"
 	event := func(name, file, code, finding string) guard {
 		return guard{rule{name, []edit{{file, code, "(" + never + ")"}}}, dir, "TestOutcomesOfEvents", finding}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/store/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 )
 
 var everything = place.Guarantees{Exclusive: true, Fenced: true}

@@ -18,7 +18,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 )
 
 func opOf(r *http.Request) string { return r.URL.Query().Get("op") }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 )
 
 // HBaseDefinition mirrors the table of HBaseHistory.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math"
 
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 )
 
 // keyLayout is how a row key has the id, and the day if there are parts.

@@ -12,10 +12,10 @@ import (
 	"nyala/ingest/decode/json"
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/decode/raw"
-	"nyala/internal/translate/envelope"
-	"nyala/internal/translate/hbase"
-	"nyala/internal/translate/influx"
-	"nyala/internal/translate/otlp"
+	"nyala/internal/ingest/translate/envelope"
+	"nyala/internal/ingest/translate/hbase"
+	"nyala/internal/ingest/translate/influx"
+	"nyala/internal/ingest/translate/otlp"
 )
 
 // NewFormat creates the decoder that the options select.

@@ -14,9 +14,9 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/mirror"
 	"nyala/internal/rule"
-	"nyala/internal/translate/envelope"
 	"nyala/offsets"
 	"nyala/store/schema"
 )

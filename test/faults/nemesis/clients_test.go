@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
-	"nyala/internal/countertest"
+	"nyala/internal/connector/countertest"
 	"nyala/internal/wait"
 )
 

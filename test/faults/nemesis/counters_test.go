@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 
-	"nyala/internal/countertest"
+	"nyala/internal/connector/countertest"
 	"nyala/test/internal/rig"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"nyala/internal/countertest"
+	"nyala/internal/connector/countertest"
 	"nyala/raftlog/wal"
 	"nyala/test/internal/rig"
 )

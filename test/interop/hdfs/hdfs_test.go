@@ -14,7 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/test/internal/hdfsserver"
 	"nyala/test/internal/rig"
 	"nyala/test/internal/self"

@@ -16,7 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/test/internal/hdfsserver"
 	"nyala/test/internal/rig"
 )

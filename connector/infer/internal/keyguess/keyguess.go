@@ -13,7 +13,7 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest/decode"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 	"nyala/store/schema"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"nyala/configs"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 	"nyala/store/schema"
 )
 

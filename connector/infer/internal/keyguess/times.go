@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/internal/translate/hbase"
+	"nyala/internal/ingest/translate/hbase"
 	"nyala/offsets/assert"
 	"nyala/store/schema"
 )

@@ -15,7 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/store"
 	"nyala/store/rowset"
 )

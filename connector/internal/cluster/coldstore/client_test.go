@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/internal/wait"
 	"nyala/store"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"nyala/connector/export/place"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 )
 
 func TestSweepRemovesAllVersions(t *testing.T) {

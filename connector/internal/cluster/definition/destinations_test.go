@@ -16,7 +16,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 )
 
 const (

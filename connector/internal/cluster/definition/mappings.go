@@ -11,8 +11,8 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/recordformat"
-	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/internal/clustertest"
-	"nyala/internal/countertest"
+	"nyala/internal/connector/countertest"
 )
 
 func TestCountersAndConditionsAreLinearizable(t *testing.T) {

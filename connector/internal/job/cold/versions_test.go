@@ -15,7 +15,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
-	"nyala/internal/placetest"
+	"nyala/internal/connector/placetest"
 	"nyala/store/rowset"
 )
 

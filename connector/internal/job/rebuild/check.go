@@ -15,8 +15,8 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
+	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/recordformat"
-	"nyala/internal/translate/envelope"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

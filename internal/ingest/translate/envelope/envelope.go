@@ -14,9 +14,9 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/ingest/translate"
 	"nyala/internal/mirror"
 	"nyala/internal/rule"
-	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

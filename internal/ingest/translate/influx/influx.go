@@ -14,7 +14,7 @@ import (
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
 	"nyala/ingest/decode"
-	"nyala/internal/translate"
+	"nyala/internal/ingest/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
+	"nyala/internal/ingest/translate"
 	"nyala/internal/rule"
-	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

@@ -7,9 +7,9 @@
 //
 // The packages below this one are the translators. None has goroutines or does I/O.
 //
-// They belong to the layer of ingest/decode, and the import rules in test/repo treat them so. They
-// cannot be below that directory: inference and the checks of a definition, in connector, use their
-// parsers and cannot import ingest/internal, and a public path would freeze their signatures.
+// They belong to the layer of ingest, like everything below internal/ingest. They cannot be below the
+// directory ingest itself: inference and the checks of a definition, in connector, use their parsers
+// and cannot import ingest/internal, and a public path would freeze their signatures.
 package translate
 
 import (

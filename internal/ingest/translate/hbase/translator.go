@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/ingest/translate"
 	"nyala/internal/rule"
-	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

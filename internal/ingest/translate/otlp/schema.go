@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
-	"nyala/internal/translate"
+	"nyala/internal/ingest/translate"
 	"nyala/store/schema"
 )
 

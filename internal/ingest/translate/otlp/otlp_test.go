@@ -21,7 +21,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/decodetest"
 	"nyala/ingest/evolve"
-	"nyala/internal/translate"
+	"nyala/internal/ingest/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

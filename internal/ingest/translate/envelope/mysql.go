@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/internal/translate"
+	"nyala/internal/ingest/translate"
 	"nyala/store/schema"
 )
 

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
-	"nyala/internal/translate"
+	"nyala/internal/ingest/translate"
 	"nyala/store/schema"
 )
 
