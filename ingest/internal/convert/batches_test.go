@@ -285,7 +285,8 @@ func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
 			t.Fatal(err)
 		}
 		rows := batch.NewBuilder(table.Columns, 1)
-		if _, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows); rows.Rows() != want {
+		_, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows)
+		if rows.Rows() != want {
 			t.Errorf("rules %d: got %d rows, want %d: %v", rules, rows.Rows(), want, why)
 		}
 	}
