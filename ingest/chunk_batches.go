@@ -20,7 +20,7 @@ import (
 // number of records.
 func (c *chunk) fullOfBatches(chunkRows int) bool {
 	rows := c.rows.Rows()
-	return rows >= chunkRows || (rows >= keepingRowsMax && c.rows.Keeps())
+	return rows >= chunkRows || (rows >= keepingRowsMax && c.mayGrow())
 }
 
 // finalizeBatches gives each batch one outcome, after routing has found no tablet for some rows.

@@ -39,5 +39,12 @@ func TestOnlyValuesThatMayGrowShortenAChunk(t *testing.T) {
 		if ends := k.endsAfter(keepingRowsMax); ends != c.grows || k.grows != c.grows {
 			t.Errorf("%s: the chunk ends: %v, and bounds its entry: %v; want %v", c.column.Name, ends, k.grows, c.grows)
 		}
+
+		for k.rows.Rows() < keepingRowsMax {
+			k.rows.Columns[0].AppendNull()
+		}
+		if full := k.fullOfBatches(2 * keepingRowsMax); full != c.grows {
+			t.Errorf("%s: a chunk of batches ends: %v, want %v", c.column.Name, full, c.grows)
+		}
 	}
 }

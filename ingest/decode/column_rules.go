@@ -29,14 +29,16 @@ func (row *Row) initColumnRules() (err error) {
 	return err
 }
 
-// firstTimesOf returns the timestamp columns by which a merge chooses first values.
+// firstTimesOf returns the timestamp columns by which a merge chooses first values, each once.
 func firstTimesOf(o *Options) (positions []int) {
 	for position, c := range o.Schema.Columns {
 		if o.Op != batch.Merge || o.Unread[position] || c.By == "" || c.Merge != schema.MergeFirst {
 			continue
 		}
-		if i := o.Schema.Position(c.By); i >= 0 && !o.Unread[i] && o.Schema.Columns[i].Type.Kind == schema.Timestamp {
-			positions = append(positions, i)
+		by := o.Schema.Position(c.By)
+		isReadTime := by >= 0 && !o.Unread[by] && o.Schema.Columns[by].Type.Kind == schema.Timestamp
+		if isReadTime && !slices.Contains(positions, by) {
+			positions = append(positions, by)
 		}
 	}
 	return positions
