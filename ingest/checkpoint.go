@@ -88,9 +88,7 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	// The commit comes last, and only after a success, so that Kafka never shows more progress than
 	// the cluster has stored.
 	if len(raised) > 0 {
-		if s.options.Checkpointing != nil {
-			s.options.Checkpointing(ctx, s.connector)
-		}
+		s.options.host().Checkpointing(ctx, s.connector)
 		s.options.reached(CheckpointRaising)
 		err := s.options.raise(ctx, raised)
 		s.connector.attempted(WorkCheckpoint, "", err)

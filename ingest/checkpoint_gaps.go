@@ -59,17 +59,10 @@ const (
 )
 
 func (o *Options) knownTopics() map[offsets.TopicID]KnownTopic {
-	if o.Accounts == nil {
-		return nil
+	if accounts := o.host().Accounts(); accounts != nil {
+		return accounts.Topics()
 	}
-	return o.Accounts.Topics()
-}
-
-func (o *Options) awaited(s offsets.Source) (from int64, ok bool) {
-	if o.Awaited == nil {
-		return 0, false
-	}
-	return o.Awaited(s)
+	return nil
 }
 
 // selects reports whether the connector reads topics of this name.
@@ -96,7 +89,7 @@ func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) e
 		}
 		firsts.Each(func(l kadm.ListedOffset) {
 			source := offsets.Source{Connector: o.Name, Topic: offsets.TopicID(topics[l.Topic].ID), Partition: l.Partition}
-			if next, _ := o.Checkpoint(source); l.Err == nil && l.Offset < next {
+			if next, _ := o.host().Checkpoint(source); l.Err == nil && l.Offset < next {
 				logs = append(logs, Gap{Source: source, Topic: l.Topic, Range: offsets.Range{First: l.Offset, Next: next}, Reason: reason})
 			}
 		})
@@ -105,7 +98,7 @@ func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) e
 	for _, t := range topics.Sorted() {
 		list = append(list, KnownTopic{ID: offsets.TopicID(t.ID), Name: t.Topic, Existing: int32(len(t.Partitions))})
 	}
-	return o.Accounts.NoteTopics(ctx, list, logs)
+	return o.host().Accounts().NoteTopics(ctx, list, logs)
 }
 
 // topicsOf returns the recorded topics, after it has recorded those of the candidates.
@@ -129,12 +122,12 @@ func (o *Options) startGaps(candidates []candidate) (gaps []Gap) {
 		gap := Gap{Source: c.source, Topic: c.topic, Range: offsets.Range{First: c.first, Next: c.start}, Reason: GapStartFrom}
 		if c.commit.Offset >= 0 {
 			gap.Reason = GapGroupCommit
-		} else if from, ok := o.awaited(c.source); ok && gap.Empty() {
+		} else if from, ok := o.host().Awaited(c.source); ok && gap.Empty() {
 			gap.First, gap.Reason = min(from, gap.Next), GapExpired
 		} else if gap.Empty() && c.partition >= known[c.source.Topic].Existing {
 			gap.First, gap.Reason = 0, GapExpired
 		}
-		if _, begun := o.Checkpoint(c.source); known != nil && !begun && !gap.Empty() {
+		if _, begun := o.host().Checkpoint(c.source); known != nil && !begun && !gap.Empty() {
 			gaps = append(gaps, gap)
 		}
 	}
@@ -153,7 +146,7 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 		starts = append(starts, c.start)
 	}
 	if gaps := s.options.startGaps(candidates); len(gaps) > 0 {
-		if err := s.options.Accounts.NoteStarts(ctx, sources, starts, gaps); err != nil {
+		if err := s.options.host().Accounts().NoteStarts(ctx, sources, starts, gaps); err != nil {
 			return nil, err
 		}
 		for _, g := range gaps {
@@ -162,7 +155,7 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 			}
 		}
 	}
-	return s.options.CreateCheckpoint(ctx, sources, starts)
+	return s.options.host().CreateCheckpoint(ctx, sources, starts)
 }
 
 // topicTrace is what this node last saw of a topic. Kafka cannot tell where a deleted topic ended.
@@ -242,7 +235,7 @@ func (v *surveyor) accountDeleted(ctx context.Context, t KnownTopic) {
 		v.connector.missedTopic = true
 		return
 	}
-	lost, err := v.options.Accounts.NoteDeleted(ctx, t.ID, trace.unread, trace.missing.Sub(trace.fetched) >= SilentAfter)
+	lost, err := v.options.host().Accounts().NoteDeleted(ctx, t.ID, trace.unread, trace.missing.Sub(trace.fetched) >= SilentAfter)
 	trace.noted = err == nil
 	v.connector.counters.lostOffsets.Add(lost)
 }

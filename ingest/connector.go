@@ -26,7 +26,7 @@ type Connector struct {
 	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	survey   atomic.Pointer[Survey]
-	existing atomic.Pointer[[]string] // topics that existed at startup, without Options.Accounts; nil: unknown
+	existing atomic.Pointer[[]string] // topics that existed at startup, without Host.Accounts; nil: unknown
 	done     chan struct{}            // closed when the supervisor has returned
 	restart  chan struct{}            // requests a new session; capacity 1
 	closing  sync.Once
@@ -150,7 +150,7 @@ func (c *Connector) supervise() {
 		defer release()
 	}
 	for c.runSession() {
-		if !c.mayIdle() {
+		if !c.options.host().Idle() {
 			wait.Sleep(c.ctx, c.options.RestartDelay)
 		}
 	}
@@ -158,7 +158,7 @@ func (c *Connector) supervise() {
 
 // runSession runs a session until it ends, and reports whether another one should follow.
 func (c *Connector) runSession() bool {
-	for c.ctx.Err() == nil && c.mayIdle() {
+	for c.ctx.Err() == nil && c.options.host().Idle() {
 		if err := c.watchIdle(); err != nil {
 			c.setReason(err.Error())
 			wait.Sleep(c.ctx, c.options.RestartDelay)

@@ -13,11 +13,9 @@ import (
 	"nyala/ingest/internal/kafka"
 )
 
-func (c *Connector) mayIdle() bool { return c.options.Idle != nil && c.options.Idle() }
-
-// FollowIdle makes the connector leave or join its group if Options.Idle has changed.
+// FollowIdle makes the connector leave or join its group if Host.Idle has changed.
 func (c *Connector) FollowIdle() {
-	if c.mayIdle() != c.idle.Load() {
+	if c.options.host().Idle() != c.idle.Load() {
 		c.Restart()
 	}
 }
@@ -96,7 +94,7 @@ func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 
 	v.holdGroup(ctx, topics)
 	out.Partitions = countPartitions(topics)
-	v.listUnread(out, topics, &assignments{counts: v.options.CountsIdle == nil || v.options.CountsIdle()})
+	v.listUnread(out, topics, &assignments{counts: v.options.host().CountsIdle()})
 	if err := v.measureLag(ctx, out, topics); err != nil {
 		return out, err
 	}

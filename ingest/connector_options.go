@@ -1,6 +1,6 @@
 package ingest
 
-// A connector's options, and the interfaces that the node provides.
+// A connector's options, and the Router that the node provides beside its Host.
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"net"
 	"strings"
 	"time"
@@ -90,9 +89,6 @@ type Options struct {
 	Topics      []string
 	TopicsRegex string // instead of Topics
 	Group       string // the consumer group; empty means "nyala-" and the name
-	// Unread returns why no connector reads a topic that one was meant to read, or "". Surveys call
-	// it for every topic. It may be nil.
-	Unread func(topic string) string
 	// Instance is this node's name as a static group member (KIP-345), which regains its partitions
 	// immediately after a crash. Otherwise the old member must time out first. Empty disables
 	// static membership.
@@ -102,28 +98,18 @@ type Options struct {
 	// which were dropped with their tables. It is 0 if there were none.
 	Life uint32
 	// Run identifies the connector's run in segments (offsets.Source.InRun). A seek raises it.
-	Run uint32
-	// Members are the client ids of all nodes of this cluster. A partition that is assigned to any
-	// other member of the group counts as unread.
-	Members []string
-	// CurrentMembers, if set, replaces Members, for a cluster whose nodes change.
-	CurrentMembers func() []string
-	Table          string
+	Run   uint32
+	Table string
 	// Connectors is how many connectors the node runs. Above 20, the defaults of Heartbeat and
 	// CheckpointEvery grow with it, as do the intervals of fetches and surveys (connector_pace.go).
 	Connectors int
 	// Lookout, if set, lets a node with more than 20 connectors stay out of groups that have enough
-	// members (group_standby.go). Reaches reports whether another node responds to this one; nil means true.
+	// members (group_standby.go).
 	Lookout *Lookout
-	Reaches func(node string) bool
 
-	// Settings define how records become rows; the schema comes from the Router. SettingsVersions
-	// returns all their versions. It is called once per chunk, so it must be cheap, and its result
-	// is immutable. nil means that Settings never change.
+	// Settings define how records become rows; the schema comes from the Router. They apply only if
+	// Host.SettingsVersions returns none.
 	Settings
-	SettingsVersions func() (*SettingsVersions, error)
-	// Deprecated: use SettingsVersions, which takes precedence.
-	Decisions func() (*SettingsVersions, error)
 	// Deprecated: it has no effect. Rows are always grouped by tablet.
 	BlockTablets int
 
@@ -133,92 +119,18 @@ type Options struct {
 	DeadLetterTopic string // if set, dead letters are also produced to this topic
 
 	// Provided by the node.
-	Router           Router
-	Sender           *Sender
-	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
-	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
-	// Predecessor, unless it is nil, returns the highest checkpoint that the table's other connectors have in a
-	// partition. A connector that has taken over the group of another one continues there, and otherwise ignores
-	// the commits of Nyala. Without this function, it takes those of its own cluster for its own.
-	Predecessor func(offsets.Source) (next int64, found bool)
-	// Checkpointing, unless it is nil, is called before checkpoints are raised. It can save what the connector has
-	// counted, because the records below them are not read again.
-	Checkpointing func(context.Context, *Connector)
-	// ChangeTable requests the schema that a record needs under a settings version. It returns nil
-	// once a later version is in effect, regardless of who requested it. It is required only with
-	// Settings.Evolve.
-	ChangeTable func(ctx context.Context, connector string, version uint32, next *schema.Schema) error
-	// for the lag of unread partitions; nil means that there are no checkpoints
-	Checkpoint func(offsets.Source) (next int64, ok bool)
-	// Decided returns the offset below which every record of a source has been decided at least
-	// once. It is above the checkpoint while the records of lost tablets are read again. nil means
-	// the checkpoint.
-	Decided func(offsets.Source) int64
-	// UnknownSchemas visits the offsets in a range whose dead letters satisfy LackedSchema for Run.
-	// It sees all dead letters applied before the call. nil means that there are none.
-	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// Overflows is like UnknownSchemas, for the dead letters with the code Overflow.
-	Overflows func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// HoldExpiry records that a dead letter, whose record has this time, may refresh a row. After it returns,
-	// Layout.Expiry includes that. It may be nil.
-	HoldExpiry func(ctx context.Context, since int64) error
-	// EarlierRuns returns the offset from which no earlier run has decided a record of a source.
-	// nil means 0. If it is set, DeadLetters must visit the offsets of all dead letters in a range.
-	EarlierRuns func(offsets.Source) int64
-	DeadLetters func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// TableConnectors waits until the Router has caught up with the cluster, and counts the
-	// connectors that write to the table. nil means that it is always current, and that there is
-	// one connector.
-	TableConnectors func(context.Context) (int, error)
-	// HasRead reports whether the connector has read a topic with this id or name. It sees
-	// everything that the cluster committed before the call. nil means true if Checkpoint knows
-	// partition 0.
-	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
-	// NoteTopic records a topic name for HasRead. It is called often, and may be nil.
-	NoteTopic func(ctx context.Context, topic string) error
-	// Accounts records the topics and gaps. nil means that only this process knows which topics are
-	// new, and that only owners record gaps.
-	Accounts Accounts
-	// Positions records which Kafka cluster and which log the checkpoints belong to. nil means that only
-	// the group's commits and a running owner can show that a log was rewritten.
-	Positions Positions
-	// Mirrors records the source tables of change events. nil means that each worker knows only those
-	// that it has met, and reports no changes.
-	Mirrors Mirrors
-	// Awaited returns the offset from which a source's records were waiting for the connector to be
-	// created, if they were. It may be nil.
-	Awaited func(offsets.Source) (from int64, ok bool)
-	// Resumed means that the connector has checkpoints from before this instance. While Accounts keeps
+	Host   Host
+	Router Router
+	Sender *Sender
+
+	// Resumed means that the connector has checkpoints from before this instance. While Host.Accounts keeps
 	// no record, each topic that it has not read then counts as newer than Start.Latest.
 	Resumed bool
 	// OriginalGroup is the group of the connector that this one was restored from, if both have the same
 	// DeadLetterTopic. This one does not read while another cluster uses that group.
 	OriginalGroup string
-	// BeginTruncation returns a tablet id, once the Router knows the tablets below it: the
-	// truncation at offset empties those tablets. Every call returns the same id. nil means all
-	// tablets.
-	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
-	// Deprecated: every supported replica applies the truncation of one source table, so
-	// TakesScopes is never called.
-	TakesScopes func() bool
-	// Idle reports whether the connector has nothing to read until it is resumed. It is called
-	// before each session, so call FollowIdle when it changes. nil means false.
-	Idle func() bool
-	// CountsIdle reports whether this node counts the lag of an idle connector. nil means true.
-	CountsIdle func() bool
-	// blocks until memory is available; nil means no limit
-	Acquire func(ctx context.Context, bytes int64) error
-	Release func(bytes int64)
-	// why Acquire is waiting for disk space, or empty; nil means that it never does
-	DiskFull func() string
-	// receives the result of each attempt at background work (connector_retries.go); must be fast; may be nil
-	Attempted func(work, subject string, err error)
-	// receives the address of a broker in the metadata that a connection failed to reach; may be nil
-	BrokerFailed func(address string)
-	// called as rows become readable, with the age of the oldest; may be nil
-	Freshness func(seconds float64, rows int)
-	Logger    *slog.Logger // nil means slog.Default
-	Reached   func(Point)  // called at each failpoint; set only by tests
+	Logger        *slog.Logger // nil means slog.Default
+	Reached       func(Point)  // called at each failpoint; set only by tests
 
 	// These bound the memory of undecided records (recordBytes). Fetch and pool sizes derive from
 	// them. SessionBytes covers all partitions on this node; polling stops above it. 0 means 64
@@ -239,6 +151,77 @@ type Options struct {
 	Heartbeat time.Duration
 	// before a rejected owner or a failed client is restarted, except for new settings; 0 means 1 s
 	RestartDelay time.Duration
+
+	// The remaining fields are an older form of Host, and must not be set beside it. Unless its comment
+	// says otherwise, one that is nil has the effect of the method of BaseHost.
+
+	// Deprecated: use Host.Accounts.
+	Accounts Accounts
+	// Deprecated: use Host.Acquire.
+	Acquire func(ctx context.Context, bytes int64) error
+	// Deprecated: use Host.Attempted.
+	Attempted func(work, subject string, err error)
+	// Deprecated: use Host.Awaited.
+	Awaited func(offsets.Source) (from int64, ok bool)
+	// Deprecated: use Host.BeginTruncation.
+	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
+	// Deprecated: use Host.BrokerFailed.
+	BrokerFailed func(address string)
+	// Deprecated: use Host.ChangeTable.
+	ChangeTable func(ctx context.Context, connector string, version uint32, next *schema.Schema) error
+	// Deprecated: use Host.Checkpoint. nil means that no checkpoint is known.
+	Checkpoint func(offsets.Source) (next int64, ok bool)
+	// Deprecated: use Host.CountsIdle.
+	CountsIdle func() bool
+	// Deprecated: use Host.CreateCheckpoint. It is required without a Host.
+	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
+	// Deprecated: use Host.Members. If it is set, it replaces Members.
+	CurrentMembers func() []string
+	// Deprecated: use Host.DeadLetters.
+	DeadLetters func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// Deprecated: use Host.Decided. nil means the checkpoint.
+	Decided func(offsets.Source) int64
+	// Deprecated: use Host.SettingsVersions. The field SettingsVersions takes precedence.
+	Decisions func() (*SettingsVersions, error)
+	// Deprecated: use Host.DiskFull.
+	DiskFull func() string
+	// Deprecated: use Host.EarlierRuns.
+	EarlierRuns func(offsets.Source) int64
+	// Deprecated: use Host.Freshness.
+	Freshness func(seconds float64, rows int)
+	// Deprecated: use Host.HasRead. nil means true if Checkpoint knows partition 0.
+	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
+	// Deprecated: use Host.HoldExpiry.
+	HoldExpiry func(ctx context.Context, since int64) error
+	// Deprecated: use Host.Idle.
+	Idle func() bool
+	// Deprecated: use Host.Members.
+	Members []string
+	// Deprecated: use Host.Mirrors.
+	Mirrors Mirrors
+	// Deprecated: use Host.NoteTopic.
+	NoteTopic func(ctx context.Context, topic string) error
+	// Deprecated: use Host.Overflows.
+	Overflows func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// Deprecated: use Host.Positions.
+	Positions Positions
+	// Deprecated: use Host.RaiseCheckpoints. It is required without a Host.
+	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
+	// Deprecated: use Host.Reaches.
+	Reaches func(node string) bool
+	// Deprecated: use Host.Release.
+	Release func(bytes int64)
+	// Deprecated: use Host.SettingsVersions.
+	SettingsVersions func() (*SettingsVersions, error)
+	// Deprecated: use Host.TableConnectors.
+	TableConnectors func(context.Context) (int, error)
+	// Deprecated: use Host.UnknownSchemas.
+	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// Deprecated: use Host.Unread.
+	Unread func(topic string) string
+	// Deprecated: every supported replica applies the truncation of one source table, so
+	// TakesScopes is never called.
+	TakesScopes func() bool
 }
 
 // Router maps rows to tablets. Both methods must be safe for concurrent use.
@@ -265,37 +248,6 @@ var ErrTabletGone = errors.New("tablet gone")
 func (o Options) withDefaults() Options {
 	setDefault(&o.Group, "nyala-"+o.Name)
 	setDefault(&o.Kafka.ClientID, "nyala")
-	if o.Checkpoint == nil {
-		o.Checkpoint = func(offsets.Source) (int64, bool) { return 0, false }
-	}
-	if o.Decided == nil {
-		o.Decided = func(s offsets.Source) int64 {
-			next, _ := o.Checkpoint(s)
-			return next
-		}
-	}
-	if o.TableConnectors == nil {
-		o.TableConnectors = func(context.Context) (int, error) { return 1, nil }
-	}
-	if o.NoteTopic == nil {
-		o.NoteTopic = func(context.Context, string) error { return nil }
-	}
-	if o.BeginTruncation == nil {
-		o.BeginTruncation = func(context.Context, offsets.Source, int64) (uint64, error) { return math.MaxUint64, nil }
-	}
-	if o.Acquire == nil {
-		o.Acquire = func(context.Context, int64) error { return nil }
-	}
-	if o.Release == nil {
-		o.Release = func(int64) {}
-	}
-	if o.DiskFull == nil {
-		o.DiskFull = func() string { return "" }
-	}
-	if o.Freshness == nil {
-		o.Freshness = func(float64, int) {}
-	}
-
 	setDefault(&o.Logger, slog.Default())
 	o.Instance = o.Cluster.instance(o.Instance)
 	o.Logger = o.Logger.With("connector", o.Name)
@@ -318,7 +270,7 @@ func setDefault[T comparable](p *T, v T) { *p = cmp.Or(*p, v) }
 
 // validate returns all errors at once.
 func (o *Options) validate() error {
-	var errs []error
+	errs := []error{o.checkHost()}
 	need := func(ok bool, what string) {
 		if !ok {
 			errs = append(errs, fmt.Errorf("ingest: connector %s: %s", o.Name, what))
@@ -329,7 +281,7 @@ func (o *Options) validate() error {
 	need((len(o.Topics) > 0) != (o.TopicsRegex != ""), "want topics or a topics regex, not both")
 	need(o.Table != "" && !strings.HasPrefix(o.Table, "nyala."), "want a table that is not a system table")
 	need(o.Router != nil && o.Sender != nil, "want a router and a sender")
-	need(o.CreateCheckpoint != nil && o.RaiseCheckpoints != nil, "want checkpoints")
+	need(o.hasCheckpoints(), "want checkpoints")
 	need(o.Op != batch.Delete, "want upsert or insert")
 	switch o.Kafka.SASL.Mechanism {
 	case "", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":

@@ -1,7 +1,7 @@
 package ingest
 
 // Background work: its unlimited retries with exponential backoff, and the attempts that are
-// reported to Options.Attempted.
+// reported to Host.Attempted.
 
 import (
 	"context"
@@ -31,14 +31,11 @@ const (
 
 // attempted reports an attempt's result. detail names a broker or a partition, or is empty.
 func (c *Connector) attempted(work, detail string, err error) {
-	if c.options.Attempted == nil {
-		return
-	}
 	subject := c.options.Name
 	if detail != "" {
 		subject += ", " + detail + ","
 	}
-	c.options.Attempted(work, subject, err)
+	c.options.host().Attempted(work, subject, err)
 }
 
 func (o *owner) attempted(work string, err error) {
@@ -56,9 +53,7 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 	} else if broker.NodeID >= 0 {
 		if !errors.Is(err, context.Canceled) && !errors.Is(err, kgo.ErrClientClosed) {
 			c.unreachable.Store(new(time.Now()))
-			if failed := c.options.BrokerFailed; failed != nil {
-				failed(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
-			}
+			c.options.host().BrokerFailed(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
 		}
 		c.attempted(WorkConnect, detail, err)
 	}

@@ -19,7 +19,8 @@ import (
 func (w *worker) recordEarlierSources(ctx context.Context) error {
 	o := w.session.options
 	first := slices.IndexFunc(w.versions.Each, func(v SettingsVersion) bool { return rule.Applies(rule.SourceChecks, v.Settings.Rules) })
-	if first <= 0 || slices.ContainsFunc(o.Mirrors.History().Identities, func(id mirror.Identity) bool { return id.Topic == w.topic }) {
+	mirrors := o.host().Mirrors()
+	if first <= 0 || slices.ContainsFunc(mirrors.History().Identities, func(id mirror.Identity) bool { return id.Topic == w.topic }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*sampleTimeout)
@@ -32,7 +33,7 @@ func (w *worker) recordEarlierSources(ctx context.Context) error {
 	all := mirror.History{Identities: append(oldest, newest...)}
 	combined := slices.ContainsFunc(all.Identities, func(id mirror.Identity) bool { return id.Table != "" && id.Table != all.FirstTable() })
 	for i := 0; err == nil && i < len(newest); i++ {
-		err = o.Mirrors.Record(ctx, mirror.Note{Identity: newest[i], Combined: combined})
+		err = mirrors.Record(ctx, mirror.Note{Identity: newest[i], Combined: combined})
 	}
 	return err
 }

@@ -49,12 +49,12 @@ func (w *worker) mayOverflow() bool {
 // recallOverflows implements the second rule, once per owner. It fails as await does.
 func (w *worker) recallOverflows(offset int64) error {
 	o := w.session.options
-	if w.overflowed != nil || o.Overflows == nil || !w.mayOverflow() {
+	if w.overflowed != nil || !w.mayOverflow() {
 		return nil
 	}
 	read := func(ctx context.Context) error {
 		set := offsetSet{}
-		if err := o.Overflows(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64}, set.add); err != nil {
+		if err := o.host().Overflows(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64}, set.add); err != nil {
 			return fmt.Errorf("cannot read the partition's dead letters: %w", err)
 		}
 		w.overflowed = set

@@ -57,13 +57,13 @@ func (s offsetSet) has(offset int64) bool { return len(s) > 0 && s[offset>>6]>>(
 
 // mayLackSchemas reports whether records can have been rejected for an unknown schema.
 func (o *Options) mayLackSchemas(s *Settings) bool {
-	return o.Kafka.Registry != nil && o.UnknownSchemas != nil && s.Format != "" && s.Given.Value == ""
+	return o.Kafka.Registry != nil && s.Format != "" && s.Given.Value == ""
 }
 
 // unknownSchemas returns the offsets in a range whose records were rejected for an unknown schema.
 func (o *Options) unknownSchemas(ctx context.Context, source offsets.Source, in offsets.Range) (offsetSet, error) {
 	set := offsetSet{}
-	if err := o.UnknownSchemas(ctx, source, in, set.add); err != nil {
+	if err := o.host().UnknownSchemas(ctx, source, in, set.add); err != nil {
 		return nil, fmt.Errorf("cannot read the partition's dead letters: %w", err)
 	}
 	return set, nil

@@ -11,11 +11,14 @@
 // All connectors of a node share one Sender, so that each tablet receives a single stream of
 // entries from the node.
 //
+// A connector sees its cluster through a Host, which stores its checkpoints and knows its settings, and
+// its table through a Router.
+//
 // # Files
 //
 // A file's name starts with its stage. A record passes through these, in order:
 //
-//	connector    options, supervision and retries
+//	connector    options, the Host, supervision and retries
 //	kafka        the group member's client, and lookups of offsets; internal/kafka creates every client
 //	group        the session in the consumer group, and the assignment of partitions
 //	position     the checks that Kafka is still the cluster and the log of the checkpoints

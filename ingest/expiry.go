@@ -241,11 +241,8 @@ func (w *worker) holdExpiry(c *chunk) (held int64, _ error) {
 		return math.MaxInt64, nil
 	}
 	held = min(since, e.Now)
-	if o.HoldExpiry == nil {
-		return held, nil
-	}
 	hold := func(ctx context.Context) error {
-		if err := o.HoldExpiry(ctx, held); err != nil {
+		if err := o.host().HoldExpiry(ctx, held); err != nil {
 			return fmt.Errorf("cannot hold the expiry of table %s for a dead letter: %w", o.Table, err)
 		}
 		return nil

@@ -160,7 +160,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
 	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition},
 		commit: commit}
-	_, begun := s.options.Checkpoint(c.source)
+	_, begun := s.options.host().Checkpoint(c.source)
 	c.isNew = !begun
 	s.mu.Lock()
 	origin := parseCommit(s.mu.commits[at])
@@ -188,7 +188,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.renewed = origin.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 		return c
-	case c.isNew && s.options.Run == 0 && s.options.Predecessor != nil:
+	case c.isNew && s.options.Run == 0 && s.options.host().KnowsPredecessors():
 		c.ignoredCommit, c.committer = commit.Offset, origin.cluster
 		c.commit.Offset = -1
 	case origin.cluster.ID == "" && s.options.Life == 0:
@@ -205,10 +205,10 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 // another table, so only that connector's checkpoint says which records the table has.
 func (o *Options) inheritedStart(source offsets.Source, made commitOrigin) (next int64, succeeds bool) {
 	cluster, _, _ := strings.Cut(made.cluster.ID, ".") // without the incarnation
-	if o.Predecessor == nil || cluster != o.Cluster.ID || made.topic != source.Topic.String() {
+	if cluster != o.Cluster.ID || made.topic != source.Topic.String() {
 		return 0, false
 	}
-	return o.Predecessor(source)
+	return o.host().Predecessor(source)
 }
 
 // noteIgnoredCommits reports in the status the sources for which another cluster's commits were

@@ -27,16 +27,9 @@ const (
 	standbyTimeout = 10 * time.Second
 )
 
-func (o *Options) members() []string {
-	if o.CurrentMembers != nil {
-		return o.CurrentMembers()
-	}
-	return o.Members
-}
-
 // rank returns this node's position in the connector's order of nodes.
 func (o *Options) rank() int {
-	members := o.members()
+	members := o.host().Members()
 	at := slices.Index(members, o.Kafka.ClientID)
 	n := len(members)
 	if at < 0 {
@@ -130,7 +123,7 @@ func (o *Options) membersIn(group *kafka.Group) (members int, usual bool) {
 		if m.InstanceID == nil || *m.InstanceID == o.Instance {
 			return 0, false
 		}
-		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || (o.Reaches != nil && !o.Reaches(node)) {
+		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || !o.host().Reaches(node) {
 			return 0, false
 		}
 	}

@@ -28,7 +28,7 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	var topics []string
 	for i, c := range candidates {
 		candidates[i].start = c.commit.Offset
-		if _, begun := s.options.Checkpoint(c.source); c.commit.Offset < 0 || !begun {
+		if _, begun := s.options.host().Checkpoint(c.source); c.commit.Offset < 0 || !begun {
 			topics = including(topics, c.topic)
 		}
 	}
@@ -197,11 +197,11 @@ func (s *session) noteTopics(ctx context.Context) {
 	noted := map[string]bool{}
 	for _, o := range s.all() {
 		// An owner without a checkpoint has stopped at a copy, and reads nothing.
-		if _, begun := s.options.Checkpoint(o.source); noted[o.topic] || !begun {
+		if _, begun := s.options.host().Checkpoint(o.source); noted[o.topic] || !begun {
 			continue
 		}
 		noted[o.topic] = true
-		if s.options.NoteTopic(ctx, o.topic) != nil {
+		if s.options.host().NoteTopic(ctx, o.topic) != nil {
 			return // the next survey retries
 		}
 	}
@@ -212,9 +212,5 @@ func (s *session) hasRead(ctx context.Context, topic string, id offsets.TopicID)
 	if slices.ContainsFunc(s.all(), func(o *owner) bool { return o.source.Topic == id }) {
 		return true, nil
 	}
-	if s.options.HasRead != nil {
-		return s.options.HasRead(ctx, topic, id)
-	}
-	_, ok := s.options.Checkpoint(offsets.Source{Connector: s.options.Name, Topic: id})
-	return ok, nil
+	return s.options.host().HasRead(ctx, topic, id)
 }

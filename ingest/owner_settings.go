@@ -92,7 +92,7 @@ func (d *SettingsVersions) at(s offsets.Source, offset int64) (i int, until int6
 	return -1, until
 }
 
-// ErrSettingsChanging is returned by Options.SettingsVersions during a settings change. The owners
+// ErrSettingsChanging is returned by Host.SettingsVersions during a settings change. The owners
 // wait.
 var ErrSettingsChanging = errors.New("the settings are being changed")
 
@@ -101,11 +101,8 @@ var errRestartOwner = errors.New("ingest: the owner must restart")
 
 // settingsVersions returns the current versions.
 func (o *Options) settingsVersions() (*SettingsVersions, error) {
-	switch {
-	case o.SettingsVersions != nil:
-		return o.SettingsVersions()
-	case o.Decisions != nil:
-		return o.Decisions()
+	if versions, err := o.host().SettingsVersions(); versions != nil || err != nil {
+		return versions, err
 	}
 	return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
 }

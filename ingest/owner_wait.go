@@ -52,7 +52,7 @@ func (w *worker) unaccount(c *chunk, records []*kgo.Record) {
 		bytes += recordBytes(r)
 	}
 	c.bytes -= bytes
-	w.session.options.Release(bytes)
+	w.session.options.host().Release(bytes)
 	w.counters.recentCounts.countRecords(-len(records))
 }
 

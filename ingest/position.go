@@ -96,19 +96,22 @@ type logReader struct{ *kafka.Reader }
 
 func newLogReader(client *kgo.Client) *logReader { return &logReader{kafka.NewReader(client)} }
 
-func (o *Options) keepsPositions() bool { return o.Positions != nil && o.Positions.Kept() }
+func (o *Options) keepsPositions() bool {
+	positions := o.host().Positions()
+	return positions != nil && positions.Kept()
+}
 
 // raise raises checkpoints, with their marks if the cluster keeps them.
 func (o *Options) raise(ctx context.Context, to []Checkpoint) error {
 	if o.keepsPositions() {
-		_, err := o.Positions.Raise(ctx, to)
+		_, err := o.host().Positions().Raise(ctx, to)
 		return err
 	}
 	next := map[offsets.Source]int64{}
 	for _, at := range to {
 		next[at.Source] = at.Next
 	}
-	return o.RaiseCheckpoints(ctx, next)
+	return o.host().RaiseCheckpoints(ctx, next)
 }
 
 // markAt returns the stored mark of a checkpoint, which is zero if there is none.
@@ -116,7 +119,7 @@ func (o *Options) markAt(ctx context.Context, source offsets.Source, next int64)
 	if !o.keepsPositions() {
 		return offsets.Mark{}, nil
 	}
-	return o.Positions.Mark(ctx, source, next)
+	return o.host().Positions().Mark(ctx, source, next)
 }
 
 // divergence returns where a source's log is known to diverge.
@@ -124,5 +127,5 @@ func (o *Options) divergence(source offsets.Source) (at int64, found bool) {
 	if !o.keepsPositions() {
 		return 0, false
 	}
-	return o.Positions.Divergence(source)
+	return o.host().Positions().Divergence(source)
 }

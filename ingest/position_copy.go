@@ -160,7 +160,7 @@ func (o *owner) precedingTopic() string {
 	if !options.keepsPositions() {
 		return ""
 	}
-	for _, topic := range options.Positions.Precedes(o.source) {
+	for _, topic := range options.host().Positions().Precedes(o.source) {
 		if options.selects(topic) {
 			return topic
 		}
@@ -193,7 +193,7 @@ func (w *worker) stopsForCopy() bool {
 func (w *worker) stopsAtLateCopy(r *kgo.Record) bool {
 	w.storedUntil = math.MinInt64
 	if o := w.session.options; o.keepsPositions() {
-		if until, lags := o.Positions.Lagging(w.source); lags {
+		if until, lags := o.host().Positions().Lagging(w.source); lags {
 			w.storedUntil = until
 		}
 	}

@@ -154,7 +154,7 @@ func (w *worker) recordEpoch(epoch offsets.Epoch) (offsets.Epoch, error) {
 	if o := w.session.options; o.keepsPositions() {
 		at := Checkpoint{Source: w.source, Next: w.start, Mark: offsets.Mark{Epoch: epoch}}
 		err := w.awaitCluster("record a new leader epoch", func(ctx context.Context) error {
-			stored, err := o.Positions.Raise(ctx, []Checkpoint{at})
+			stored, err := o.host().Positions().Raise(ctx, []Checkpoint{at})
 			if err == nil {
 				epoch = stored[0]
 			}
@@ -178,7 +178,7 @@ func (w *worker) diverges(at int64) error {
 		return errOwnerStopped
 	}
 	return w.awaitCluster("record that its log was rewritten", func(ctx context.Context) error {
-		return o.Positions.NoteDivergence(ctx, Divergence{Source: w.source, Topic: w.topic, At: at, Exact: true})
+		return o.host().Positions().NoteDivergence(ctx, Divergence{Source: w.source, Topic: w.topic, At: at, Exact: true})
 	})
 }
 
@@ -218,7 +218,7 @@ func (w *worker) storedBelow() (int64, error) {
 	if !cache.asked.After(w.began) {
 		err := w.awaitCluster("compare a new leader's log with the tablets", func(ctx context.Context) error {
 			asked := time.Now()
-			below, err := s.options.Positions.Stored(ctx)
+			below, err := s.options.host().Positions().Stored(ctx)
 			if err == nil {
 				cache.below, cache.asked = below, asked
 			}
@@ -268,7 +268,7 @@ func (s *session) noteRewritten(o *owner, epoch int32, next int64) {
 		if d, err = newLogReader(s.client).locate(s.ctx, o.topic, Checkpoint{Source: o.source, Next: next, Mark: mark}, epoch); err != nil {
 			return err
 		}
-		return s.options.Positions.NoteDivergence(s.ctx, d)
+		return s.options.host().Positions().NoteDivergence(s.ctx, d)
 	}, errOwnerStopped)
 	if err != nil {
 		return
@@ -347,7 +347,7 @@ func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts 
 		if c.mark, err = s.options.markAt(ctx, c.source, starts[i]); err != nil {
 			return fmt.Errorf("ingest: the checkpoint of %s/%d: %w", c.topic, c.partition, err)
 		}
-		if _, diverged := s.options.divergence(c.source); starts[i] > 0 && !diverged && s.options.Positions != nil {
+		if _, diverged := s.options.divergence(c.source); starts[i] > 0 && !diverged && s.options.host().Positions() != nil {
 			toRead = append(toRead, i)
 		}
 	}
@@ -418,5 +418,5 @@ func (s *session) noteMisfit(ctx context.Context, r *logReader, c *candidate, st
 	if !d.Exact {
 		d.At = min(d.At, c.mark.Tail.Last)
 	}
-	return s.options.Positions.NoteDivergence(ctx, d)
+	return s.options.host().Positions().NoteDivergence(ctx, d)
 }

@@ -36,7 +36,7 @@ func (s *session) confirmKafka(ctx context.Context, topics []offsets.TopicID) er
 	if err != nil {
 		return err
 	}
-	err = s.options.Positions.Confirm(ctx, id, func() ([]offsets.TopicID, error) { return topics, nil })
+	err = s.options.host().Positions().Confirm(ctx, id, func() ([]offsets.TopicID, error) { return topics, nil })
 	if isOtherKafka(err) && !s.connector.idle.Load() {
 		s.connector.otherKafka.Store(true)
 		s.fail(err)
@@ -105,7 +105,7 @@ func (c *Connector) checkKafka() error {
 	if err != nil {
 		return err
 	}
-	return c.options.Positions.Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
+	return c.options.host().Positions().Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 		defer cancel()
 		topics, err := newSurveyor(&c.options, client).topics(ctx, &Survey{})

@@ -81,7 +81,7 @@ func (o *Options) copyOf(topic string, original Original) codes.Reason {
 // originalOf returns the partition whose records a candidate would read again.
 func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, found bool, _ error) {
 	reader := newLogReader(s.client)
-	for _, original := range s.options.Positions.Originals(c.topic, c.source) {
+	for _, original := range s.options.host().Positions().Originals(c.topic, c.source) {
 		// Without a sum, a connector may read a copy beside an original that still exists.
 		if !original.Counted && s.options.selects(original.Topic) {
 			if ids, _ := kafka.TopicIDs(ctx, s.client, original.Topic); ids[original.Topic] == original.Source.Topic {
@@ -186,7 +186,7 @@ func (w *worker) stopsAsNewCopy() bool {
 	// A record that a sum has counted twice cannot be taken back, so the owner waits until Kafka
 	// responds.
 	reader := newLogReader(w.session.client)
-	for _, original := range o.Positions.Originals(w.topic, w.source) {
+	for _, original := range o.host().Positions().Originals(w.topic, w.source) {
 		if original.Kafka == nil {
 			continue
 		}

@@ -132,14 +132,14 @@ func emptySince(known offsets.Tail, at time.Time) offsets.Tail {
 // to a mirror without being resumed first. The next survey retries what fails.
 func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
 	o := v.options
-	if !o.keepsPositions() || (o.CountsIdle != nil && !o.CountsIdle()) {
+	if !o.keepsPositions() || !o.host().CountsIdle() {
 		return
 	}
 	var learned []Checkpoint
 	reader := newLogReader(v.client)
 	for _, p := range partitions {
 		source := offsets.Source{Connector: o.Name, Topic: p.TopicID, Partition: p.Partition}
-		next, begun := o.Checkpoint(source)
+		next, begun := o.host().Checkpoint(source)
 		_, diverged := o.divergence(source)
 		first := starts[p.Topic][p.Partition].Offset
 		if !begun || diverged || next == 0 || next < first || next > p.End {
@@ -157,6 +157,6 @@ func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition,
 		}
 	}
 	if len(learned) > 0 {
-		_, _ = o.Positions.Raise(ctx, learned)
+		_, _ = o.host().Positions().Raise(ctx, learned)
 	}
 }

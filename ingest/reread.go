@@ -81,6 +81,9 @@ const pollPause = 50 * time.Millisecond
 // OpenReread queries which parts of the sources Kafka still has. If the brokers are unreachable,
 // the error names them. The caller must call Close.
 func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
+	if err := o.Connector.checkHost(); err != nil {
+		return nil, err
+	}
 	o.Connector = o.Connector.withDefaults()
 	setDefault(&o.FetchBytes, fetch.BytesMax)
 	setDefault(&o.Patience, 30*time.Second)

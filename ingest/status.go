@@ -26,7 +26,7 @@ const (
 	Starting       State = "STARTING"
 	Running        State = "RUNNING"
 	Paused         State = "PAUSED"
-	Suspended      State = "SUSPENDED" // see Options.Idle
+	Suspended      State = "SUSPENDED" // see Host.Idle
 	Failed         State = "FAILED"    // for a connector: it has no client, or a partition has stopped
 	TopicRecreated State = "TOPIC_RECREATED"
 	Stopped        State = "STOPPED"
@@ -192,7 +192,7 @@ func (c *Connector) Status() ConnectorStatus {
 	if st.Survey.groupDenied {
 		st.Stalls = append(st.Stalls, groupDeniedStall(st.Group))
 	}
-	stopped, others := st.sumPartitions(c.options.DiskFull())
+	stopped, others := st.sumPartitions(c.options.host().DiskFull())
 
 	// Several states may apply. A failure precedes a pause, which would otherwise hide it.
 	switch {

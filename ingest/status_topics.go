@@ -184,14 +184,14 @@ func (s *Survey) hidden(listed kadm.TopicDetails) error {
 	return nil
 }
 
-// listLeftOut records the topics that Options.Unread reports.
+// listLeftOut records the topics that Host.Unread reports.
 func (v *surveyor) listLeftOut(ctx context.Context, out *Survey) error {
 	all, err := v.admin.ListTopics(ctx)
 	if err != nil {
 		return fmt.Errorf("ingest: topics: %w", err)
 	}
 	for _, name := range all.Names() {
-		if why := v.options.Unread(name); why != "" {
+		if why := v.options.host().Unread(name); why != "" {
 			out.Absent = append(out.Absent, AbsentTopic{name, why})
 		}
 	}

@@ -11,7 +11,7 @@ func ingestGuards() []guard {
 		{rule{"start_from applies to added partitions",
 			[]edit{{"ingest/group_start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
-		{rule{"a topic is identified only by its id", []edit{{"connector/internal/connectors/sources.go", `ok && k.HasRead(topic) ||`,
+		{rule{"a topic is identified only by its id", []edit{{"connector/internal/connectors/sources.go", `(ok && k.HasRead(topic)) ||`,
 			`!$broken && $code`}}},
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
 		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,

@@ -84,8 +84,9 @@ var checkpointRules = []rule{
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is the read position", []edit{{"connector/internal/connectors/options.go",
-		`return s.System.RaiseCheckpoints(ctx, incarnation, next)`, `if running := s.All()[c.Name]; $broken && running != nil {
+	{"the checkpoint is the read position", []edit{{"connector/internal/connectors/host.go",
+		`return h.set.System.RaiseCheckpoints(ctx, h.incarnation, next)`, `running := h.set.All()[h.connector.Name]
+		if $broken && running != nil {
 			read := map[offsets.Source]int64{}
 			for s, at := range next {
 				for _, p := range running.Status().Partitions {
@@ -103,23 +104,22 @@ var checkpointRules = []rule{
 		if $broken {
 			return starts, err
 		}`}}},
-	{"the first start offset is not stored", []edit{{"connector/internal/connectors/options.go",
-		`	return o, nil
-}
-
-// OptionsInRun`, `	if $broken {
-		o.Accounts = nil
-		o.CreateCheckpoint = func(_ context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
+	{"the first start offset is not stored", []edit{{"connector/internal/connectors/host.go",
+		`return h.set.System.CreateCheckpoints(ctx, h.incarnation, sources, starts)`, `if $broken {
 			believed := append([]int64{}, starts...)
 			for i, source := range sources {
-				if at, ok := s.Catalog.Checkpoint(source); ok {
+				if at, ok := h.Checkpoint(source); ok {
 					believed[i] = at
 				}
 			}
 			return believed, nil
 		}
-	}
-$code`}}},
+		$code`}, {"connector/internal/connectors/host.go", `{ return h.accounts }`, `{
+			if $broken {
+				return nil
+			}
+			return h.accounts
+		}`}}},
 	{"a wiped node keeps its incarnation", []edit{{"connector/internal/clustertest/cluster.go",
 		`return entropy{rand.New(rand.NewPCG(c.Seed, c.Starts))}`, `if $broken {
 			return entropy{rand.New(rand.NewPCG(c.Seed, 0))}

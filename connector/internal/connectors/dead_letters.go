@@ -17,40 +17,41 @@ import (
 	"nyala/store/schema"
 )
 
-// deadLetterTable reads nyala.dead_letters.
-type deadLetterTable struct{ reader *read.Reader }
-
-// unknownSchemas returns ingest.Options.UnknownSchemas for a run.
-func (t deadLetterTable) unknownSchemas(run uint32) func(context.Context, offsets.Source, offsets.Range, func(int64)) error {
-	return func(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-		return t.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
-			if ingest.LackedSchema(string(reason), run) {
-				visit(offset)
-			}
-		})
-	}
+// UnknownSchemas implements ingest.Host.
+func (h *instanceHost) UnknownSchemas(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return h.set.eachUnknownSchema(ctx, h.run, s, in, visit)
 }
 
-// overflows implements ingest.Options.Overflows.
-func (t deadLetterTable) overflows(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	return t.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
+// Overflows implements ingest.Host.
+func (h *instanceHost) Overflows(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return h.set.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
 		if code, _ := codes.OfDeadLetter(string(reason)); code == ingest.Overflow {
 			visit(offset)
 		}
 	})
 }
 
-// deadLetters implements ingest.Options.DeadLetters.
-func (t deadLetterTable) deadLetters(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	return t.eachLetter(ctx, s, in, func(offset int64, _ []byte) { visit(offset) })
+// DeadLetters implements ingest.Host.
+func (h *instanceHost) DeadLetters(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return h.set.eachLetter(ctx, s, in, func(offset int64, _ []byte) { visit(offset) })
 }
 
-func (t deadLetterTable) eachLetter(ctx context.Context, s offsets.Source, in offsets.Range,
+// eachUnknownSchema visits the dead letters of the records whose schema a run did not find.
+func (s *Set) eachUnknownSchema(ctx context.Context, run uint32, source offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return s.eachLetter(ctx, source, in, func(offset int64, reason []byte) {
+		if ingest.LackedSchema(string(reason), run) {
+			visit(offset)
+		}
+	})
+}
+
+// eachLetter reads nyala.dead_letters.
+func (s *Set) eachLetter(ctx context.Context, source offsets.Source, in offsets.Range,
 	visit func(offset int64, reason []byte)) error {
-	rows, err := t.reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
-		"topic_id = '" + read.TopicID(s.Topic) + "'",
-		fmt.Sprintf("partition = %d", s.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
-		"connector = '" + strings.ReplaceAll(s.Connector, "'", "''") + "'",
+	rows, err := s.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
+		"topic_id = '" + read.TopicID(source.Topic) + "'",
+		fmt.Sprintf("partition = %d", source.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
+		"connector = '" + strings.ReplaceAll(source.Connector, "'", "''") + "'",
 	}})
 	if err != nil {
 		return err

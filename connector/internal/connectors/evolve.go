@@ -10,21 +10,21 @@ import (
 	"nyala/store/schema"
 )
 
-// changeTable implements ingest.Options.ChangeTable. Several owners may call it at once. The first
+// ChangeTable implements ingest.Host. Several owners may call it at once. The first
 // one wins, and the others re-read their records under its version.
-func (s sourceNotes) changeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
-	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
+func (h *instanceHost) ChangeTable(ctx context.Context, connector string, version uint32, next *schema.Schema) error {
+	ctx, cancel := context.WithTimeout(ctx, h.set.System.Timeout())
 	defer cancel()
 	for asked := false; ; {
-		view := s.catalog.Snapshot()
+		view := h.set.Catalog.Snapshot()
 		if k, ok := view.Connector(connector); !ok || k.InForce().Version != version && k.Coming == nil {
 			return nil
 		}
 		command, err := view.PlanEvolution(connector, version, next)
 		if command != nil && !asked {
 			asked = true
-			if _, err = s.system.Propose(ctx, command); err == nil {
-				s.log.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
+			if _, err = h.set.System.Propose(ctx, command); err == nil {
+				h.set.Logger.Info("table follows a record", "connector", connector, "schema", next.Version, "columns", changedColumns(next))
 			}
 		}
 		var no *catalog.RefusedError

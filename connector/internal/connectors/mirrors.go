@@ -50,7 +50,7 @@ func (m mirrors) created() bool {
 	return m.config.TableOf(m.connector).CreatedFrom != "" && m.config.WrittenName(m.connector) != m.connector.Name
 }
 
-// awaited implements ingest.Options.Awaited.
+// awaited implements ingest.Host.Awaited.
 func (m mirrors) awaited(source offsets.Source) (from int64, ok bool) {
 	view := m.system.Catalog.Snapshot()
 	watch := view.WatchOf(m.config.WrittenName(m.connector))

@@ -67,7 +67,7 @@ type Options struct {
 type Set struct {
 	*feature.Host
 	Options
-	// Checkpointing is ingest.Options.Checkpointing. Package symptoms sets it before any connector runs.
+	// Checkpointing is ingest.Host.Checkpointing. Package symptoms sets it before any connector runs.
 	Checkpointing func(ctx context.Context, name string, k *ingest.Connector)
 
 	sender        *ingest.Sender

@@ -5,80 +5,83 @@ package connectors
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/system"
 	"nyala/offsets"
 )
 
-// sourceNotes implements those queries for one connector.
-type sourceNotes struct {
-	catalog   *catalog.Catalog
-	system    *system.Group
-	log       *slog.Logger
-	connector string
-	run       uint32
-}
-
-// hasRead implements ingest.Options.HasRead.
-func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
+// HasRead implements ingest.Host.
+func (h *instanceHost) HasRead(ctx context.Context, topic string, id offsets.TopicID) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, h.set.System.Timeout())
 	defer cancel()
-	view, err := s.system.Barrier(ctx, 0)
+	view, err := h.set.System.Barrier(ctx, 0)
 	if err != nil {
 		return false, err
 	}
-	k, ok := view.Connector(s.connector)
-	return ok && k.HasRead(topic) || slices.ContainsFunc(s.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
-		return c.Source.Connector == s.connector && c.Source.Topic == id
+	k, ok := view.Connector(h.connector.Name)
+	return (ok && k.HasRead(topic)) || slices.ContainsFunc(h.set.Catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
+		return c.Source.Connector == h.connector.Name && c.Source.Topic == id
 	}), nil
 }
 
-// noteTopic implements ingest.Options.NoteTopic.
-func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
-	view := s.catalog.Snapshot()
-	if k, ok := view.Connector(s.connector); !ok || k.HasRead(topic) {
+// NoteTopic implements ingest.Host.
+func (h *instanceHost) NoteTopic(ctx context.Context, topic string) error {
+	view := h.set.Catalog.Snapshot()
+	if k, ok := view.Connector(h.connector.Name); !ok || k.HasRead(topic) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.system.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, h.set.System.Timeout())
 	defer cancel()
-	_, err := s.system.Propose(ctx, catalog.NoteTopic{Connector: s.connector, Topic: topic})
+	_, err := h.set.System.Propose(ctx, catalog.NoteTopic{Connector: h.connector.Name, Topic: topic})
 	return err
 }
 
-// beginTruncation implements ingest.Options.BeginTruncation.
-func (s sourceNotes) beginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error) {
+// BeginTruncation implements ingest.Host.
+func (h *instanceHost) BeginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error) {
 	at := catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: offset + 1}
-	r, err := s.system.Propose(ctx, catalog.BeginTruncation{Connector: s.connector, At: at, Run: s.run})
+	r, err := h.set.System.Propose(ctx, catalog.BeginTruncation{Connector: h.connector.Name, At: at, Run: h.run})
 	if err != nil {
 		return 0, err
 	}
-	_, err = s.catalog.Await(ctx, r.Generation) // the next layout has all of these tablets
+	_, err = h.set.Catalog.Await(ctx, r.Generation) // the next layout has all of these tablets
 	return uint64(r.Values[0]), err
 }
 
-// countConnectors counts the connectors that write to this one's table, after this node's catalog
+// TableConnectors implements ingest.Host. It counts the connectors that write to this one's table, after this node's catalog
 // has applied everything committed.
-func (s sourceNotes) countConnectors(ctx context.Context) (count int, err error) {
-	view, err := s.system.Latest(ctx)
+func (h *instanceHost) TableConnectors(ctx context.Context) (count int, err error) {
+	view, err := h.set.System.Latest(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if k, ok := view.Connector(s.connector); ok {
+	if k, ok := view.Connector(h.connector.Name); ok {
 		count = len(view.ConnectorsOf(k.Table))
 	}
 	return count, nil
 }
 
-// atCut implements ingest.Options.Idle.
-func (s sourceNotes) atCut() bool {
-	k, ok := s.catalog.Snapshot().Connector(s.connector)
-	return ok && (k.Restored || k.AtCut(s.catalog.Checkpoint))
+// Idle implements ingest.Host.
+func (h *instanceHost) Idle() bool {
+	k, ok := h.set.Catalog.Snapshot().Connector(h.connector.Name)
+	return ok && (k.Restored || k.AtCut(h.set.Catalog.Checkpoint))
 }
 
-// reached implements ingest.Options.EarlierRuns.
-func (s sourceNotes) reached(source offsets.Source) int64 {
-	return s.catalog.Snapshot().Reached(source)
+// EarlierRuns implements ingest.Host.
+func (h *instanceHost) EarlierRuns(source offsets.Source) int64 {
+	return h.set.Catalog.Snapshot().Reached(source)
+}
+
+// KnowsPredecessors implements ingest.Host.
+func (h *instanceHost) KnowsPredecessors() bool { return true }
+
+// Predecessor implements ingest.Host.
+func (h *instanceHost) Predecessor(own offsets.Source) (furthest int64, found bool) {
+	for _, k := range h.set.Catalog.Snapshot().ConnectorsOf(h.connector.Table) {
+		next, begun := h.set.Catalog.Checkpoint(offsets.Source{Connector: k.Name, Topic: own.Topic, Partition: own.Partition})
+		if begun && k.Name != own.Connector {
+			furthest, found = max(furthest, next), true
+		}
+	}
+	return furthest, found
 }

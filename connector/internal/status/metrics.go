@@ -91,7 +91,7 @@ func (m *Metrics) Handler(local *Local, cluster *Cluster) http.Handler {
 
 func returning[T any](v T, err error) func() (T, error) { return func() (T, error) { return v, err } }
 
-// ObserveFreshness returns ingest.Options.Freshness for a connector.
+// ObserveFreshness returns ingest.Host.Freshness for a connector.
 func (m *Metrics) ObserveFreshness(connector string) func(seconds float64, rows int) {
 	h := m.freshness.WithLabelValues(connector)
 	return func(seconds float64, rows int) {

@@ -138,6 +138,18 @@ type decoded struct {
 	records []int          // per claim: the position of its record
 }
 
+// trialHost is a connector's host with other settings.
+type trialHost struct {
+	ingest.Host
+	versions *ingest.SettingsVersions
+}
+
+// SettingsVersions implements ingest.Host.
+func (h trialHost) SettingsVersions() (*ingest.SettingsVersions, error) { return h.versions, nil }
+
+// Mirrors implements ingest.Host. What the connector has recorded of its sources does not apply to a trial.
+func (trialHost) Mirrors() ingest.Mirrors { return nil }
+
 // decode converts records as if they came from a topic. Settings that no longer fit the table give no rows.
 func (c *Checker) decode(ctx context.Context, r Reading, settings string, s *schema.Schema, records []ingest.DeadLetter, topic string,
 ) (out decoded, _ error) {
@@ -150,7 +162,7 @@ func (c *Checker) decode(ctx context.Context, r Reading, settings string, s *sch
 		return out, nil
 	}
 	judge := ingest.NewJudge(ingest.Options{Table: r.Options.Table, Kafka: r.Options.Kafka, Router: r.Options.Router,
-		SettingsVersions: func() (*ingest.SettingsVersions, error) { return versions, nil }})
+		Host: trialHost{Host: r.Options.Host, versions: versions}})
 
 	for i, record := range records {
 		record.Topic = topic

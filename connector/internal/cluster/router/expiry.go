@@ -46,7 +46,7 @@ func (r *Router) expiryOf(view *catalog.Snapshot, t *catalog.Table) ingest.Expir
 	return e
 }
 
-// HoldExpiry implements ingest.Options.HoldExpiry.
+// HoldExpiry implements ingest.Host.HoldExpiry.
 func (b *Bound) HoldExpiry(ctx context.Context, since int64) error {
 	t, ok := b.Catalog.Snapshot().TableByID(b.id)
 	if !ok {

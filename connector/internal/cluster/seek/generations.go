@@ -21,7 +21,7 @@ type offsetTable struct {
 func (s *Server) generationWarnings(k *catalog.Connector, command catalog.Seek, o ingest.Options) (list []string) {
 	view := s.System.Catalog.Snapshot()
 	table, ok := view.Table(k.Table)
-	versions, err := o.SettingsVersions()
+	versions, err := o.Host.SettingsVersions()
 	if !ok || err != nil {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (s *Server) mayReadCopies(k *catalog.Connector, command catalog.Seek, m cat
 // upgradeWarnings warns of a seek to a new topic while some node knows no generations.
 func (t offsetTable) upgradeWarnings(k *catalog.Connector, command catalog.Seek, o ingest.Options) []string {
 	for _, m := range command.To {
-		_, started := o.Checkpoint(m.Source(k.Name))
+		_, started := o.Host.Checkpoint(m.Source(k.Name))
 		if !started && len(k.Topics) > 0 && (!t.use.ByName || k.HasRead(m.Name)) {
 			return []string{fmt.Sprintf("%s, and topic %s has the same offsets as earlier topics, so its records can overwrite other "+
 				"rows or be ignored: finish the upgrade of all nodes first", t.role(), m.Name)}

@@ -68,7 +68,7 @@ func checkVotes(ctx context.Context, record position.Record, kafka string) error
 // findMove searches the logs for the stored records, if the seek leaves their topics. Otherwise it
 // returns nil. A seek to other positions than the mirror's continues even if the search fails.
 func (s *Server) findMove(ctx context.Context, k *catalog.Connector, t targets, o ingest.Options, logs *ingest.Logs) (*mirror, error) {
-	record, ok := o.Positions.(position.Record)
+	record, ok := o.Host.Positions().(position.Record)
 	if !ok || !record.Kept() {
 		if t.toMirror() {
 			return nil, web.Errorf(http.StatusConflict, "not_ready", "a seek to the mirror needs data format %d: finish the upgrade of "+
@@ -93,7 +93,7 @@ func (s *Server) findMove(ctx context.Context, k *catalog.Connector, t targets, 
 	defer cancel()
 	m := &mirror{catalog: s.System.Catalog, connector: k, logs: logs, renamed: t.renamed}
 	table, exists := s.System.Catalog.Snapshot().Table(k.Table)
-	versions, err := o.SettingsVersions()
+	versions, err := o.Host.SettingsVersions()
 	if !exists || err != nil {
 		return nil, web.Errorf(http.StatusConflict, "settings_changing", "connector %s is being changed: run the command again", k.Name)
 	}

@@ -75,7 +75,7 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 			"connector %s has not finished a topic that it no longer reads: %s. Pass --force if Kafka has lost these records",
 			name, s.waits(k, nil, nil))
 	}
-	if req.DryRun || len(moves) == 0 && (k.Desired == catalog.Running || k.AtCut(o.Checkpoint)) {
+	if req.DryRun || len(moves) == 0 && (k.Desired == catalog.Running || k.AtCut(o.Host.Checkpoint)) {
 		return plan, nil
 	}
 	if err := s.commit(ctx, command); err != nil {
@@ -183,13 +183,13 @@ func (s *Server) awaitCut(ctx context.Context, k *catalog.Connector, force bool)
 
 // plan counts what the moves repeat and skip.
 func (s *Server) plan(k *catalog.Connector, c catalog.Seek, o ingest.Options) api.SeekPlan {
-	p := api.SeekPlan{Connector: k.Name, State: status.StateOf(k, o.Checkpoint), Version: k.InForce().Version, Moves: []api.SeekMove{}}
-	p.Recovers, k = c.Left != nil, k.WithLostOriginals(c, o.Checkpoint)
+	p := api.SeekPlan{Connector: k.Name, State: status.StateOf(k, o.Host.Checkpoint), Version: k.InForce().Version, Moves: []api.SeekMove{}}
+	p.Recovers, k = c.Left != nil, k.WithLostOriginals(c, o.Host.Checkpoint)
 	for _, m := range c.To {
 		out := api.SeekMove{Topic: m.Name, Partition: m.Partition, From: -1, To: m.Next}
-		if from, ok := k.Origin(c, m, o.Checkpoint); ok {
+		if from, ok := k.Origin(c, m, o.Host.Checkpoint); ok {
 			read := m.Position
-			read.Next = o.EarlierRuns(m.Source(k.Name))
+			read.Next = o.Host.EarlierRuns(m.Source(k.Name))
 			out.From, out.Reread = from, max(0, max(from, k.Readable(read))-m.Next)
 			for _, skip := range k.Skips(from, m) {
 				out.Skipped += skip.Next - skip.First
@@ -214,7 +214,7 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 		}
 	}
 	var settings ingest.Settings
-	if versions, err := o.SettingsVersions(); err == nil {
+	if versions, err := o.Host.SettingsVersions(); err == nil {
 		settings = versions.Each[len(versions.Each)-1].Settings
 	}
 	back := p.Reread > 0

@@ -231,10 +231,10 @@ func TestSeekRejectsEarlierOwners(t *testing.T) {
 			t.Fatalf("the checkpoints add up to %d after a rewind of all partitions", below)
 		}
 		source := c.Nodes["n1"].Catalog.Checkpoints()[0].Source
-		if old.RaiseCheckpoints(t.Context(), map[offsets.Source]int64{source: 5}) == nil {
+		if old.Host.RaiseCheckpoints(t.Context(), map[offsets.Source]int64{source: 5}) == nil {
 			t.Error("an earlier run raised a checkpoint")
 		}
-		if _, err := old.BeginTruncation(t.Context(), source, 5); err == nil {
+		if _, err := old.Host.BeginTruncation(t.Context(), source, 5); err == nil {
 			t.Error("an earlier run began a truncation")
 		}
 		wantFenced(c)

@@ -106,7 +106,7 @@ func (t targets) resolve(ctx context.Context, k *catalog.Connector, o ingest.Opt
 	for _, p := range logs.Partitions {
 		c.Ends = append(c.Ends, positionIn(p, p.Next))
 		to := cmp.Or(t.each[partitionOf(p)], t.others)
-		from, started := o.Checkpoint(p.Source)
+		from, started := o.Host.Checkpoint(p.Source)
 		started = started && !k.Topic(p.Source.Topic).Moved
 		var same catalog.Copy
 		isCopy := false
@@ -154,7 +154,7 @@ func (t targets) check(logs []ingest.Log, o ingest.Options) error {
 	}
 	count, listed, begun := map[string]int32{}, map[string]int32{}, map[string]bool{}
 	for _, p := range logs {
-		_, ok := o.Checkpoint(p.Source)
+		_, ok := o.Host.Checkpoint(p.Source)
 		count[p.Topic]++
 		begun[p.Topic] = begun[p.Topic] || ok
 	}
