@@ -1,33 +1,18 @@
 package command
 
-// The nyala sql command.
+// The flags and help of nyala sql. Package sqlshell runs DuckDB.
 
 import (
-	"bytes"
-	"crypto/rand"
+	"context"
 	"errors"
-	"fmt"
-	"io"
-	"os"
-	"os/exec"
-	"os/signal"
-	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
-	"nyala/connector/api"
 	"nyala/connector/internal/gateway/engine"
-	"nyala/connector/live"
-	"nyala/connector/read/query"
+	"nyala/connector/internal/sqlshell"
 )
-
-// sqlFormats are DuckDB's arguments for each --format.
-var sqlFormats = map[string][]string{
-	"table": nil, "csv": {"-csv", "-nullvalue", ""}, query.SafeCSV: {"-csv", "-nullvalue", ""}, "ndjson": {"-cmd", ".mode jsonlines"},
-}
 
 func (p *program) sqlCommand() *cobra.Command {
 	var format string
@@ -63,52 +48,43 @@ shows how to install them offline.`,
 	}
 	t := p.target(c)
 	c.Flags().StringVar(&format, "format", "table", "output format: table, csv, csv-safe, ndjson")
-	c.RunE = func(c *cobra.Command, statements []string) error {
-		format = strings.ToLower(format)
-		if format != "table" && sqlFormats[format] == nil {
-			return usageError("invalid format %q: want table, csv, csv-safe or ndjson", format)
-		}
-		duckdb, err := exec.LookPath("duckdb")
-		if err != nil {
-			return fmt.Errorf("duckdb is not on the PATH: install the tested version with `pip install duckdb-cli==%s`, or from "+
-				"https://duckdb.org/install", engine.TestedVersion)
-		}
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
-		err = client.Get(c.Context(), live.CatalogPath+"/v1/config", nil, new(struct{}))
-		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "not_found" {
-			return fmt.Errorf("the node at %s has no Iceberg catalog: upgrade it", client.Server)
-		}
-		if err != nil {
-			return err
-		}
-		views, stdin, err := p.prepareJSON(c.Context(), client, statements, format == "ndjson")
-		if err != nil {
-			return err
-		}
-		macros, err := p.timeMacros(c.Context(), client, duckdb, statements)
-		if err != nil {
-			return err
-		}
-		attach := []string{"-cmd", attachStatement(client, t.caFile) + views}
-		if client.Token != "" { // CREATE SECRET prints a row
-			attach = slices.Concat([]string{"-cmd", ".output " + os.DevNull}, attach, []string{"-cmd", ".output"})
-		}
-		cmd := exec.Command(duckdb, slices.Concat(attach, macros, sqlFormats[format])...)
-		cmd.Env = append(os.Environ(), "NYALA_TOKEN="+client.Token)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, p.stdout, p.stderr
-		if len(statements) == 0 && isTerminal(p.stdin) { // DuckDB's prompt needs the real terminal
-			if format == query.SafeCSV {
-				return usageError("--format %s needs a QUERY, or statements from a file or a pipe", format)
-			}
-			cmd.Stdout, cmd.Stderr = unescaped(p.stdout), unescaped(p.stderr)
-			return runAttached(cmd)
-		}
-		return runBatch(cmd, format, statements)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return p.sql(c.Context(), t, strings.ToLower(format), args)
 	}
 	return p.withListen(c, t)
+}
+
+// sql runs DuckDB on the QUERY in args, or on standard input if there is none.
+func (p *program) sql(ctx context.Context, t *target, format string, args []string) error {
+	if !sqlshell.IsFormat(format) {
+		return usageError("invalid format %q: want table, csv, csv-safe or ndjson", format)
+	}
+	duckdb, err := sqlshell.Find()
+	if err != nil {
+		return err
+	}
+	client, err := t.client(ctx)
+	if err != nil {
+		return err
+	}
+
+	shell := sqlshell.Shell{Program: duckdb, Client: client, CAFile: t.caFile, Format: format,
+		Width: widthOf(p.stdout), Stdin: p.stdin, Stdout: p.stdout, Stderr: p.stderr}
+	if len(args) > 0 {
+		shell.Query = &args[0]
+	} else if isTerminal(p.stdin) { // DuckDB's prompt needs the real terminal
+		shell.ShowsPrompt = true
+		shell.Stdout, shell.Stderr = unescaped(p.stdout), unescaped(p.stderr)
+	}
+
+	err = shell.Run(ctx)
+	switch {
+	case errors.Is(err, sqlshell.ErrReported):
+		return &exitError{code: exitFailed}
+	case errors.As(err, new(sqlshell.UsageError)):
+		return &exitError{code: exitUsage, err: err}
+	}
+	return err
 }
 
 // keepSQLComment keeps a QUERY that starts with a comment from being parsed as a flag.
@@ -123,87 +99,4 @@ func keepSQLComment(args []string) []string {
 		}
 	}
 	return args
-}
-
-// dotCommand matches a command of DuckDB's shell, such as .mode or .output.
-var dotCommand = regexp.MustCompile(`(?m)^\s*\.[a-z]`)
-
-// runBatch runs DuckDB on one query, or on standard input if there is none.
-func runBatch(cmd *exec.Cmd, format string, statements []string) error {
-	if width := widthOf(cmd.Stdout); width > 0 { // DuckDB sees a pipe
-		cmd.Args = append(cmd.Args, "-cmd", fmt.Sprint(".maxwidth ", width))
-	}
-	var csv *sqlCSV
-	if format == "csv" || format == query.SafeCSV {
-		script := []byte(strings.Join(statements, ""))
-		if len(statements) == 0 && cmd.Stdin != nil {
-			var err error
-			if script, err = io.ReadAll(cmd.Stdin); err != nil {
-				return err
-			}
-			cmd.Stdin = bytes.NewReader(script)
-		}
-		csv = &sqlCSV{out: cmd.Stdout, safe: format == query.SafeCSV}
-		cmd.Stdout = csv
-		if !dotCommand.Match(script) { // a dot command could write the marker to a file
-			csv.null = rand.Text()
-			cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
-		}
-	}
-	if len(statements) > 0 {
-		cmd.Args = append(cmd.Args, "-bail", "-c", statements[0])
-	}
-	err := runAttached(cmd)
-	if csv != nil && err == nil {
-		err = csv.flush()
-	}
-	return err
-}
-
-// completeResults makes DuckDB finish a query before it prints a row. In the formats that it streams,
-// DuckDB 1.5 does not report an error after the first full buffer, and exits with status 0.
-const completeResults = "SET streaming_buffer_size = '1000TB'; "
-
-// attachStatement sets the default schema explicitly, because DuckDB would not find the main
-// namespace otherwise. The token is in the environment, because other users can read arguments.
-func attachStatement(client *api.Client, caFile string) string {
-	quoted := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	before, login := "SET TimeZone = 'UTC'; "+completeResults, "AUTHORIZATION_TYPE 'none'"
-	if client.Token != "" {
-		before, login = before+"CREATE SECRET nyala (TYPE iceberg, TOKEN getenv('NYALA_TOKEN')); ", "SECRET nyala"
-	}
-	if client.TLS && caFile != "" {
-		before += "SET ca_cert_file = " + quoted(caFile) + "; "
-	}
-	return fmt.Sprintf("%sATTACH '' AS nyala (TYPE iceberg, ENDPOINT %s, %s, DEFAULT_SCHEMA 'main'); USE nyala.main;",
-		before, quoted(client.URL(live.CatalogPath, nil)), login)
-}
-
-// runAttached runs a program on this process's terminal. The terminal delivers Ctrl-C to the
-// program, which cancels only its current query.
-func runAttached(cmd *exec.Cmd) error {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(signals)
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
-	for {
-		select {
-		case s := <-signals:
-			if s == syscall.SIGTERM {
-				_ = cmd.Process.Signal(s) // fails only if the process has exited
-			}
-		case err := <-done:
-			if err == nil {
-				return nil
-			}
-			if cmd.ProcessState.ExitCode() > 0 {
-				return &exitError{code: exitFailed} // the program has printed the reason
-			}
-			return fmt.Errorf("%s: %v", cmd.Path, err)
-		}
-	}
 }

@@ -1,17 +1,14 @@
-package command
+package sqlshell
 
 // Fast grouping by time in nyala sql.
 
 import (
 	"context"
 	"io"
-	"os"
 	"os/exec"
 	"strings"
 
-	"nyala/connector/api"
 	"nyala/connector/internal/utctime"
-	"nyala/connector/live"
 )
 
 // scriptBytesMax bounds the script that wantsTimeMacros reads.
@@ -19,14 +16,14 @@ const scriptBytesMax = 16 << 20
 
 // wantsTimeMacros decides by the complete text of a QUERY or script, because the macros would break a few
 // forms. So a pipe gets none: its writer may wait for a result before it writes the rest.
-func (p *program) wantsTimeMacros(statements []string) bool {
-	if len(statements) > 0 {
-		return utctime.MayHelp(statements[0])
+func (s *Shell) wantsTimeMacros() bool {
+	if s.Query != nil {
+		return utctime.MayHelp(*s.Query)
 	}
-	if isTerminal(p.stdin) {
+	if s.ShowsPrompt {
 		return true
 	}
-	file, ok := p.stdin.(io.ReaderAt)
+	file, ok := s.Stdin.(io.ReaderAt)
 	if !ok {
 		return false
 	}
@@ -35,24 +32,21 @@ func (p *program) wantsTimeMacros(statements []string) bool {
 }
 
 // timeMacros returns DuckDB's arguments for the macros of utctime.
-func (p *program) timeMacros(ctx context.Context, client *api.Client, duckdb string, statements []string) ([]string, error) {
-	if !p.wantsTimeMacros(statements) {
+func (s *Shell) timeMacros(ctx context.Context) ([]string, error) {
+	if !s.wantsTimeMacros() {
 		return nil, nil
 	}
-	var all struct{ Identifiers []struct{ Name string } }
-	if err := client.Get(ctx, live.CatalogPath+"/v1/namespaces/main/tables", nil, &all); err != nil {
+	tables, err := s.tableNames(ctx)
+	if err != nil {
 		return nil, err
 	}
-	var tables []string
-	for _, id := range all.Identifiers {
-		tables = append(tables, id.Name)
-	}
+
 	// A program that fails here has no tested version, and reports its problem when it runs the session.
-	out, _ := exec.CommandContext(ctx, duckdb, "-no-init", "-version").Output()
+	out, _ := exec.CommandContext(ctx, s.Program, "-no-init", "-version").Output()
 	version, _, _ := strings.Cut(string(out), " ")
 	if setup := utctime.SetupShell(version, tables); setup != "" {
 		// With .echo or .changes in ~/.duckdbrc, each statement would print something.
-		return []string{"-cmd", ".output " + os.DevNull, "-cmd", setup, "-cmd", ".output"}, nil
+		return silently("-cmd", setup), nil
 	}
 	return nil, nil
 }

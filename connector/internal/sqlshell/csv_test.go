@@ -1,4 +1,4 @@
-package command
+package sqlshell
 
 import (
 	"strings"
@@ -17,7 +17,7 @@ func TestDuckDBsCSVIsRewrittenAtAnyWriteBoundary(t *testing.T) {
 	} {
 		for length := range len(k.in) {
 			var out strings.Builder
-			w := &sqlCSV{out: &out, null: k.null, safe: k.safe}
+			w := &csvWriter{out: &out, null: k.null, safe: k.safe}
 			w.Write([]byte(k.in[:length]))
 			w.Write([]byte(k.in[length:]))
 			w.flush()

@@ -1,4 +1,4 @@
-package command
+package sqlshell
 
 // The conversion of DuckDB's CSV to the form that nyala scan prints.
 
@@ -10,10 +10,10 @@ import (
 	"nyala/internal/inert"
 )
 
-// sqlCSV is a writer that rewrites DuckDB's CSV field by field. DuckDB prints an empty string as an
-// empty field, so it is configured to print a marker for null. sqlCSV then writes an empty string
+// csvWriter is a writer that rewrites DuckDB's CSV field by field. DuckDB prints an empty string as an
+// empty field, so it is configured to print a marker for null. csvWriter then writes an empty string
 // as "" and null as an empty field.
-type sqlCSV struct {
+type csvWriter struct {
 	out  io.Writer
 	null string // the marker; empty if DuckDB has none
 	safe bool   // mark formulas as text
@@ -23,13 +23,13 @@ type sqlCSV struct {
 }
 
 // Write implements io.Writer.
-func (w *sqlCSV) Write(b []byte) (int, error) {
+func (w *csvWriter) Write(b []byte) (int, error) {
 	var out []byte
 	for _, c := range b {
 		if c == '"' {
 			w.inQuotes = !w.inQuotes
 		}
-		if w.inQuotes || c != ',' && c != '\n' {
+		if w.inQuotes || (c != ',' && c != '\n') {
 			w.field = append(w.field, c)
 			continue
 		}
@@ -44,7 +44,7 @@ func (w *sqlCSV) Write(b []byte) (int, error) {
 }
 
 // flush writes what follows the last separator.
-func (w *sqlCSV) flush() error {
+func (w *csvWriter) flush() error {
 	_, err := w.out.Write(w.field)
 	return err
 }
@@ -53,7 +53,7 @@ func (w *sqlCSV) flush() error {
 // text.
 var plainNumber = regexp.MustCompile(`^-?\d+(\.\d+)?(e[+-]?\d+)?$`)
 
-func (w *sqlCSV) appendField(out, field []byte) []byte {
+func (w *csvWriter) appendField(out, field []byte) []byte {
 	switch {
 	case string(field) == w.null:
 		return out

@@ -1,4 +1,4 @@
-package command
+package sqlshell
 
 // Finds the JSON values that a script compares or sorts without a cast. It follows a value through
 // parentheses, CASE, a few functions and an alias, but does not parse SQL.
@@ -67,7 +67,8 @@ func tokensOf(script string) (all tokens) {
 			continue
 		}
 		if last := len(levels) - 1; text == ")" && last > 0 {
-			all[levels[last].opener].closer, levels = len(all), levels[:last]
+			all[levels[last].opener].closer = len(all)
+			levels = levels[:last]
 		}
 		level := &levels[len(levels)-1]
 		if slices.Contains(sqlClauses, text) {
@@ -84,7 +85,8 @@ func tokensOf(script string) (all tokens) {
 		case text == "case":
 			inCase = last
 		case text == "end" && inCase >= 0:
-			all[inCase].closer, inCase = last, all[inCase].inCase
+			all[inCase].closer = last
+			inCase = all[inCase].inCase
 		}
 	}
 	return all
@@ -115,11 +117,13 @@ func (t tokens) callOf(e expression) string {
 // widen returns the largest expression around a JSON value that still has the text of one.
 func (t tokens) widen(e expression) expression {
 	for {
-		opener, call := t[e.first].opener, t.callOf(e)
+		opener := t[e.first].opener
+		call := t.callOf(e)
 		castsToText := (call == "cast" || call == "try_cast") && t.isAny(e.last+2, textTypes...)
-		around, isResult := t[e.first].inCase, t.isAny(e.first-1, "then", "else") && t.isAny(e.last+1, "when", "else", "end")
+		around := t[e.first].inCase
+		isResult := t.isAny(e.first-1, "then", "else") && t.isAny(e.last+1, "when", "else", "end")
 		switch {
-		case e.last+2 < len(t) && (t.at(e.last+1) == "->" || t.at(e.last+1) == "::" && t.isAny(e.last+2, textTypes...)):
+		case e.last+2 < len(t) && (t.at(e.last+1) == "->" || (t.at(e.last+1) == "::" && t.isAny(e.last+2, textTypes...))):
 			e.last += 2
 		case isResult && around >= 0 && t[around].closer > e.last:
 			e = expression{around, t[around].closer}
@@ -143,7 +147,8 @@ func (t tokens) namesFunction(i int) bool {
 // isCompared reports whether e is ordered, matched, or equated with a constant other than true, false or
 // quoted JSON.
 func (t tokens) isCompared(e expression) bool {
-	before, after, call := e.first-1, e.last+1, t.callOf(e)
+	before, after := e.first-1, e.last+1
+	call := t.callOf(e)
 	switch {
 	case t.isAny(after, "::", "->>"):
 		return false
@@ -156,15 +161,15 @@ func (t tokens) isCompared(e expression) bool {
 		return t.isConstant(after + 1)
 	case call == "in":
 		left := t[e.first].opener - 2
-		return t.isConstant(left) || t.at(left) == "not" && t.isConstant(left-1)
+		return t.isConstant(left) || (t.at(left) == "not" && t.isConstant(left-1))
 	}
 	if t.at(after) == "not" {
 		after++
 	}
 	isOrdered := t.isAny(after, orderingOps...) || t.isAny(before, orderingOps...)
-	isEquated := t.isAny(after, equalityOps...) && t.isConstant(after+1) || t.isAny(before, equalityOps...) && t.isConstant(before-1)
+	isEquated := (t.isAny(after, equalityOps...) && t.isConstant(after+1)) || (t.isAny(before, equalityOps...) && t.isConstant(before-1))
 	isInList := t.at(after) == "in" && t.isConstant(after+2)
-	isOrderedByCall := slices.Contains(orderingCalls, call) || slices.Contains(orderingByCalls, call) && t.at(before) == ","
+	isOrderedByCall := slices.Contains(orderingCalls, call) || (slices.Contains(orderingByCalls, call) && t.at(before) == ",")
 	return isOrdered || isEquated || isInList || isOrderedByCall
 }
 
@@ -236,7 +241,9 @@ func comparedLookups(script string, tables []jsonTable) (found []lookup) {
 
 // search finds the lookups of the statement that has the tokens [first, end).
 func (f *lookupFinder) search(first, end int) {
-	f.relations, f.selected, f.aliases, f.isGrouped = map[string]bool{}, map[string]lookup{}, map[string]lookup{}, false
+	f.relations = map[string]bool{}
+	f.selected, f.aliases = map[string]lookup{}, map[string]lookup{}
+	f.isGrouped = false
 	for i, t := range f.tokens[first:end] {
 		f.isGrouped = f.isGrouped || t.text == "group"
 		if t.clause == "from" && !f.isAny(first+i-1, "on", "and", "or", "=") {
@@ -257,19 +264,27 @@ func (f *lookupFinder) search(first, end int) {
 
 // lookupAt returns the lookup that starts at token i.
 func (f *lookupFinder) lookupAt(i int) (_ lookup, ok bool) {
-	m, e := f.column.FindStringSubmatch(f.at(i)), expression{i, i}
-	switch {
-	case m == nil:
-		return lookup{}, false
-	case m[2] != "":
-	case f.at(i+1) == "->" && i+2 < len(f.tokens):
-		e.last = i + 2
-	case f.callOf(e) == "json_extract":
-		e = f.widen(e)
-	default:
+	match := f.column.FindStringSubmatch(f.at(i))
+	if match == nil {
 		return lookup{}, false
 	}
-	return lookup{f.script[f.tokens[e.first].start:f.tokens[e.last].end], m[2] != "." || !f.relations[m[1]]}, true
+	column, next := match[1], match[2]
+
+	// With a dot or a bracket, the token is the complete lookup. The column alone needs an arrow or a call.
+	e := expression{i, i}
+	if next == "" {
+		switch {
+		case f.at(i+1) == "->" && i+2 < len(f.tokens):
+			e.last = i + 2
+		case f.callOf(e) == "json_extract":
+			e = f.widen(e)
+		default:
+			return lookup{}, false
+		}
+	}
+
+	mayBeRelation := next == "." && f.relations[column]
+	return lookup{text: f.script[f.tokens[e.first].start:f.tokens[e.last].end], isCertain: !mayBeRelation}, true
 }
 
 // check reports l if e, which has its value, is compared or sorted. Groups are mostly sorted by their
@@ -279,7 +294,7 @@ func (f *lookupFinder) check(l lookup, e expression) {
 	case f.isCompared(e):
 		f.found = append(f.found, l)
 	case f.isSorted(e):
-		f.found = append(f.found, lookup{l.text, l.isCertain && !f.isGrouped})
+		f.found = append(f.found, lookup{text: l.text, isCertain: l.isCertain && !f.isGrouped})
 	case alias != "":
 		f.aliases[alias] = l
 		others = append(others, alias)

@@ -1,4 +1,4 @@
-package command
+package sqlshell
 
 // JSON in nyala sql. Iceberg has no such type, so engines see a json column as text.
 //
@@ -18,7 +18,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
-	"nyala/connector/live"
+	"nyala/connector/internal/gateway/dialect"
 	"nyala/store/schema"
 )
 
@@ -31,28 +31,33 @@ type jsonTable struct {
 
 // prepareJSON checks the lookups of a QUERY, or else of standard input. It returns the statements that
 // create the views, and the input for DuckDB. The prompt cannot be checked, so it gets no views.
-func (p *program) prepareJSON(ctx context.Context, client *api.Client, statements []string, oneLine bool) (string, io.Reader, error) {
-	script, stdin := strings.Join(statements, ""), p.stdin
-	tables, err := jsonTables(ctx, client, script)
+func (s *Shell) prepareJSON(ctx context.Context) (views string, stdin io.Reader, _ error) {
+	var query string
+	if s.Query != nil {
+		query = *s.Query
+	}
+	tables, err := s.jsonTables(ctx, query)
+
+	stdin = s.Stdin
 	switch {
 	case err != nil || len(tables) == 0:
 		return "", stdin, err
-	case len(statements) == 0 && isTerminal(stdin):
-		fmt.Fprintln(p.stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
+	case s.ShowsPrompt:
+		fmt.Fprintln(s.Stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
 		return "", stdin, nil
-	case len(statements) == 0 && stdin != nil:
-		stdin = &checkedScript{in: bufio.NewReader(stdin), unnamed: slices.Clone(tables), warnings: p.stderr}
+	case s.Query == nil && stdin != nil:
+		stdin = &checkedScript{in: bufio.NewReader(stdin), unnamed: slices.Clone(tables), warnings: s.Stderr}
 	default:
-		err = checkLookups(script, namedTables(script, tables), p.stderr)
+		err = checkLookups(query, namedTables(query, tables), s.Stderr)
 	}
-	return jsonViews(tables, oneLine), stdin, err
+	return jsonViews(tables, s.Format == "ndjson"), stdin, err
 }
 
 // checkLookups rejects a lookup that is certainly compared as JSON, and warns of the others.
 func checkLookups(script string, tables []jsonTable, warnings io.Writer) error {
 	for _, l := range comparedLookups(script, tables) {
 		if l.isCertain {
-			return usageError("%s", l.advice())
+			return UsageError(l.advice())
 		}
 		fmt.Fprintln(warnings, "warning:", l.advice())
 	}
@@ -103,20 +108,22 @@ func (s *checkedScript) nextStatement() (string, error) {
 
 // jsonTables lists the tables with JSON values that a query may name, or all if it is empty. Creating a
 // view loads its table, so a query should not get the others.
-func jsonTables(ctx context.Context, client *api.Client, query string) (tables []jsonTable, _ error) {
-	var all struct{ Identifiers []struct{ Name string } }
-	if err := client.Get(ctx, live.CatalogPath+"/v1/namespaces/main/tables", nil, &all); err != nil {
+func (s *Shell) jsonTables(ctx context.Context, query string) (tables []jsonTable, _ error) {
+	names, err := s.tableNames(ctx)
+	if err != nil {
 		return nil, err
 	}
-	for _, id := range all.Identifiers {
-		if query != "" && !mayName(query, id.Name) {
+
+	for _, name := range names {
+		if query != "" && !mayName(query, name) {
 			continue
 		}
 		var detail api.TableDetail
-		if err := client.Get(ctx, "/api/v1/tables/"+url.PathEscape(id.Name), nil, &detail); err != nil {
+		if err := s.Client.Get(ctx, "/api/v1/tables/"+url.PathEscape(name), nil, &detail); err != nil {
 			return nil, err
 		}
-		t := jsonTable{name: id.Name}
+
+		t := jsonTable{name: name}
 		for _, c := range detail.Schema.Columns {
 			if c.Type == schema.JSON.String() {
 				t.columns = append(t.columns, c.Name)
@@ -146,19 +153,17 @@ func jsonViews(tables []jsonTable, oneLine bool) (views string) {
 	for _, t := range tables {
 		var casts []string
 		for _, name := range t.columns {
-			text := sqlName(name)
+			text := dialect.QuoteName(name)
 			if oneLine {
 				text = fmt.Sprintf("replace(replace(%s, chr(10), ' '), chr(13), ' ')", text)
 			}
 			// What DuckDB's parser rejects stays text.
-			casts = append(casts, fmt.Sprintf("coalesce(try_cast(%s AS JSON), to_json(%s)) AS %[2]s", text, sqlName(name)))
+			casts = append(casts, fmt.Sprintf("coalesce(try_cast(%s AS JSON), to_json(%s)) AS %[2]s", text, dialect.QuoteName(name)))
 		}
 		if casts != nil {
 			views += fmt.Sprintf(" CREATE TEMP VIEW %s AS SELECT * REPLACE (%s) FROM nyala.main.%[1]s;",
-				sqlName(t.name), strings.Join(casts, ", "))
+				dialect.QuoteName(t.name), strings.Join(casts, ", "))
 		}
 	}
 	return views
 }
-
-func sqlName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -1,0 +1,231 @@
+package sqlshell
+
+// One run of DuckDB: its arguments, its streams and its signals.
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"regexp"
+	"slices"
+	"syscall"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/gateway/dialect"
+	"nyala/connector/internal/gateway/engine"
+	"nyala/connector/live"
+	"nyala/connector/read/query"
+)
+
+// Shell describes one run of DuckDB.
+type Shell struct {
+	Program string      // the result of Find
+	Client  *api.Client // of the node that DuckDB reads from
+	CAFile  string      // has the authority of that node's certificate; empty means the system's
+	Format  string      // one for which IsFormat is true
+
+	Query       *string // nil means that the statements are read from Stdin
+	ShowsPrompt bool    // there is no Query, and Stdin is a terminal
+	Width       int     // of the terminal on which Stdout is shown, or 0
+
+	// For the prompt, these must be the terminal's own files.
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+}
+
+// UsageError is an error that the user can correct in the flags or the statements.
+type UsageError string
+
+// Error implements error.
+func (e UsageError) Error() string { return string(e) }
+
+// ErrReported means that DuckDB has failed, and has printed the reason itself.
+var ErrReported = errors.New("sqlshell: duckdb has reported an error")
+
+// formatArguments are DuckDB's arguments for each output format.
+var formatArguments = map[string][]string{
+	"table":       nil,
+	"csv":         {"-csv", "-nullvalue", ""},
+	query.SafeCSV: {"-csv", "-nullvalue", ""},
+	"ndjson":      {"-cmd", ".mode jsonlines"},
+}
+
+// IsFormat reports whether a name in lower case is that of an output format.
+func IsFormat(name string) bool {
+	_, ok := formatArguments[name]
+	return ok
+}
+
+// Find returns the path of DuckDB's shell.
+func Find() (program string, _ error) {
+	program, err := exec.LookPath("duckdb")
+	if err != nil {
+		return "", fmt.Errorf("duckdb is not on the PATH: install the tested version with `pip install duckdb-cli==%s`, or from "+
+			"https://duckdb.org/install", engine.TestedVersion)
+	}
+	return program, nil
+}
+
+// Run runs DuckDB until it exits. The context covers only the preparation, because Ctrl-C at the
+// prompt must end the current query, and not the session.
+func (s *Shell) Run(ctx context.Context) error {
+	if err := s.checkCatalog(ctx); err != nil {
+		return err
+	}
+	views, stdin, err := s.prepareJSON(ctx)
+	if err != nil {
+		return err
+	}
+	macros, err := s.timeMacros(ctx)
+	if err != nil {
+		return err
+	}
+
+	attach := []string{"-cmd", s.attachStatement() + views}
+	if s.Client.Token != "" { // CREATE SECRET prints a row
+		attach = silently(attach...)
+	}
+	cmd := exec.Command(s.Program, slices.Concat(attach, macros, formatArguments[s.Format])...)
+	cmd.Env = append(os.Environ(), "NYALA_TOKEN="+s.Client.Token)
+	cmd.Stdin = stdin
+	cmd.Stdout, cmd.Stderr = s.Stdout, s.Stderr
+
+	if !s.ShowsPrompt {
+		return s.runBatch(cmd)
+	}
+	if s.Format == query.SafeCSV { // the prompt's output cannot be rewritten
+		return UsageError(fmt.Sprintf("--format %s needs a QUERY, or statements from a file or a pipe", s.Format))
+	}
+	return runAttached(cmd)
+}
+
+// checkCatalog makes the first request, so that an old node, a node that is down or a wrong token
+// gets Nyala's own error instead of DuckDB's.
+func (s *Shell) checkCatalog(ctx context.Context) error {
+	err := s.Client.Get(ctx, live.CatalogPath+"/v1/config", nil, new(struct{}))
+	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "not_found" {
+		return fmt.Errorf("the node at %s has no Iceberg catalog: upgrade it", s.Client.Server)
+	}
+	return err
+}
+
+// tableNames lists the tables that DuckDB will see.
+func (s *Shell) tableNames(ctx context.Context) (names []string, _ error) {
+	var list struct{ Identifiers []struct{ Name string } }
+	if err := s.Client.Get(ctx, live.CatalogPath+"/v1/namespaces/main/tables", nil, &list); err != nil {
+		return nil, err
+	}
+	for _, table := range list.Identifiers {
+		names = append(names, table.Name)
+	}
+	return names, nil
+}
+
+// silently surrounds some of DuckDB's arguments with those that discard their output.
+func silently(arguments ...string) []string {
+	return slices.Concat([]string{"-cmd", ".output " + os.DevNull}, arguments, []string{"-cmd", ".output"})
+}
+
+// completeResults makes DuckDB finish a query before it prints a row. In the formats that it streams,
+// DuckDB 1.5 does not report an error after the first full buffer, and exits with status 0.
+const completeResults = "SET streaming_buffer_size = '1000TB'; "
+
+// attachStatement sets the default schema explicitly, because DuckDB would not find the main
+// namespace otherwise. The token is in the environment, because other users can read arguments.
+func (s *Shell) attachStatement() string {
+	setup := "SET TimeZone = 'UTC'; " + completeResults
+	login := "AUTHORIZATION_TYPE 'none'"
+	if s.Client.Token != "" {
+		setup += "CREATE SECRET nyala (TYPE iceberg, TOKEN getenv('NYALA_TOKEN')); "
+		login = "SECRET nyala"
+	}
+	if s.Client.TLS && s.CAFile != "" {
+		setup += "SET ca_cert_file = " + dialect.Quote(s.CAFile) + "; "
+	}
+	return fmt.Sprintf("%sATTACH '' AS nyala (TYPE iceberg, ENDPOINT %s, %s, DEFAULT_SCHEMA 'main'); USE nyala.main;",
+		setup, dialect.Quote(s.Client.URL(live.CatalogPath, nil)), login)
+}
+
+// runBatch runs DuckDB on the query, or on standard input if there is none.
+func (s *Shell) runBatch(cmd *exec.Cmd) (err error) {
+	if s.Width > 0 { // DuckDB sees a pipe
+		cmd.Args = append(cmd.Args, "-cmd", fmt.Sprint(".maxwidth ", s.Width))
+	}
+
+	var csv *csvWriter
+	if s.Format == "csv" || s.Format == query.SafeCSV {
+		if csv, err = s.rewriteCSV(cmd); err != nil {
+			return err
+		}
+	}
+	if s.Query != nil {
+		cmd.Args = append(cmd.Args, "-bail", "-c", *s.Query)
+	}
+
+	if err = runAttached(cmd); err == nil && csv != nil {
+		err = csv.flush()
+	}
+	return err
+}
+
+// dotCommand matches a command of DuckDB's shell, such as .mode or .output.
+var dotCommand = regexp.MustCompile(`(?m)^\s*\.[a-z]`)
+
+// rewriteCSV passes the output of cmd through a csvWriter, and returns that writer.
+func (s *Shell) rewriteCSV(cmd *exec.Cmd) (_ *csvWriter, err error) {
+	// The marker for null is an argument, so the complete script must be known before DuckDB starts.
+	var script []byte
+	if s.Query != nil {
+		script = []byte(*s.Query)
+	} else if cmd.Stdin != nil {
+		if script, err = io.ReadAll(cmd.Stdin); err != nil {
+			return nil, err
+		}
+		cmd.Stdin = bytes.NewReader(script)
+	}
+
+	csv := &csvWriter{out: cmd.Stdout, safe: s.Format == query.SafeCSV}
+	cmd.Stdout = csv
+	if !dotCommand.Match(script) { // a dot command could write the marker to a file
+		csv.null = rand.Text()
+		cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
+	}
+	return csv, nil
+}
+
+// runAttached runs a program on this process's terminal. The terminal delivers Ctrl-C to the
+// program, which cancels only its current query.
+func runAttached(cmd *exec.Cmd) error {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(signals)
+
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() { done <- cmd.Wait() }()
+
+	for {
+		select {
+		case received := <-signals:
+			if received == syscall.SIGTERM {
+				_ = cmd.Process.Signal(received) // fails only if the process has exited
+			}
+		case err := <-done:
+			if err == nil {
+				return nil
+			}
+			if cmd.ProcessState.ExitCode() > 0 {
+				return ErrReported
+			}
+			return fmt.Errorf("%s: %v", cmd.Path, err)
+		}
+	}
+}
