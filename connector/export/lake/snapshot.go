@@ -31,17 +31,19 @@ const (
 func (a *attempt) writeSnapshot(ctx context.Context, before *state, id int64, operation string) error {
 	a.next.dateNewFiles(id)
 	removed := a.retireRemoved(before)
-	s, err := a.newSnapshot(id, removed, operation)
+	snapshot, err := a.newSnapshot(id, removed, operation)
 	if err != nil {
 		return err
 	}
 
 	endsSpec := a.choosePartitioning(before.Spec)
-	a.addSnapshot(s, endsSpec)
-	if err := a.writeList(ctx, before, s, removed); err != nil {
+	a.addSnapshot(snapshot, endsSpec)
+	if err := a.writeList(ctx, before, snapshot, removed); err != nil {
 		return err
 	}
 
+	// The expiry above decides which retired files are still needed. Those of an ended spec stay a
+	// while for running queries, but a purge must not keep any.
 	if endsSpec && a.Purge == nil {
 		err = a.prolongRetired(ctx, before)
 	} else {
@@ -54,15 +56,17 @@ func (a *attempt) writeSnapshot(ctx context.Context, before *state, id int64, op
 		return err
 	}
 
+	// The state comes last, because the steps above have completed it.
 	body, err := a.next.encode()
 	if err == nil {
-		err = a.put(ctx, s.Summary[stateKey], body)
+		err = a.put(ctx, snapshot.Summary[stateKey], body)
 	}
 	if err != nil {
 		return err
 	}
+
 	metadata, err := a.table.Metadata()
-	a.pending = append(a.pending, version{a.next.Number, metadata})
+	a.pending = append(a.pending, version{number: a.next.Number, metadata: metadata})
 	return err
 }
 
@@ -80,29 +84,44 @@ func (a *attempt) retireRemoved(before *state) (removed []listed) {
 
 // newSnapshot returns the snapshot of a.next.
 func (a *attempt) newSnapshot(id int64, removed []listed, operation string) (iceberg.Snapshot, error) {
-	s := iceberg.Snapshot{ID: id, Sequence: a.next.Number, TimeMillis: a.next.Timestamp / 1000, SchemaID: int(a.snapshot.Schema.Version),
-		List: a.uri(a.listName()), Summary: summary(&a.next, removed)}
-	isLast := id == a.next.Timestamp
-	if !isLast { // a time travel query must find the export's second snapshot
-		s.TimeMillis--
-	}
-	if n := len(a.table.Snapshots); n > 0 {
-		s.Parent = a.table.Snapshots[n-1].ID
-		s.TimeMillis = max(s.TimeMillis, a.table.Snapshots[n-1].TimeMillis)
+	s := iceberg.Snapshot{
+		ID:         id,
+		Sequence:   a.next.Number,
+		TimeMillis: a.next.Timestamp / 1000,
+		SchemaID:   int(a.snapshot.Schema.Version),
+		List:       a.uri(a.listName()),
+		Summary:    summary(&a.next, removed),
 	}
 
-	// The files of a lost page are removed too, although they are unknown.
-	if len(removed) == 0 && s.Summary["added-delete-files"] == "" && len(a.last.lostPages) == 0 {
+	// A time travel query must find the second of an export's two snapshots, so the first is dated a
+	// millisecond earlier. But no snapshot may be older than its parent.
+	isLast := id == a.next.Timestamp
+	if !isLast {
+		s.TimeMillis--
+	}
+	if len(a.table.Snapshots) > 0 {
+		parent := currentSnapshot(&a.table)
+		s.Parent = parent.ID
+		s.TimeMillis = max(s.TimeMillis, parent.TimeMillis)
+	}
+
+	// A snapshot that takes nothing away is an append, whatever the caller has expected. The files of a
+	// lost page are removed too, although they are unknown.
+	removesFiles := len(removed) > 0 || len(a.last.lostPages) > 0
+	deletesRows := s.Summary["added-delete-files"] != ""
+	if !removesFiles && !deletesRows {
 		operation = operationAppend
 	}
 	s.Summary["operation"] = operation
 	s.Summary[stateKey] = metadataDir + a.prefix + stateSuffix
 
+	// Readers learn from the summary how much of the topics the snapshot has. A frozen export gets no
+	// new rows, so it repeats what its parent says.
 	offsets, err := json.Marshal(a.snapshot.Sources)
 	s.Summary[iceberg.OffsetsKey] = string(offsets)
 	through := api.Instant(a.snapshot.CompleteThrough)
-	if a.Frozen { // it gets no new rows
-		s.Summary[iceberg.OffsetsKey] = a.table.Snapshots[len(a.table.Snapshots)-1].Summary[iceberg.OffsetsKey]
+	if a.Frozen {
+		s.Summary[iceberg.OffsetsKey] = currentSnapshot(&a.table).Summary[iceberg.OffsetsKey]
 		through = completeThroughOf(&a.table)
 	}
 	if through != 0 && (isLast || a.Frozen) { // the first of two snapshots is dated before the read
@@ -111,9 +130,12 @@ func (a *attempt) newSnapshot(id int64, removed []listed, operation string) (ice
 	return s, err
 }
 
+// currentSnapshot returns the newest snapshot of a table that has one.
+func currentSnapshot(t *iceberg.Table) *iceberg.Snapshot { return &t.Snapshots[len(t.Snapshots)-1] }
+
 // completeThroughOf returns the time through which the current snapshot is complete, or 0.
 func completeThroughOf(t *iceberg.Table) (through api.Instant) {
-	if through.UnmarshalText([]byte(t.Snapshots[len(t.Snapshots)-1].Summary[iceberg.CompleteThroughKey])) != nil {
+	if through.UnmarshalText([]byte(currentSnapshot(t).Summary[iceberg.CompleteThroughKey])) != nil {
 		return 0
 	}
 	return through
@@ -142,7 +164,7 @@ func summary(now *state, removed []listed) map[string]string {
 		}
 	}
 	for _, f := range removed {
-		if f.of == "" {
+		if f.of == "" { // Iceberg's keys have one verb for data files, and another for delete files
 			count("deleted", f)
 		} else {
 			count("removed", f)
@@ -156,7 +178,7 @@ func summary(now *state, removed []listed) map[string]string {
 	return out
 }
 
-// addSnapshot sets s as the current snapshot, and expires old ones. With endsSpec, it expires all.
+// addSnapshot sets s as the current snapshot, and expires old ones. With endsSpec, it expires all others.
 func (a *attempt) addSnapshot(s iceberg.Snapshot, endsSpec bool) {
 	t := &a.table
 	a.setProperties()
@@ -165,12 +187,23 @@ func (a *attempt) addSnapshot(s iceberg.Snapshot, endsSpec bool) {
 	}
 
 	t.Snapshots = append(t.Snapshots, s)
+
+	// A snapshot is current until its successor is written, so its age counts from then. Ids are
+	// times in microseconds. A purge keeps no earlier snapshot, because that may have the purged rows.
 	expiresAll := a.Purge != nil || endsSpec
-	for len(t.Snapshots) > 1 && (expiresAll || len(t.Snapshots) > snapshotsMax || s.ID-t.Snapshots[1].ID > a.Keep.Microseconds()) {
+	for len(t.Snapshots) > 1 {
+		isTooOld := s.ID-t.Snapshots[1].ID > a.Keep.Microseconds()
+		if !expiresAll && !isTooOld && len(t.Snapshots) <= snapshotsMax {
+			break
+		}
 		t.Snapshots = t.Snapshots[1:]
 	}
-	for i := 0; i < len(t.Snapshots) && schema.HasNested(a.snapshot.Schema.Columns); i++ {
-		t.Snapshots[i].SchemaID = s.SchemaID // ClickHouse cannot read a field from the files of another schema
+
+	// ClickHouse cannot read a field from the files of another schema.
+	if schema.HasNested(a.snapshot.Schema.Columns) {
+		for i := range t.Snapshots {
+			t.Snapshots[i].SchemaID = s.SchemaID
+		}
 	}
 }
 
