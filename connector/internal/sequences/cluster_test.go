@@ -87,12 +87,12 @@ func recoverFailure(err *error, step *int) {
 
 // play runs a sequence in a bubble, and returns its first failure.
 func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
-	if s.on["cold"] {
+	if s.on[optCold] {
 		time.Sleep(coldAge)
 	}
 	c := &cluster{ends: map[string]int64{}, lastSent: map[string]sent{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1,
 		nodeConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
-	if s.on["kafka"] {
+	if s.on[optKafka] {
 		c.west = c.StartKafka("west", 9192, kfake.SeedTopics(1, "second"))
 	}
 	if s.site != "" {
@@ -102,7 +102,7 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	c.useMachines(s.nodes)
 	c.AllowVault()
 	c.ExportCheapBytes = int64(s.buckets % 2)
-	if s.on["cold"] {
+	if s.on[optCold] {
 		c.WrapCold, c.SleepAfter = c.coldFaults.Wrap, 10*time.Second
 	}
 	c.Observers = append(c.Observers, c)
@@ -168,7 +168,7 @@ func (c *cluster) compare() {
 	if got, want := c.rows(), c.want.rows(); !slices.Equal(got, want) {
 		check(fmt.Errorf("got the rows\n  %s\nwant\n  %s", strings.Join(got, "\n  "), strings.Join(want, "\n  ")))
 	}
-	if c.want.on["cold"] {
+	if c.want.on[optCold] {
 		c.checkCold()
 	}
 	if !c.created {

@@ -35,8 +35,8 @@ func (d *definition) drawCold(t *rapid.T) {
 	if d.format.carries("at") {
 		d.ranges = "day"
 	}
-	d.on["cold"] = d.ranges == "day"
-	if d.on["cold"] && !chance(t, 4, "cold is set later") {
+	d.on[optCold] = d.ranges == "day"
+	if d.on[optCold] && !chance(t, 4, "cold is set later") {
 		d.cold = clustertest.ColdTo
 	}
 }

@@ -28,7 +28,7 @@ func (d *definition) drawRule(t *rapid.T, c *column) {
 	case !d.counts || d.versions || c.evolves || c.fallback != nil:
 	case c.kind == "struct":
 		c.merge = pick(t, "merge", "", "first")
-	case c.path == "n" && (d.write != "merge" || !d.on["on_bad_record"] && d.formatSettings["rows"] == nil) &&
+	case c.path == "n" && (d.write != "merge" || !d.on[optFailOnBadRecord] && d.formatSettings["rows"] == nil) &&
 		d.formatSettings["envelope"] == nil && !chance(t, 5, "no sum"):
 		c.merge = "sum"
 	default:
@@ -42,7 +42,7 @@ func (d *definition) drawCounters(t *rapid.T) {
 	if slices.Contains(d.format.writes, "merge") && !(d.format.tombstones && d.write == "changes") && !chance(t, 5, "keeps write") {
 		d.write, d.versions, d.cells = "merge", false, false
 	}
-	if d.at("n") == nil && !d.on["qualifiers"] && !chance(t, 4, "no n") {
+	if d.at("n") == nil && !d.on[optQualifiers] && !chance(t, 4, "no n") {
 		d.add(t, allColumns[1])
 	}
 	for i := range d.columns {
@@ -228,7 +228,7 @@ func (s *sequence) changeRule(t *rapid.T) {
 	if c.merge == before {
 		t.Skip("the rule is the same")
 	}
-	if rule := c.merge; rule != "" && s.on["rescue"] { // a column cannot get a rule while it may have rescued values
+	if rule := c.merge; rule != "" && s.on[optRescue] { // a column cannot get a rule while it may have rescued values
 		c.merge = ""
 		if before != "" {
 			s.step("rebuild without merge for "+c.name, (*cluster).rebuild, catalog.JobRebuild)

@@ -66,8 +66,35 @@ type definition struct {
 	site           string // the connector's Kafka cluster, if that has failovers
 
 	// on has the settings that are either set or not, and never change.
-	on map[string]bool
+	on map[option]bool
 }
+
+// option names a setting of definition.on. Its text is the label of its draw.
+type option string
+
+const (
+	optBloom           option = "bloom"
+	optCold            option = "cold"
+	optColumnForm      option = "form of the column"
+	optConstants       option = "constants"
+	optCreateTables    option = "create_tables"
+	optDeadLetterTopic option = "dead_letter_topic"
+	optDropFields      option = "drop_fields"
+	optEmptyAsNull     option = "empty_as_null"
+	optExport          option = "export"
+	optFailOnBadRecord option = "on_bad_record"
+	optHashColumns     option = "hash_columns"
+	optKafka           option = "kafka"
+	optPageSize        option = "page_size"
+	optQualifiers      option = "qualifiers"
+	optReplicas        option = "replicas"
+	optRescue          option = "rescue"
+	optSecondConnector option = "second connector"
+	optSeconds         option = "seconds"
+	optStartFrom       option = "start_from"
+	optTopicsRegex     option = "topics_regex"
+	optWhere           option = "where"
+)
 
 // chance draws true about once in n times, and shrinks to false.
 func chance(t *rapid.T, n int, label string) bool {
@@ -80,27 +107,27 @@ func pick[T any](t *rapid.T, label string, from ...T) T {
 
 func drawDefinition(t *rapid.T) definition {
 	f := formats[pick(t, "format", "json", "json", "hbase", "envelope", "maxwell", "debezium-json", "csv", "avro", "protobuf")]
-	d := definition{nodes: pick(t, "nodes", 1, 3), table: "events", buckets: pick(t, "buckets", 1, 2), format: f, on: map[string]bool{}}
+	d := definition{nodes: pick(t, "nodes", 1, 3), table: "events", buckets: pick(t, "buckets", 1, 2), format: f, on: map[option]bool{}}
 	d.write, d.edition, d.unknown = pick(t, "write", f.writes...), pick(t, "edition", 2, 1), pick(t, "on_unknown_field", f.unknown...)
 	d.versions = f.byCell || d.write != "insert" && chance(t, 3, "version_column")
 	d.cells = f.byCell || d.versions && chance(t, 2, "cell_versions")
-	d.on["rescue"] = !d.cells && !chance(t, 4, "no rescue")
+	d.on[optRescue] = !d.cells && !chance(t, 4, "no rescue")
 	d.ranges = pick(t, "range", "", "", "id")
 	if f.carries("at") && chance(t, 4, "time ranges") {
 		d.ranges = "day"
 	}
-	optional := []string{"bloom", "replicas", "where", "topics_regex", "start_from", "dead_letter_topic", "second connector", "export",
-		"page_size", "create_tables"}
+	optional := []option{optBloom, optReplicas, optWhere, optTopicsRegex, optStartFrom, optDeadLetterTopic,
+		optSecondConnector, optExport, optPageSize, optCreateTables}
 	if !f.byCell {
-		optional = append(optional, "hash_columns", "drop_fields", "empty_as_null", "constants", "seconds", "form of the column")
+		optional = append(optional, optHashColumns, optDropFields, optEmptyAsNull, optConstants, optSeconds, optColumnForm)
 	}
 	if d.unknown != "dead_letter" {
-		optional = append(optional, "on_bad_record")
+		optional = append(optional, optFailOnBadRecord)
 	}
 	for _, name := range optional {
-		d.on[name] = chance(t, 4, name)
+		d.on[name] = chance(t, 4, string(name))
 	}
-	d.on["kafka"] = d.buckets == 2 // a draw of its own would change what the fixed seeds cover
+	d.on[optKafka] = d.buckets == 2 // a draw of its own would change what the fixed seeds cover
 	d.drawColumns(t)
 	d.formatSettings = f.settings(t, &d)
 	if f.byCell {
@@ -120,7 +147,7 @@ func (d *definition) drawColumns(t *rapid.T) {
 			c.evolves = c.name == "customer" && chance(t, 2, "evolves")
 			if c.kind == "struct" {
 				c.fields, c.evolves = []string{"country", "city"}, chance(t, 2, "evolves")
-				c.evolves = c.evolves && !d.on["empty_as_null"] // which does not reach into a json column
+				c.evolves = c.evolves && !d.on[optEmptyAsNull] // which does not reach into a json column
 			}
 		case !chance(t, 2, "has "+c.name):
 			continue
@@ -170,33 +197,33 @@ func (d definition) clone() definition {
 // sections returns the definition as a user writes it.
 func (d *definition) sections() object {
 	connectors := []any{d.connectorSection()}
-	if d.on["second connector"] {
+	if d.on[optSecondConnector] {
 		second := object{"name": "second", "topics": []any{"second"}, "table": d.table, "write": "merge", "edition": 2}
 		fields := object{}
 		for _, c := range d.declared() {
 			fields[c.name] = "other." + c.path
 		}
 		second["fields"] = fields
-		if d.on["kafka"] {
+		if d.on[optKafka] {
 			second["kafka"] = "west"
 		}
-		if d.on["hash_columns"] {
+		if d.on[optHashColumns] {
 			fields["email"] = "other.email" // the hashing belongs to the column
 		}
 		connectors = append(connectors, second)
 	}
-	if d.on["create_tables"] {
+	if d.on[optCreateTables] {
 		connectors = append(connectors, object{"name": "db", "edition": 2, "topics_regex": `^db\..*$`, "table": "{topic}",
 			"create_tables": true, "max_tables": 5, "skip_tables": []any{"db_skipped"}, "format": "debezium-json"})
 	}
 	table := d.tableSection()
-	if d.on["qualifiers"] {
+	if d.on[optQualifiers] {
 		d.withQualifiers(table, connectors[0].(object))
 	}
 	all := object{"tables": []any{table}, "connectors": connectors}
-	if d.on["export"] {
+	if d.on[optExport] {
 		iceberg := object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}
-		if d.on["page_size"] { // a draw of its own would change what the fixed seeds cover
+		if d.on[optPageSize] { // a draw of its own would change what the fixed seeds cover
 			iceberg["deletes"] = "rewrite"
 			iceberg["properties"] = object{"comment": "the rows of " + d.table}
 		}
@@ -216,11 +243,11 @@ func (d *definition) text() (text string) {
 func (d *definition) tableSection() object {
 	t := object{"name": d.table, "primary_key": []any{"id"}, "hash": object{"columns": []any{"id"}, "buckets": d.buckets}}
 	t["history"] = cmp.Or(d.history, "30d")
-	columns := []any{object{"name": "id", "type": "int64", "bloom": d.on["bloom"]}}
+	columns := []any{object{"name": "id", "type": "int64", "bloom": d.on[optBloom]}}
 	nullable := func(name, kind string) {
 		columns = append(columns, object{"name": name, "type": kind, "nullable": true})
 	}
-	if d.on["page_size"] { // the opposite of the default
+	if d.on[optPageSize] { // the opposite of the default
 		t["page_size"] = map[bool]string{true: "small", false: "large"}[d.ranges == "day"]
 	}
 	switch d.ranges {
@@ -240,16 +267,16 @@ func (d *definition) tableSection() object {
 		t["cell_versions"] = "cells"
 		nullable("cells", "json")
 	}
-	if d.on["rescue"] {
+	if d.on[optRescue] {
 		nullable("rescued", "json")
 	}
-	if d.on["hash_columns"] {
+	if d.on[optHashColumns] {
 		nullable("email", "string")
 	}
-	if d.on["empty_as_null"] { // which is rejected without such a column
+	if d.on[optEmptyAsNull] { // which is rejected without such a column
 		nullable("note", "string")
 	}
-	if d.on["constants"] {
+	if d.on[optConstants] {
 		nullable("region", "string")
 		nullable("part", "int32")
 	}
@@ -267,7 +294,7 @@ func (d *definition) tableSection() object {
 	if d.format.source != nil {
 		t["source"] = d.format.source
 	}
-	if d.on["replicas"] {
+	if d.on[optReplicas] {
 		t["replicas"] = 1
 	}
 	return t
@@ -307,20 +334,20 @@ func (d *definition) connectorSection() object {
 	if d.lostTopic {
 		topics = topics[:1]
 	}
-	if d.on["topics_regex"] {
+	if d.on[optTopicsRegex] {
 		k["topics_regex"], k["consumer_group"] = "^("+strings.Join(topics, "|")+")$", "own"
 	} else {
 		k["topics"] = topics
 	}
-	for name, settings := range map[string]object{
-		"rescue":        {"rescue": "rescued"},
-		"kafka":         {"kafka": "same"},
-		"where":         {"where": fmt.Sprint("id != ", filteredKey)},
-		"start_from":    {"start_from": "latest", "on_offset_out_of_range": "skip"},
-		"on_bad_record": {"on_bad_record": "fail"},
-		"hash_columns":  {"hash_columns": []any{"email"}, "hash_secret": secret},
-		"empty_as_null": {"empty_as_null": true},
-		"constants":     {"constants": object{"region": "eu"}, "add": object{"part": "partition"}},
+	for name, settings := range map[option]object{
+		optRescue:          {"rescue": "rescued"},
+		optKafka:           {"kafka": "same"},
+		optWhere:           {"where": fmt.Sprint("id != ", filteredKey)},
+		optStartFrom:       {"start_from": "latest", "on_offset_out_of_range": "skip"},
+		optFailOnBadRecord: {"on_bad_record": "fail"},
+		optHashColumns:     {"hash_columns": []any{"email"}, "hash_secret": secret},
+		optEmptyAsNull:     {"empty_as_null": true},
+		optConstants:       {"constants": object{"region": "eu"}, "add": object{"part": "partition"}},
 	} {
 		if d.on[name] {
 			maps.Copy(k, settings)
@@ -329,7 +356,7 @@ func (d *definition) connectorSection() object {
 	if d.site != "" {
 		k["kafka"] = d.site
 	}
-	if d.on["dead_letter_topic"] && !d.on["on_bad_record"] {
+	if d.on[optDeadLetterTopic] && !d.on[optFailOnBadRecord] {
 		k["dead_letter_topic"] = "letters"
 	}
 	if !d.format.byCell {
@@ -342,7 +369,7 @@ func (d *definition) connectorSection() object {
 
 // mapFields adds the settings that say where the columns come from, and which fields are dropped.
 func (d *definition) mapFields(k object) {
-	fields, drops := object{}, d.on["rescue"] || d.unknown != "ignore"
+	fields, drops := object{}, d.on[optRescue] || d.unknown != "ignore"
 	for _, c := range d.declared() {
 		if c.name != c.path {
 			fields[c.name] = c.path
@@ -350,11 +377,11 @@ func (d *definition) mapFields(k object) {
 	}
 	if c := d.at("at"); c != nil {
 		form, unit, zone := k, "timestamp_unit", "time_zone"
-		if d.on["form of the column"] {
+		if d.on[optColumnForm] {
 			form, unit, zone = object{"path": c.path}, "unit", "zone"
 			fields[c.name] = form
 		}
-		if d.on["seconds"] {
+		if d.on[optSeconds] {
 			form[unit] = "s"
 		}
 		if d.zone {
@@ -362,7 +389,7 @@ func (d *definition) mapFields(k object) {
 		}
 	}
 	k["fields"] = fields
-	if drops && d.on["drop_fields"] {
+	if drops && d.on[optDropFields] {
 		appendTo(k, "drop_fields", "card")
 	}
 	for _, c := range d.dropped {

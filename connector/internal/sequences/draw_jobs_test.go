@@ -52,7 +52,7 @@ func (s *sequence) meetOlderRows(t *rapid.T) {
 }
 
 func (s *sequence) dropColumn(t *rapid.T) {
-	if s.on["qualifiers"] {
+	if s.on[optQualifiers] {
 		t.Skip("the table needs its only cell")
 	}
 	c := pickColumn(t, s.declared())
@@ -93,7 +93,7 @@ func (s *sequence) rebuild(t *rapid.T) {
 	s.finishRemovedTopic()
 	text, n := "", s.at("n")
 	switch kind := pick(t, "rebuild", "buckets", "rescued values", "type"); {
-	case kind == "rescued values" && s.on["rescue"]:
+	case kind == "rescued values" && s.on[optRescue]:
 		text = "rebuild to move the rescued values"
 		s.moveAllRescued()
 	case kind == "type" && n != nil && n.kind != "float64" && !s.format.byCell:
@@ -237,7 +237,7 @@ func (s *sequence) backUpOrRestore(t *rapid.T) {
 		s.consume(record)
 	}
 	s.step("resume", func(c *cluster) { c.resume("app") })
-	if s.on["second connector"] {
+	if s.on[optSecondConnector] {
 		for _, w := range s.seconds {
 			s.consumeSecond(w)
 		}
@@ -261,7 +261,7 @@ func (s *sequence) exerciseStorage(t *rapid.T) {
 
 func (s *sequence) runRareJob(t *rapid.T) {
 	switch rare := chance(t, 3, "rare"); {
-	case s.on["create_tables"] && !s.created:
+	case s.on[optCreateTables] && !s.created:
 		s.created = true
 		s.step("create a table for a new topic", (*cluster).createTable)
 	case rare && len(s.letters) > 0:
@@ -272,7 +272,7 @@ func (s *sequence) runRareJob(t *rapid.T) {
 		s.consume(last)
 		s.lostTopic, s.backup = true, nil // a restore would read the two topics in any order
 		s.step("crash, remove a topic, and pause", func(c *cluster) { c.pauseWithoutTopic(last) }, catalog.JobPause)
-	case s.on["export"]:
+	case s.on[optExport]:
 		s.step("export", (*cluster).export, catalog.JobExport)
 	default:
 		t.Skip("no such job has work")

@@ -37,50 +37,69 @@ type sequence struct {
 	records, seconds []write // of the two connectors, since the backup
 }
 
-func drawSequence(t *rapid.T, counts, failsOver, shaped, cools bool) *sequence {
+// scope lists what a sequence draws besides the basic steps. A part that is off draws nothing, so that
+// the fixed seeds keep their sequences when a part is added.
+type scope struct {
+	counters  bool // merge rules and conditional writes
+	failovers bool // moves to a mirror, and truncated logs
+	shapes    bool // row sizes and key skew
+	cold      bool // cold ranges
+}
+
+// drawSequence draws a table and its steps. The order of all draws decides what a fixed seed covers.
+func drawSequence(t *rapid.T, with scope) *sequence {
 	s := &sequence{model: &model{definition: drawDefinition(t), keys: map[int]*entry{}}, newest: 10, offered: map[int][]leaves{}}
-	if shaped {
+	if with.shapes {
 		s.shape = drawShape(t)
 	}
-	if counts {
+	if with.counters {
 		s.drawCounters(t)
 	}
-	if failsOver {
+	if with.failovers {
 		s.site = "home"
 	}
-	if cools {
+	if with.cold {
 		s.drawCold(t)
 	}
-	if s.on["start_from"] {
+
+	// Records come first, so that the other steps have rows to work on.
+	if s.on[optStartFrom] {
 		s.step("start after a record", (*cluster).start, catalog.JobGaps)
 	} else {
 		s.step("start", (*cluster).start)
 	}
 	s.sendRecords(t)
+
+	t.Repeat(s.actions(with))
+	s.erasePerson(t)
+	return s
+}
+
+// actions returns the methods that draw a step, by name. One with two names is drawn more often.
+func (s *sequence) actions(with scope) map[string]func(*rapid.T) {
 	actions := map[string]func(*rapid.T){
 		"records": s.sendRecords, "more records": s.sendRecords, "a second connector": s.sendSecond, "a put": s.put, "a load": s.load,
 		"a new column": s.addColumn, "a change": s.change, "a drop": s.dropColumn, "a purge": s.purge, "a rebuild": s.rebuild,
 		"replay": s.replay, "restore": s.backUpOrRestore, "storage": s.exerciseStorage, "upkeep": s.runRareJob,
 	}
-	if counts {
+	if with.counters {
 		maps.Copy(actions, map[string]func(*rapid.T){
 			"a counter": s.increment, "an increment": s.increment, "a conditional write": s.putIf,
 			"other rule": s.changeRule, "verify": s.verify,
 		})
 	}
-	if failsOver {
+	if with.failovers {
 		maps.Copy(actions, map[string]func(*rapid.T){"a move to a mirror": s.moveToMirror, "a truncated log": s.truncateLog})
 	}
-	if s.on["cold"] {
+	if s.on[optCold] { // last, because it wraps all the others
 		s.withOffloads(actions)
 	}
-	t.Repeat(actions)
-	s.erasePerson(t)
-	return s
+	return actions
 }
 
+// step adds a step that the model already reflects.
 func (s *sequence) step(text string, run func(*cluster), jobs ...catalog.JobKind) {
-	s.steps = append(s.steps, step{text, jobs, run, s.model.clone(), maps.Clone(s.offered)})
+	s.steps = append(s.steps, step{text: text, jobs: jobs, run: run, after: s.model.clone(), offered: maps.Clone(s.offered)})
 }
 
 func (s *sequence) String() string {
@@ -107,47 +126,56 @@ var fitting = map[string][]any{
 
 // drawWrite draws a key and a version, which is often not the newest.
 func (s *sequence) drawWrite(t *rapid.T, op string) write {
-	w := write{op, s.drawKey(t), s.newest + pick(t, "version", 1, 2, 0, -1, -5), leaves{}}
-	s.newest, s.offered[w.id] = max(s.newest, w.version), append(s.offered[w.id], w.fields)
+	w := write{op: op, id: s.drawKey(t), fields: leaves{}}
+	w.version = s.newest + pick(t, "version", 1, 2, 0, -1, -5)
+
+	s.newest = max(s.newest, w.version)
+	s.offered[w.id] = append(s.offered[w.id], w.fields) // the caller fills the map
 	return w
 }
 
 func (s *sequence) drawRecord(t *rapid.T) write {
-	op, f := s.write, s.format
+	op := s.write
 	if op == "changes" {
-		op = pick(t, "op", f.changes...)
+		op = pick(t, "op", s.format.changes...)
 	}
-	if s.versions && (op == "truncate" || op == "delete" && f.tombstones) { // they have no version: see fence
+	lacksVersion := op == "truncate" || (op == "delete" && s.format.tombstones)
+	if s.versions && lacksVersion { // see fence
 		op = "upsert"
 	}
+
 	w := s.drawWrite(t, op)
-	if s.on["where"] && chance(t, 6, "filtered") {
+	if s.on[optWhere] && chance(t, 6, "filtered") {
 		w.id = filteredKey
 	}
-	switch {
-	case op == "delete", op == "truncate":
-	case f.byCell:
-		path := pick(t, "cell", f.fields...)
+	if op == "delete" || op == "truncate" {
+		return w
+	}
+
+	if s.format.byCell {
+		path := pick(t, "cell", s.format.fields...)
 		w.fields[path] = pick(t, path, s.fittingValues(path)...)
-	default:
+	} else {
 		s.drawFields(t, w.fields)
 	}
 	return w
 }
 
+// drawFields fills the fields of a record. Those of one object are all present, or all absent.
 func (s *sequence) drawFields(t *rapid.T, fields leaves) {
-	all := [][]string{{"customer"}, {"n"}, {"consent"}, {"at"}, {"geo.country", "geo.city"}, {"contact.phone", "contact.fax"}}
+	groups := [][]string{{"customer"}, {"n"}, {"consent"}, {"at"}, {"geo.country", "geo.city"}, {"contact.phone", "contact.fax"}}
 	if s.unknown == "evolve" {
-		all[len(all)-1] = []string{"contact.phone"}
+		groups[len(groups)-1] = []string{"contact.phone"}
 	}
-	all = slices.DeleteFunc(all, func(paths []string) bool { return !s.format.carries(top(paths[0])) })
-	if s.on["hash_columns"] {
-		all = append(all, []string{"email"})
+	groups = slices.DeleteFunc(groups, func(paths []string) bool { return !s.format.carries(top(paths[0])) })
+	if s.on[optHashColumns] {
+		groups = append(groups, []string{"email"})
 	}
-	if s.on["drop_fields"] {
-		all = append(all, []string{"card"})
+	if s.on[optDropFields] {
+		groups = append(groups, []string{"card"})
 	}
-	for _, paths := range all {
+
+	for _, paths := range groups {
 		if pick(t, "has "+paths[0], false, true, true, true) {
 			for _, path := range paths {
 				fields[path] = pick(t, path, s.valuesOf(path)...)
@@ -160,7 +188,8 @@ func (s *sequence) drawFields(t *rapid.T, fields leaves) {
 
 // valuesOf lists what a record may have in a field.
 func (s *sequence) valuesOf(path string) []any {
-	values, misfits := s.fittingValues(path), !s.on["on_bad_record"]
+	values := s.fittingValues(path)
+	misfits := !s.on[optFailOnBadRecord] // with that setting, a value that does not fit would stop the connector
 	switch path {
 	case "geo.country", "contact.fax": // the model does not tell an object of nulls from null
 		return values
@@ -174,11 +203,16 @@ func (s *sequence) valuesOf(path string) []any {
 		if misfits && !s.format.typed {
 			values = append(values, 0.5, notANumber)
 		}
-		if s.on["rescue"] && !s.format.typed && (misfits || !s.counts) { // a column with a rule rescues nothing
+		if s.on[optRescue] && !s.format.typed && (misfits || !s.counts) { // a column with a rule rescues nothing
 			values = append(values, padded)
 		}
 	case "at":
-		values = append(values, map[bool]int{true: 946684800, false: 946684800_000}[s.on["seconds"]])
+		const year2000 = 946684800 // in seconds
+		if s.on[optSeconds] {
+			values = append(values, year2000)
+		} else {
+			values = append(values, year2000*1000)
+		}
 		if misfits {
 			values = append(values, localTime)
 		}
@@ -207,12 +241,17 @@ func (s *sequence) sendRecords(t *rapid.T) {
 // drawRow draws a write whose values fit the declared columns.
 func (s *sequence) drawRow(t *rapid.T, op string) write {
 	w := s.drawWrite(t, op)
-	if s.on["hash_columns"] && op != "delete" && chance(t, 2, "sets email") {
+	if op == "delete" {
+		return w
+	}
+
+	if s.on[optHashColumns] && chance(t, 2, "sets email") {
 		w.fields["email"] = pick(t, "email", fitting["email"]...)
 	}
 	for _, c := range s.declared() {
 		switch {
-		case op == "delete", !chance(t, 2, "sets "+c.name):
+		case !chance(t, 2, "sets "+c.name):
+			continue
 		case c.fallback == nil && chance(t, 2, "null"):
 			w.fields[c.path] = nil
 		case c.kind == "struct":
@@ -228,7 +267,7 @@ func (s *sequence) drawRow(t *rapid.T, op string) write {
 
 // sendSecond merges a record through a connector that reads other fields, and rescues nothing.
 func (s *sequence) sendSecond(t *rapid.T) {
-	if !s.on["second connector"] {
+	if !s.on[optSecondConnector] {
 		t.Skip("the table has one connector")
 	}
 	w := s.drawRow(t, "merge")
@@ -276,7 +315,7 @@ func (s *sequence) drawLine(t *rapid.T, w write) string {
 	for path, v := range w.fields {
 		named[s.nameOf(path)] = v
 	}
-	row := s.objectOf(write{w.op, w.id, w.version, named})
+	row := s.objectOf(write{op: w.op, id: w.id, version: w.version, fields: named})
 	s.drawCellVersions(t, row)
 	return jsonOf(row) + "\n"
 }
@@ -292,11 +331,13 @@ func (s *sequence) put(t *rapid.T) {
 func (s *sequence) load(t *rapid.T) {
 	op := drawOp(t)
 	body := s.drawBody(t, op)
-	loaded := slices.ContainsFunc(s.steps, func(o step) bool { return strings.HasSuffix(o.text, fmt.Sprint(strings.Fields(body))) })
-	if chance(t, 5, "interrupted") || loaded && s.sums() { // a sum rejects a file that it has counted
-		s.step(fmt.Sprint("repeat an interrupted ", op, " ", strings.Fields(body)), func(c *cluster) { c.writeTwice(op, body) },
-			catalog.JobWrite)
+	rows := fmt.Sprint(strings.Fields(body))
+
+	// A sum rejects a file that it has counted, so the same rows cannot be loaded again.
+	isRepeated := slices.ContainsFunc(s.steps, func(earlier step) bool { return strings.HasSuffix(earlier.text, rows) })
+	if chance(t, 5, "interrupted") || (isRepeated && s.sums()) {
+		s.step("repeat an interrupted "+op+" "+rows, func(c *cluster) { c.writeTwice(op, body) }, catalog.JobWrite)
 	} else {
-		s.step(fmt.Sprint("load ", op, " ", strings.Fields(body)), func(c *cluster) { c.load(op, body) })
+		s.step("load "+op+" "+rows, func(c *cluster) { c.load(op, body) })
 	}
 }

@@ -109,10 +109,10 @@ func encodeDebezium(d *definition, w write) (key, value []byte) {
 // schemaFields lists the fields of a dense format in their order, after id and v.
 func (d *definition) schemaFields() []string {
 	names := slices.Clone(d.format.fields)
-	if d.on["hash_columns"] {
+	if d.on[optHashColumns] {
 		names = append(names, "email")
 	}
-	if d.on["drop_fields"] {
+	if d.on[optDropFields] {
 		names = append(names, "card")
 	}
 	return names
@@ -233,7 +233,7 @@ func encodeHBase(d *definition, w write) (key, value []byte) {
 			content = map[bool]string{false: "\x00", true: "\xff"}[flag]
 		}
 	}
-	if d.on["qualifiers"] && qualifier != "" {
+	if d.on[optQualifiers] && qualifier != "" {
 		qualifier = qualifierOf(w.id)
 	}
 	row := d.keyLayout.encode(w.id)

@@ -42,7 +42,7 @@ var (
 // chooseKeyLayout uses the draw of the edition, of which the format has only one, and of a Bloom filter.
 func (d *definition) chooseKeyLayout() {
 	switch {
-	case d.on["bloom"]:
+	case d.on[optBloom]:
 		d.useQualifiers()
 	case d.edition == 2:
 		d.keyLayout = &plainKeys

@@ -97,7 +97,7 @@ func (m *model) clone() *model {
 func (m *model) convert(c *column, v any) (_ any, fits bool) {
 	number, isInteger := v.(int)
 	switch {
-	case v == nil, v == "" && m.on["empty_as_null"]:
+	case v == nil, v == "" && m.on[optEmptyAsNull]:
 		return nil, true
 	case c.kind == "int32":
 		return v, isInteger && number < 1<<31
@@ -127,7 +127,7 @@ func (m *model) consume(record write) {
 	if record.id == filteredKey && record.op != "truncate" {
 		return
 	}
-	if m.on["qualifiers"] && record.op == "delete" {
+	if m.on[optQualifiers] && record.op == "delete" {
 		m.deleteFamily(record)
 		return
 	}
@@ -143,12 +143,12 @@ func (m *model) consume(record write) {
 		default:
 			value, fits := m.convert(c, v)
 			if !fits {
-				value, rescued[path], bad = nil, v, bad || !m.on["rescue"] || c.merge != ""
+				value, rescued[path], bad = nil, v, bad || !m.on[optRescue] || c.merge != ""
 			}
 			w.fields[path] = value
 		}
 	}
-	if m.on["constants"] {
+	if m.on[optConstants] {
 		w.fields["region"], w.fields["part"] = "eu", 0
 	}
 	if m.format.byCell && w.op != "delete" && len(w.fields) == 0 {
@@ -156,7 +156,7 @@ func (m *model) consume(record write) {
 	}
 	if bad || m.overflows(w) {
 		m.letters = append(m.letters, record)
-	} else if m.apply(w) && m.on["rescue"] {
+	} else if m.apply(w) && m.on[optRescue] {
 		m.rescue(m.keys[w.id], rescued)
 	}
 }

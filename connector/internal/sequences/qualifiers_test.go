@@ -15,7 +15,7 @@ func (d *definition) useQualifiers() {
 	f.fields = []string{allColumns[0].path}
 	f.changes = []string{"merge", "merge", "merge", "delete cell", "delete"}
 	d.format, d.keyLayout, d.ranges, d.columns = &f, &dayKeys, "day", []column{allColumns[0]}
-	d.on["qualifiers"], d.on["where"] = true, false
+	d.on[optQualifiers], d.on[optWhere] = true, false
 }
 
 func qualifierOf(id int) string { return bigEndian(uint64(math.MaxInt64 - id)) }

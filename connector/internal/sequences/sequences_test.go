@@ -22,7 +22,12 @@ var (
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence {
-	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"), true, chance(t, 3, "cools"))
+	return drawSequence(t, scope{
+		counters:  chance(t, 2, "counts"),
+		failovers: chance(t, 3, "fails over"),
+		shapes:    true,
+		cold:      chance(t, 3, "cools"),
+	})
 })
 
 // The fixed seeds from countingFrom on draw merge rules and conditional writes. Those from failingFrom on
@@ -33,7 +38,12 @@ const countingFrom, failingFrom, shapedFrom, coldFrom = 10_000, 20_000, 30_000, 
 func example(seed int) *sequence {
 	return rapid.Custom(func(t *rapid.T) *sequence {
 		cools := seed >= coldFrom
-		return drawSequence(t, seed >= countingFrom, seed >= failingFrom && !cools, seed >= shapedFrom && !cools, cools)
+		return drawSequence(t, scope{
+			counters:  seed >= countingFrom,
+			failovers: seed >= failingFrom && !cools,
+			shapes:    seed >= shapedFrom && !cools,
+			cold:      cools,
+		})
 	}).Example(seed)
 }
 

@@ -27,7 +27,7 @@ import (
 )
 
 func (c *cluster) start() {
-	if c.want.on["start_from"] {
+	if c.want.on[optStartFrom] {
 		c.send("app", nil, []byte("skipped"))
 	}
 	c.StartAll()
@@ -35,7 +35,7 @@ func (c *cluster) start() {
 	c.apply()
 	c.await("the partitions have checkpoints", func() bool {
 		at, _ := c.Nodes["n1"].Catalog.Cut("app")
-		return len(at) == 2 || !c.want.on["start_from"]
+		return len(at) == 2 || !c.want.on[optStartFrom]
 	})
 }
 
@@ -170,7 +170,7 @@ func (c *cluster) restore(dropped, coldTo string) {
 	c.loseColdRows(dropped)
 	c.drop(dropped)
 	request := api.RestoreRequest{From: clustertest.Vault, Table: c.want.table, ColdTo: coldTo}
-	if c.want.on["hash_columns"] {
+	if c.want.on[optHashColumns] {
 		request.HashSecrets = []string{secret}
 	}
 	c.call(http.MethodPost, "restore", jsonOf(request), nil)
