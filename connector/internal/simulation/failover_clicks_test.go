@@ -18,11 +18,15 @@ import (
 	"nyala/store/schema"
 )
 
-// click is a record. It has its own digit of the column marks in one key, as an increment of the counters
-// does. So both tables show how often they have stored it.
+// click is a record that shows how often a table has stored it, even if the table only keeps sums.
+//
+// The column marks is a number in base 4, and each click of a key owns one of its digits. The click's
+// value is 1 in that digit, and 0 in the others. So in the sum of a key's marks, each digit counts one
+// click. For example, 0201 in base 4 means that the key's first click was stored once, its second not
+// at all, and its third twice. The increments of the counters work in the same way.
 type click struct {
-	place  // in the topic that it was produced to
-	number int
+	place                  // in the topic that it was produced to
+	number int             // among all clicks, from 0
 	due    time.Time       // since when the connectors can read it
 	lost   bool            // Kafka no longer has it, so a table has it only if it was stored before
 	stored map[string]bool // the tables in which it was seen
@@ -32,7 +36,10 @@ const (
 	clicksTopic     = "clicks"
 	clickPartitions = 2
 	clickShards     = 2 // each is in one tablet
-	clicksOfKey     = 31
+
+	digitBits   = 2
+	digitMask   = 1<<digitBits - 1
+	clicksOfKey = 63 / digitBits // the digits of a positive int64
 )
 
 // clickTables are also the names of their connectors.
@@ -63,11 +70,26 @@ connectors:
     add: {kafka_partition: partition, kafka_offset: offset}
 `
 
+// shard alternates, so that the clicks of a partition go to several tablets.
 func (c *click) shard() int { return c.number % clickShards }
 
-func (c *click) id() int { return c.number/(clickShards*clicksOfKey)*clickShards + c.shard() }
+// numberInShard counts the earlier clicks of the same shard. They fill one key after the other.
+func (c *click) numberInShard() int { return c.number / clickShards }
 
-func (c *click) digit() int { return c.number / clickShards % clicksOfKey }
+// id returns the click's key, which no other shard has.
+func (c *click) id() int {
+	keyInShard := c.numberInShard() / clicksOfKey
+	return keyInShard*clickShards + c.shard()
+}
+
+// shift returns the lowest bit of the click's digit.
+func (c *click) shift() int { return digitBits * (c.numberInShard() % clicksOfKey) }
+
+// mark returns the click's value of the column marks.
+func (c *click) mark() int64 { return 1 << c.shift() }
+
+// timesIn returns the click's digit in the sum of its key's marks.
+func (c *click) timesIn(marks int64) int64 { return (marks >> c.shift()) & digitMask }
 
 func (c *click) String() string { return fmt.Sprintf("#%d (%d/%d)", c.number, c.partition, c.offset) }
 
@@ -80,10 +102,11 @@ func (s *simulation) produceClicks() {
 	for p := range int32(clickPartitions) {
 		end := f.active.End(clicksTopic, p)
 		for i := range 1 + f.rng.Int64N(6) {
-			c := &click{place: place{p, end + i}, number: len(f.clicks), due: time.Now(), stored: map[string]bool{}}
-			f.clicks, f.active.own[p] = append(f.clicks, c), append(f.active.own[p], c)
+			c := &click{place: place{partition: p, offset: end + i}, number: len(f.clicks), due: time.Now(), stored: map[string]bool{}}
+			f.clicks = append(f.clicks, c)
+			f.active.own[p] = append(f.active.own[p], c)
 			records = append(records, &kgo.Record{Partition: p, Timestamp: c.due,
-				Value: fmt.Appendf(nil, `{"shard":%d,"id":%d,"marks":%d}`, c.shard(), c.id(), int64(1)<<(2*c.digit()))})
+				Value: fmt.Appendf(nil, `{"shard":%d,"id":%d,"marks":%d}`, c.shard(), c.id(), c.mark())})
 		}
 	}
 	f.active.Append(clicksTopic, records)
@@ -97,13 +120,15 @@ func (f *failovers) lose(end []*click) {
 	}
 }
 
-// readClicks checks what a table has, and returns the records that it has yet to get.
-func (s *simulation) readClicks(id, table string, limit time.Duration) (missing []*click, _ error) {
-	in, _, err := s.ReadAt(id, table, 0, []string{"id", "marks"}, limit)
+// readMarks returns the sum of the marks of each key. click_sums has one row for a key, and click_events one
+// for each record.
+func (s *simulation) readMarks(node, table string, limit time.Duration) (map[int]int64, error) {
+	in, _, err := s.ReadAt(node, table, 0, []string{"id", "marks"}, limit)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
+
 	marks := map[int]int64{}
 	err = read.Each(in, func(b *batch.Batch) error {
 		for i := range b.Rows {
@@ -111,15 +136,23 @@ func (s *simulation) readClicks(id, table string, limit time.Duration) (missing 
 		}
 		return nil
 	})
+	return marks, err
+}
+
+// readClicks checks what a table has, and returns the records that it has yet to get.
+func (s *simulation) readClicks(node, table string, limit time.Duration) (missing []*click, _ error) {
+	marks, err := s.readMarks(node, table, limit)
 	if err != nil {
 		return nil, err
 	}
+
+	// No click may be stored twice, or disappear once it was seen.
 	for _, c := range s.failovers.clicks {
-		times := marks[c.id()] >> (2 * c.digit()) & 3
-		marks[c.id()] -= times << (2 * c.digit())
+		times := c.timesIn(marks[c.id()])
+		marks[c.id()] -= times * c.mark()
 		switch {
 		case times > 1, times == 0 && c.stored[table]:
-			s.T.Fatalf("%s on %s has %s %d times; it was seen before: %t", table, id, c, times, c.stored[table])
+			s.T.Fatalf("%s on %s has %s %d times; it was seen before: %t", table, node, c, times, c.stored[table])
 		case times == 1:
 			c.stored[table] = true
 			s.compared["records through failovers"]++
@@ -127,11 +160,14 @@ func (s *simulation) readClicks(id, table string, limit time.Duration) (missing 
 			missing = append(missing, c)
 		}
 	}
+
+	// Each click has subtracted its own digit, so anything that remains was never produced.
 	for key, rest := range marks {
 		if rest != 0 {
-			s.T.Fatalf("%s on %s has the marks %x in key %d, which no record has", table, id, rest, key)
+			s.T.Fatalf("%s on %s has the marks %x in key %d, which no record has", table, node, rest, key)
 		}
 	}
+
 	s.checkLostClicks(table)
 	return missing, nil
 }
@@ -139,11 +175,11 @@ func (s *simulation) readClicks(id, table string, limit time.Duration) (missing 
 // checkLostClicks expects that each tablet has stored a prefix of the records that a partition has lost.
 func (s *simulation) checkLostClicks(table string) {
 	for _, lost := range s.failovers.losses {
-		var lacks [clickShards]*click
+		var absent [clickShards]*click // of each shard, the last one so far that the table lacks
 		for _, c := range lost {
-			switch earlier := lacks[c.shard()]; {
+			switch earlier := absent[c.shard()]; {
 			case !c.stored[table]:
-				lacks[c.shard()] = c
+				absent[c.shard()] = c
 			case earlier != nil:
 				s.T.Fatalf("%s has the lost record %s, but not %s", table, c, earlier)
 			case c.lost:
@@ -153,9 +189,10 @@ func (s *simulation) checkLostClicks(table string) {
 	}
 }
 
-// A healthy status may hide a missing record for hiddenMax, and show it as mere lag for withheldMax
-// after the faults.
-const hiddenMax, withheldMax = 10 * time.Second, 45 * time.Second
+const (
+	hiddenMax   = 10 * time.Second // how long a healthy status may show no lag although a record is missing
+	withheldMax = 45 * time.Second // how long after the faults it may show a missing record as mere lag
+)
 
 // checkWithheld compares the status of a connector that has no problem with the records that its table
 // lacked later. A connector that the operator has paused must still show its lag.
@@ -165,10 +202,11 @@ func (s *simulation) checkWithheld(status *api.Status, k api.Connector, asked, h
 	}
 	s.compared["healthy statuses in failovers"]++
 	for _, c := range missing {
-		hidden := k.LagRecords == 0 && asked.Sub(c.due) > hiddenMax
-		withheld := !healed.IsZero() && clustertest.Calm(status) && min(asked.Sub(c.due), asked.Sub(healed)) > withheldMax
+		overdue := asked.Sub(c.due)
+		hidden := k.LagRecords == 0 && overdue > hiddenMax
+		withheld := !healed.IsZero() && clustertest.Calm(status) && min(overdue, asked.Sub(healed)) > withheldMax
 		if hidden || withheld {
-			s.T.Fatalf("%s lacks %s after %s, but the status is healthy: %s", k.Table, c, asked.Sub(c.due), clustertest.JSON(k))
+			s.T.Fatalf("%s lacks %s after %s, but the status is healthy: %s", k.Table, c, overdue, clustertest.JSON(k))
 		}
 	}
 }
@@ -192,8 +230,11 @@ func (s *simulation) checkFailovers() {
 	if s.failovers == nil {
 		return
 	}
+
+	// New records show that the connectors still read.
 	s.produceClicks()
 	s.awaitClicks()
+
 	s.await(time.Now().Add(endLimit), func() error {
 		gaps, err := s.Table("n1", schema.GapsTable, "connector")
 		for _, name := range clickTables {
@@ -204,6 +245,7 @@ func (s *simulation) checkFailovers() {
 		}
 		return err
 	})
+
 	for _, table := range clickTables {
 		s.await(time.Now().Add(endLimit), func() error {
 			v, err := s.VerifyWithin(context.Background(), "n1", table)
