@@ -167,9 +167,9 @@ func (cur *cursor) columnsOf(query dialect.Query) (columns []column, _ error) {
 	return columns, err
 }
 
-// start runs the query that describe has returned the columns of.
+// start runs the query that describe has returned the columns of, with the same arguments.
 func (cur *cursor) start(columns []column, arguments []string) error {
-	tokens, err := cur.exactFractions(cur.tokens, arguments) // changes no column's type
+	query, err := cur.exactQuery(arguments) // changes no column's type
 	if err != nil {
 		return err
 	}
@@ -179,7 +179,7 @@ func (cur *cursor) start(columns []column, arguments []string) error {
 		values[i] = column.Expression(i + 1)
 	}
 	return cur.withLease(func(lease *engine.Lease) error {
-		lease.Select(adapt(tokens, arguments).SQL, values)
+		lease.Select(query.SQL, values)
 		return nil
 	})
 }

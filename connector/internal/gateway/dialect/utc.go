@@ -15,11 +15,13 @@ const plainTokensMax = 48
 // extractUnits are the words after EXTRACT that mean the same as a string.
 var extractUnits = []string{"epoch", "minute", "hour", "day", "dow", "isodow", "doy", "week", "month", "quarter", "year", "isoyear"}
 
-// beforeOperand are the tokens after which a word is a column, and not the end of CASE, a type or an interval.
-var beforeOperand = []string{
-	"select", "distinct", "by", "where", "having", "qualify", "on", "from", "and", "or", "not", "between", "case", "when", "then", "else",
-	"(", "[", ",", ":", "=", "<", ">", "<=", ">=", "<>", "!=", "+", "-", "||",
-}
+var (
+	comparisons = []string{"<", "<=", ">", ">=", "=", "<>", "!="}
+	// operandKeywords are words that an operand follows, so a parenthesis after them does not belong to a call.
+	operandKeywords = []string{"select", "where", "having", "qualify", "on", "from", "and", "or", "not", "between", "when", "then", "else"}
+	// beforeOperand are the tokens after which a word is a column, and not the end of CASE, a type or an interval.
+	beforeOperand = slices.Concat(operandKeywords, comparisons, []string{"distinct", "by", "case", "(", "[", ",", ":", "+", "-", "||"})
+)
 
 // useTimeMacros runs after the other rules, and leaves the tokens that they have changed. It must treat
 // equal expressions alike, because DuckDB matches those of SELECT and GROUP BY by their text.
