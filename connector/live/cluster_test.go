@@ -2,7 +2,6 @@ package live_test
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -37,16 +36,9 @@ func liveFiles(c *clustertest.Cluster, id, uri string, files map[string][]byte) 
 
 // listForDuckDB returns the manifest list that DuckDB gets for an instant.
 func listForDuckDB(c *clustertest.Cluster, id string, at int64) string {
-	url := fmt.Sprintf("http://%s:7481/iceberg/v1/namespaces/main/tables/events@%d", id, at)
-	r, err := http.NewRequestWithContext(c.T.Context(), http.MethodGet, url, nil)
+	metadata, _, err := c.LoadForDuckDB(c.T.Context(), id, fmt.Sprint("events@", at))
 	c.Must(err)
-	r.Header.Set("User-Agent", "duckdb/v1.5.5")
-	res, err := c.Nodes[id].Peers.Users.Do(r)
-	c.Must(err)
-	defer res.Body.Close()
-	var answer struct{ Metadata iceberg.Table }
-	c.Must(json.NewDecoder(res.Body).Decode(&answer))
-	return answer.Metadata.Snapshots[0].List
+	return metadata.Snapshots[0].List
 }
 
 func wantLiveFiles(c *clustertest.Cluster, files map[string][]byte) {

@@ -22,29 +22,36 @@ import (
 // RowsForDuckDB returns the sorted rows of a live table's last snapshot, in the format of exported.Texts. The node
 // lister describes the snapshot, and the node server serves its files, as behind a load balancer.
 func (c *Cluster) RowsForDuckDB(ctx context.Context, lister, server, table string, columns []schema.Column) ([]string, error) {
-	client := c.AsAdmin(lister, false)
+	metadata, keys, err := c.LoadForDuckDB(ctx, lister, table)
+	if err != nil {
+		return nil, err
+	}
+	snapshots := metadata.Snapshots
+	if len(snapshots) == 0 {
+		return nil, nil
+	}
+	name := live.Bucket(c.Nodes[lister].Catalog.Snapshot().Cluster)
+	bucket := liveBucket{name: name, client: c.AsAdmin(server, false), keys: keys}
+	return exported.RowsWithDefaults(ctx, bucket, snapshots[len(snapshots)-1], columns)
+}
+
+// LoadForDuckDB returns the metadata of a live table as a node describes it to DuckDB, and the keys for its files.
+func (c *Cluster) LoadForDuckDB(ctx context.Context, id, table string) (_ iceberg.Table, keys LoadedTable, _ error) {
+	client := c.AsAdmin(id, false)
 	text, err := getAsDuckDB(ctx, client, live.CatalogPath+"/v1/namespaces/main/tables/"+table, func(r *http.Request) {
 		if client.Token != "" {
 			r.Header.Set("Authorization", "Bearer "+client.Token)
 		}
 	})
-	if err != nil {
-		return nil, err
-	}
+
 	var loaded struct {
 		LoadedTable
 		Metadata iceberg.Table
 	}
-	if err := json.Unmarshal(text, &loaded); err != nil {
-		return nil, err
+	if err == nil {
+		err = json.Unmarshal(text, &loaded)
 	}
-	snapshots := loaded.Metadata.Snapshots
-	if len(snapshots) == 0 {
-		return nil, nil
-	}
-	name := live.Bucket(c.Nodes[lister].Catalog.Snapshot().Cluster)
-	bucket := liveBucket{name: name, client: c.AsAdmin(server, false), keys: loaded.LoadedTable}
-	return exported.RowsWithDefaults(ctx, bucket, snapshots[len(snapshots)-1], columns)
+	return loaded.Metadata, loaded.LoadedTable, err
 }
 
 // liveBucket is the bucket that a node serves. It has only the methods for reading.
