@@ -74,11 +74,9 @@ func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, 
 	} else if doubt != nil { // programs of earlier releases may rely on its text
 		q.doubt = "if: " + doubt.Error()
 	}
-	for _, id := range condition.Columns() {
-		if c := s.ByID(id); c != nil && c.IsUnfilled() {
-			return web.BadRequest("if: column %s is null in the rows from before it was added: "+
-				"test %s instead, or first run nyala apply --rebuild", c.Name, c.From)
-		}
+	if c := condition.TestedColumn(s, (*schema.Column).IsUnfilled); c != nil {
+		return web.BadRequest("if: column %s is null in the rows from before it was added: "+
+			"test %s instead, or first run nyala apply --rebuild", c.Name, c.From)
 	}
 	if condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
 		return web.Errorf(http.StatusConflict, "not_ready", "if: a test of a json value needs data format %d: "+

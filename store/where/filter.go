@@ -61,6 +61,16 @@ func (c *Condition) Columns() (ids []schema.ColumnID) {
 	return slices.Compact(ids)
 }
 
+// TestedColumn returns the first column of s that c tests and that is of some kind, or nil.
+func (c *Condition) TestedColumn(s *schema.Schema, isOfKind func(*schema.Column) bool) *schema.Column {
+	for _, id := range c.Columns() {
+		if column := s.ByID(id); column != nil && isOfKind(column) {
+			return column
+		}
+	}
+	return nil
+}
+
 // Paths returns what c tests in nested columns, and the JSON values that it tests by their types.
 func (c *Condition) Paths() (paths []*Path) {
 	if c == nil {

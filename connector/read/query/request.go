@@ -90,12 +90,7 @@ func (p *Plan) Doubt() error { return p.doubt }
 
 // Tests returns a column of some kind that the conditions test, or nil.
 func (p *Plan) Tests(isOfKind func(*schema.Column) bool) *schema.Column {
-	for _, id := range p.all.Columns() {
-		if c := p.Schema.ByID(id); c != nil && isOfKind(c) {
-			return c
-		}
-	}
-	return nil
+	return p.all.TestedColumn(p.Schema, isOfKind)
 }
 
 // Unfilled returns a promoted column that the request names although older rows lack its values, or nil.
