@@ -154,7 +154,8 @@ func (p *program) export(ctx context.Context, client *api.Client, table string, 
 		run.Manifest = path.Join(beside, filepath.Base(o.manifest))
 	}
 	changed := query.Request{At: s.Timestamp, Since: run.Since.Since(s)}
-	if run.Rows, _, err = countRows(ctx, client, table, changed, func(string) {}); err != nil {
+	remote := &remoteTable{name: table, client: client}
+	if run.Rows, _, err = remote.countRows(ctx, changed); err != nil {
 		return err
 	}
 	line := &progressLine{p: p}
@@ -176,9 +177,10 @@ func snapshotFor(ctx context.Context, client *api.Client, table string, at int64
 	if s.Schema == nil {
 		return nil, fmt.Errorf("the response from %s has no schema: the node may be older than this binary", client.Server)
 	}
+	remote := &remoteTable{name: table, client: client}
 	reader := func(columns []schema.Column, since int64) func(context.Context, uint64) (query.Stream, error) {
 		return func(ctx context.Context, tablet uint64) (query.Stream, error) {
-			return openRows(ctx, client, table, s.Request(tablet, columns, since), columns)
+			return remote.openRows(ctx, s.Request(tablet, columns, since), columns)
 		}
 	}
 	run.Open, run.OpenKeys = reader(s.Schema.Columns, run.Since.Since(&s)), reader(export.KeySchema(s.Schema).Columns, 0)

@@ -67,7 +67,6 @@ type rowsResponse struct {
 	timestamp int64
 	version   string // of the schema that the server has used; empty from older releases
 	cursor    string // of the next page
-	warning   string
 }
 
 // read requests rows. It validates column names and conditions before it sends the request. It
@@ -78,13 +77,12 @@ func (t *remoteTable) read(ctx context.Context, r query.Request) (*rowsResponse,
 		return nil, err
 	}
 	r.Columns = namesOf(plan.Columns)
-	in, err := openRows(ctx, t.client, t.name, r, plan.Columns)
+	in, err := t.openRows(ctx, r, plan.Columns)
 	if stale, err := t.refresh(ctx, in, err); err != nil {
 		return nil, err
 	} else if stale {
 		return t.read(ctx, r)
 	}
-	t.warn(in.warning)
 	return in, nil
 }
 
@@ -115,7 +113,7 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 	if _, err := t.bind(r); err != nil {
 		return nil, err
 	}
-	in, err := openRows(ctx, t.client, t.name, r, plan.Columns)
+	in, err := t.openRows(ctx, r, plan.Columns)
 	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "unknown_parameter" {
 		flags := "--group-by and --aggregate need"
 		if r.TimeZone != "" {
@@ -128,7 +126,6 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 	} else if stale {
 		return t.readGroups(ctx, r, terms)
 	}
-	t.warn(in.warning)
 	return in, nil
 }
 
@@ -153,8 +150,9 @@ func (t *remoteTable) bind(r query.Request) (*query.Plan, error) {
 	return plan, nil
 }
 
-func openRows(ctx context.Context, client *api.Client, table string, r query.Request, columns []schema.Column) (*rowsResponse, error) {
-	res, at, err := requestRows(ctx, client, table, r, "batches")
+// openRows starts a read of batches. Like countRows, it needs only the table's name and client.
+func (t *remoteTable) openRows(ctx context.Context, r query.Request, columns []schema.Column) (*rowsResponse, error) {
+	res, at, err := t.requestRows(ctx, r, "batches")
 	if err != nil {
 		return nil, err
 	}
@@ -162,25 +160,26 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 	in := query.NewStreamReader(bufio.NewReaderSize(res.Body, 256<<10))
 	if r.Since > 0 && res.Header.Get(api.SinceHeader) == "" {
 		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server",
-			client.Server), res.Body.Close())
+			t.client.Server), res.Body.Close())
 	}
 	version, cursor := res.Header.Get(api.SchemaHeader), res.Header.Get(api.CursorHeader)
-	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version, cursor: cursor,
-		warning: res.Header.Get(api.WarningHeader)}, nil
+	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version, cursor: cursor}, nil
 }
 
-// requestRows starts a read, and returns its response and its timestamp.
-func requestRows(ctx context.Context, client *api.Client, table string, r query.Request, format string) (*http.Response, int64, error) {
+// requestRows starts a read, and returns its response and its timestamp. It prints the node's warning.
+func (t *remoteTable) requestRows(ctx context.Context, r query.Request, format string) (*http.Response, int64, error) {
 	v := r.Values()
 	v.Set("format", format)
-	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/rows", v, nil)
+	res, err := t.client.Do(ctx, http.MethodGet, "/api/v1/tables/"+t.name+"/rows", v, nil)
 	if err != nil {
 		return nil, 0, err
 	}
 	at, err := strconv.ParseInt(res.Header.Get(api.TimestampHeader), 10, 64)
 	if err != nil {
-		return nil, 0, errors.Join(fmt.Errorf("response from %s: header %s: %w", client.Server, api.TimestampHeader, err), res.Body.Close())
+		err = fmt.Errorf("response from %s: header %s: %w", t.client.Server, api.TimestampHeader, err)
+		return nil, 0, errors.Join(err, res.Body.Close())
 	}
+	t.warn(res.Header.Get(api.WarningHeader))
 	return res, at, nil
 }
 
@@ -218,25 +217,24 @@ func (t *remoteTable) count(ctx context.Context, r query.Request) (rows, at int6
 	if _, err := t.bind(r); err != nil {
 		return 0, 0, err
 	}
-	return countRows(ctx, t.client, t.name, r, t.warn)
+	return t.countRows(ctx, r)
 }
 
-// countRows passes the node's warning, which may be empty, to warn.
-func countRows(ctx context.Context, client *api.Client, table string, r query.Request, warn func(string)) (rows, at int64, err error) {
+// countRows is count without the validation of the request.
+func (t *remoteTable) countRows(ctx context.Context, r query.Request) (rows, at int64, err error) {
 	r.Count = true
-	res, at, err := requestRows(ctx, client, table, r, "ndjson")
+	res, at, err := t.requestRows(ctx, r, "ndjson")
 	if err != nil {
 		return 0, 0, err
 	}
 	defer res.Body.Close()
-	warn(res.Header.Get(api.WarningHeader))
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64))
 	if err != nil {
-		return 0, 0, fmt.Errorf("response from %s: %w", client.Server, err)
+		return 0, 0, fmt.Errorf("response from %s: %w", t.client.Server, err)
 	}
 	number := strings.TrimSpace(string(text))
 	if rows, err = strconv.ParseInt(number, 10, 64); err != nil {
-		return 0, 0, fmt.Errorf("response from %s: got %q, want a number", client.Server, number)
+		return 0, 0, fmt.Errorf("response from %s: got %q, want a number", t.client.Server, number)
 	}
 	return rows, at, nil
 }
