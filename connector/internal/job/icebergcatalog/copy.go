@@ -80,6 +80,11 @@ func (c Commit) writeCopy(ctx context.Context, registered *metadata) (uri string
 		return "", err
 	}
 	m.adopt(registered)
+	return c.storeCopy(ctx, m)
+}
+
+// storeCopy stores metadata that is derived from the commit under a new name, and returns its URI.
+func (c Commit) storeCopy(ctx context.Context, m *metadata) (uri string, _ error) {
 	text, err := json.Marshal(m)
 	if err != nil {
 		return "", err

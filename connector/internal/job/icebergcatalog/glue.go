@@ -147,7 +147,7 @@ func (r *glueRegistration) writeCopy(ctx context.Context, base string) (err erro
 	registered.Properties[metadataPathKey] = m.Location + "/" + path.Clean(Dir)
 	m.adopt(registered)
 
-	uri, err := r.commit.writeCopy(ctx, registered)
+	uri, err := r.commit.storeCopy(ctx, m)
 	if err != nil {
 		return err
 	}

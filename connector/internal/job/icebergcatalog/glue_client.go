@@ -47,16 +47,9 @@ func newGlueClient(to configs.Glue, access place.Options) (*glueClient, error) {
 		return nil, err
 	}
 
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	if access.Dial != nil {
-		transport.DialContext, transport.Proxy = access.Dial, nil
-	}
-	return &glueClient{endpoint: endpoint, region: region, keys: keys, http: &http.Client{
-		Transport: transport,
-		Timeout:   glueCallTimeout,
-		// A redirect would forward the session token.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	client := newHTTPClient(access.Dial)
+	client.Timeout = glueCallTimeout
+	return &glueClient{endpoint: endpoint, region: region, keys: keys, http: client}, nil
 }
 
 var regionPattern = regexp.MustCompile(`^[a-z0-9-]+$`)

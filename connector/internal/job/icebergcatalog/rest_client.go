@@ -52,10 +52,7 @@ func statusOf(err error) int {
 }
 
 func newClient(to configs.Catalog) *client {
-	return &client{base: to.URL + "/v1/", http: &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // it would forward the secret
-	}}
+	return &client{base: to.URL + "/v1/", http: newHTTPClient(nil)}
 }
 
 // connect logs in, and finds the prefix of the catalog's routes.
