@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/connector/export/place"
+	"nyala/connector/internal/lakecommit"
 )
 
 // Each version lists all snapshots with their offsets, so the total size of the versions is
@@ -31,7 +32,7 @@ type version struct {
 // kept.
 func (a *attempt) commit(ctx context.Context) error {
 	for _, v := range a.pending {
-		name := versionName(v.number)
+		name := lakecommit.Name(v.number)
 		err := a.Place.PutNew(ctx, name, v.metadata)
 		if errors.Is(err, fs.ErrExist) { // created by another node, or by a request whose response was lost
 			var got []byte
@@ -54,7 +55,7 @@ func (a *attempt) commit(ctx context.Context) error {
 // again after writing, because a stalled writer may have just stored an old number.
 func writeHint(ctx context.Context, p place.Place) (int64, error) {
 	for written := int64(0); ; {
-		n, err := newest(ctx, p)
+		n, err := lakecommit.Newest(ctx, p)
 		if err != nil || n == written {
 			return n, err
 		}
@@ -83,7 +84,7 @@ func (a *attempt) removeGarbage(ctx context.Context) error {
 	newest := a.pending[len(a.pending)-1]
 	oldest := max(a.table.Snapshots[0].Sequence, newest.number+1-int64(max(versionsMin, versionBytes/len(newest.metadata))))
 	return a.sweep(ctx, func(dir, name string) bool {
-		if n := numberIn(versionPattern, name); n > 0 {
+		if n := lakecommit.Number(name); n > 0 {
 			return dir == metadataDir && n < oldest
 		}
 		n := numberIn(ownPattern, name)

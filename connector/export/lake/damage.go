@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/export/place"
+	"nyala/connector/internal/lakecommit"
 	"nyala/connector/read"
 	"nyala/store/batch"
 )
@@ -158,21 +159,21 @@ func (a *attempt) checkIntact(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if found[versionName(a.next.Number+1)] { // its writer removes the files that it does not need
+	if found[lakecommit.Name(a.next.Number+1)] { // its writer removes the files that it does not need
 		return errConcurrentExport
 	}
 
 	commit := a.pending[len(a.pending)-1]
-	needed := []string{claimName, versionName(commit.number), a.listName(), metadataDir + a.prefix + stateSuffix}
+	needed := []string{claimName, lakecommit.Name(commit.number), a.listName(), metadataDir + a.prefix + stateSuffix}
 	for _, name := range slices.AppendSeq(needed, maps.Keys(a.next.used())) {
 		if !found[name] {
 			return fmt.Errorf("the destination has changed during the export: %s is missing", a.Place.URI(name))
 		}
 	}
 
-	stored, err := place.Read(ctx, a.Place, versionName(commit.number))
+	stored, err := place.Read(ctx, a.Place, lakecommit.Name(commit.number))
 	if err == nil && !bytes.Equal(stored, commit.metadata) {
-		return fmt.Errorf("the destination has changed during the export: %s was replaced", a.Place.URI(versionName(commit.number)))
+		return fmt.Errorf("the destination has changed during the export: %s was replaced", a.Place.URI(lakecommit.Name(commit.number)))
 	}
 	return err
 }

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/internal/job/folders"
+	"nyala/connector/internal/lakecommit"
 	"nyala/connector/internal/progress"
 	"nyala/connector/read/query"
 )
@@ -152,7 +153,7 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 // the other one is a program that can delete files.
 func (a *attempt) announce(ctx context.Context) (err error) {
 	if a.Committed != nil {
-		err = a.Committed(ctx, a.snapshot, a.uri(versionName(a.next.Number)))
+		err = a.Committed(ctx, a.snapshot, a.uri(lakecommit.Name(a.next.Number)))
 	}
 	if a.Note == nil {
 		return err
@@ -166,8 +167,8 @@ func (a *attempt) announce(ctx context.Context) (err error) {
 
 func describe(p place.Place, table *iceberg.Table, s *state) *api.ExportRun {
 	t, through := s.totals(), completeThroughOf(table)
-	return &api.ExportRun{Metadata: p.URI(versionName(s.Number)), Timestamp: s.Timestamp, Rows: t.alive(), Files: t.files, Bytes: t.bytes,
-		CompleteThrough: through, TableThrough: through}
+	return &api.ExportRun{Metadata: p.URI(lakecommit.Name(s.Number)), Timestamp: s.Timestamp, Rows: t.alive(), Files: t.files,
+		Bytes: t.bytes, CompleteThrough: through, TableThrough: through}
 }
 
 // begin reads the last export before it takes the snapshot, so that the snapshot is the later of

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/lakecommit"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
@@ -240,10 +241,10 @@ func TestForeignFilesAreNotModified(t *testing.T) {
 	for range 5 {
 		w.export()
 	}
-	for _, name := range append(theirs, versionName(3)) {
+	for _, name := range append(theirs, lakecommit.Name(3)) {
 		must(place.Read(t.Context(), on(w.disk), name))
 	}
-	if _, err := place.Read(t.Context(), on(w.disk), versionName(2)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := place.Read(t.Context(), on(w.disk), lakecommit.Name(2)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a version stays beyond its time: %v", err)
 	}
 	rejected(w, unconditional{on(w.disk)}, "ignores If-None-Match")

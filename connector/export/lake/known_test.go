@@ -15,6 +15,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
+	"nyala/connector/internal/lakecommit"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
@@ -35,7 +36,7 @@ func TestArchiveRejectsAnotherDestination(t *testing.T) {
 	must(w.archive(on(w.disk), known))
 	must(w.archive(on(w.disk), known))
 	must(w.archive(on(other), &catalog.Export{}))
-	must(0, w.disk.Remove(on(w.disk).URI(versionName(2))))
+	must(0, w.disk.Remove(on(w.disk).URI(lakecommit.Name(2))))
 	for words, disk := range map[string]*vfs.Mem{"is empty": vfs.NewMem(), "another copy": other, "is older": w.disk} {
 		if _, err := w.archive(on(disk), known); !errors.Is(err, errMissing) || !strings.Contains(err.Error(), words) {
 			t.Errorf("got %v, want %q", err, words)
@@ -94,7 +95,7 @@ func TestDamagedCommitReleasesNoRange(t *testing.T) {
 			o.Note = func(context.Context, *export.Snapshot, string) error { isNoted = true; return nil }
 			o.Committed = func(ctx context.Context, _ *export.Snapshot, _ string) error {
 				if suffix == "" {
-					return o.Place.Put(ctx, versionName(2), []byte("{}"))
+					return o.Place.Put(ctx, lakecommit.Name(2), []byte("{}"))
 				}
 				doomed := func(name string) bool { return strings.HasSuffix(name, suffix) }
 				return errors.Join(o.Place.Sweep(ctx, metadataDir, doomed), o.Place.Sweep(ctx, dataDir, doomed))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/export"
+	"nyala/connector/internal/lakecommit"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
 	"nyala/tools/exported"
@@ -168,7 +169,7 @@ func (w *world) partitioning() (specs string, byDefault int) {
 		Specs   json.RawMessage `json:"partition-specs"`
 		Default int             `json:"default-spec-id"`
 	}
-	must(0, readJSON(w.t.Context(), on(w.disk), versionName(w.current().Sequence), &m))
+	must(0, readJSON(w.t.Context(), on(w.disk), lakecommit.Name(w.current().Sequence), &m))
 	return string(m.Specs), m.Default
 }
 

@@ -22,6 +22,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/job/icebergcatalog"
+	"nyala/connector/internal/lakecommit"
 	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
@@ -337,7 +338,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 				Starts: catalog.Micros(snapshot.Timestamp), Continues: catalog.Micros(continues)})
 		},
 		Committed: func(ctx context.Context, _ *export.Snapshot, metadata string) error {
-			return s.register(ctx, j, p, numberIn(versionPattern, path.Base(metadata)))
+			return s.register(ctx, j, p, lakecommit.Number(path.Base(metadata)))
 		},
 		Note: func(ctx context.Context, snapshot *export.Snapshot, uuid string) (err error) {
 			if s.Note != nil {
@@ -401,7 +402,7 @@ func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, number 
 
 	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: number,
 		OnlyIfRegistered: j.formerOf != "", HasOldNodes: s.hasOldNodes()}
-	if commit.Metadata, err = place.Read(ctx, p, versionName(number)); err != nil {
+	if commit.Metadata, err = place.Read(ctx, p, lakecommit.Name(number)); err != nil {
 		return err
 	}
 	err = icebergcatalog.Register(ctx, to, access, commit)

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/lakecommit"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 	"nyala/tools/exported"
@@ -114,7 +115,7 @@ func TestAnExportThatEndsBetweenItsSnapshotsIsFinished(t *testing.T) {
 	f.follow()
 	f.AddColumn(&schema.Value{Int: 7})
 	f.Write(5, 6)
-	if _, err := f.try(failingPutNew{on(f.disk), versionName(3)}); err == nil {
+	if _, err := f.try(failingPutNew{on(f.disk), lakecommit.Name(3)}); err == nil {
 		t.Fatal("the export succeeded")
 	}
 	f.follow()
@@ -163,7 +164,7 @@ func TestMetadataGrowLinearlyWithSnapshots(t *testing.T) {
 	for _, name := range must(p.List(t.Context(), metadataDir)) {
 		total += len(must(place.Read(t.Context(), p, metadataDir+name)))
 	}
-	snapshots, newest := w.table().Snapshots, len(must(place.Read(t.Context(), p, versionName(30))))
+	snapshots, newest := w.table().Snapshots, len(must(place.Read(t.Context(), p, lakecommit.Name(30))))
 	if len(snapshots) != 30 || total > (versionsMin+1)*newest {
 		t.Errorf("got %d snapshots in %d bytes, of which the newest version has %d", len(snapshots), total, newest)
 	}

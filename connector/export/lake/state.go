@@ -13,6 +13,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/lakecommit"
 	"nyala/store/rowset"
 )
 
@@ -28,18 +29,13 @@ const (
 	stateSuffix = "state.json"
 
 	dataDir     = "data/"
-	metadataDir = "metadata/"
+	metadataDir = lakecommit.Dir
 	hintName    = metadataDir + "version-hint.text"
 	claimName   = metadataDir + "nyala-table.txt"
 )
 
-var (
-	versionPattern = regexp.MustCompile(`^v([1-9][0-9]*)\.metadata\.json$`)
-	ownPattern     = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}-` +
-		`([0-9]+(-deletes)?\.parquet|([0-9]+-)?(data|deletes|list)\.avro|[0-9]+-(files|retired)\.json\.gz|state\.json)$`)
-)
-
-func versionName(n int64) string { return fmt.Sprintf("%sv%d.metadata.json", metadataDir, n) }
+var ownPattern = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}-` +
+	`([0-9]+(-deletes)?\.parquet|([0-9]+-)?(data|deletes|list)\.avro|[0-9]+-(files|retired)\.json\.gz|state\.json)$`)
 
 // locationOf returns the location of a new table. Iceberg requires a scheme, but engines disagree
 // on what %, # and ? mean after one. A table's location never changes, with or without a scheme,
@@ -218,28 +214,19 @@ func (s *state) files() map[string]listed {
 	return all
 }
 
-// newest returns the number of the last export at a destination, or 0 if there is none.
-func newest(ctx context.Context, p place.Place) (n int64, _ error) {
-	names, err := p.List(ctx, metadataDir)
-	for _, name := range names {
-		n = max(n, numberIn(versionPattern, name))
-	}
-	return n, err
-}
-
 // load reads the last export at a destination. Both results are empty if there is none.
 func load(ctx context.Context, p place.Place) (t iceberg.Table, s state, _ error) {
-	n, err := newest(ctx, p)
+	n, err := lakecommit.Newest(ctx, p)
 	if err != nil || n == 0 {
 		return t, s, err
 	}
-	if err := readJSON(ctx, p, versionName(n), &t); err != nil {
+	if err := readJSON(ctx, p, lakecommit.Name(n), &t); err != nil {
 		return t, s, err
 	}
 	last := len(t.Snapshots) - 1
 	switch {
 	case last < 0 || t.Snapshots[last].Sequence != n || t.Snapshots[last].Summary[stateKey] == "":
-		return t, s, fmt.Errorf("another program wrote %s: export to a destination that only nyala writes to", p.URI(versionName(n)))
+		return t, s, fmt.Errorf("another program wrote %s: export to a destination that only nyala writes to", p.URI(lakecommit.Name(n)))
 	case strings.TrimPrefix(t.Location, fileScheme) != p.URI(""):
 		return t, s, fmt.Errorf(
 			"%s was written as %s, and Iceberg refers to files by absolute path: use that path, or another destination",

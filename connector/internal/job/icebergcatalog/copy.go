@@ -17,18 +17,18 @@ import (
 	"strings"
 
 	"nyala/connector/export/place"
+	"nyala/connector/internal/lakecommit"
 )
 
 const (
 	// Dir has the copies, and the files that a catalog writes itself. They are not among the
 	// commits, because ClickHouse and Trino take the file with the highest number there for the newest.
 	Dir         = "catalog/"
-	metadataDir = "metadata/"
+	metadataDir = lakecommit.Dir
 )
 
 var (
-	versionPattern = regexp.MustCompile(`^v([0-9]+)\.metadata\.json$`)
-	copyPattern    = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}\.metadata\.json$`)
+	copyPattern = regexp.MustCompile(`^([0-9]{8,})-nyala-[0-9a-f]{16}\.metadata\.json$`)
 	// In a directory, Hadoop's library adds a hidden checksum to each file. Readers do not need it.
 	catalogsPattern = regexp.MustCompile(`^\.?[0-9]{5,}-[0-9a-f-]{36}(\.gz)?\.metadata\.json(\.crc)?$`)
 )
@@ -54,21 +54,15 @@ func pathOf(uri string) string { return path.Clean(strings.TrimPrefix(uri, "file
 // newest returns the export's newest commit. It differs from c if this node has stalled, and another
 // node has taken the export over.
 func (c Commit) newest(ctx context.Context) (Commit, error) {
-	names, err := c.Place.List(ctx, metadataDir)
+	number, err := lakecommit.Newest(ctx, c.Place)
 	if err != nil {
 		return c, err
 	}
-	c.Number = 0
-	for _, name := range names {
-		if match := versionPattern.FindStringSubmatch(name); match != nil {
-			number, _ := strconv.ParseInt(match[1], 10, 64) // too large a number names no file
-			c.Number = max(c.Number, number)
-		}
-	}
+	c.Number = number
 	if c.Number == 0 {
 		return c, fmt.Errorf("%s has lost all commits", c.Place.URI(""))
 	}
-	c.Metadata, err = place.Read(ctx, c.Place, fmt.Sprintf("%sv%d.metadata.json", metadataDir, c.Number))
+	c.Metadata, err = place.Read(ctx, c.Place, lakecommit.Name(c.Number))
 	return c, err
 }
 
