@@ -216,7 +216,7 @@ func (t *topicTrace) observe(partition int32, next, end int64) {
 // isDeleted queries a topic by name, because a listing also omits the topics that this user may not
 // describe.
 func (v *surveyor) isDeleted(ctx context.Context, t KnownTopic) bool {
-	ids, err := kafka.TopicIDs(ctx, v.client, t.Name)
+	ids, _, err := kafka.TopicIDs(ctx, v.client, t.Name)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return kafka.AreDeleted(ctx, v.client, t.ID)
 	}

@@ -46,7 +46,7 @@ const (
 // recreated returns a reason if o's topic was deleted or has a new id. It returns "" if the topic
 // is unchanged or no broker responds.
 func (s *session) recreated(o *owner) string {
-	ids, err := kafka.TopicIDs(s.ctx, s.client, o.topic)
+	ids, _, err := kafka.TopicIDs(s.ctx, s.client, o.topic)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		return o.topicGone()

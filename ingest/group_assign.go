@@ -76,9 +76,9 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 
 	// A source is identified by its topic's id. In another Kafka cluster, each topic would look new
 	// and be read from its start, so the cluster is confirmed before anything is recorded.
-	ids, err := kafka.TopicIDs(ctx, s.client, slices.Collect(maps.Keys(committed))...)
+	ids, kafkaID, err := kafka.TopicIDs(ctx, s.client, slices.Collect(maps.Keys(committed))...)
 	if err == nil && len(ids) > 0 {
-		err = s.confirmKafka(ctx, slices.Collect(maps.Values(ids)))
+		err = s.confirmKafka(ctx, kafkaID, slices.Collect(maps.Values(ids)))
 	}
 	if err != nil {
 		s.connector.setReason(err.Error())

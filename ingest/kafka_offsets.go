@@ -163,7 +163,7 @@ func (l *Logs) list(ctx context.Context) error {
 		err = found.hidden(topics)
 	}
 	if err == nil {
-		l.Kafka, err = kafka.ClusterID(ctx, l.client)
+		l.Kafka, err = l.kafkaOf(ctx, &found)
 	}
 	if err == nil {
 		l.Partitions, err = l.partitionsOf(ctx, topics)

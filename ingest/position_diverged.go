@@ -383,19 +383,20 @@ func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bo
 	if c.mark.Tail.Empty() {
 		asked := time.Now().Add(-checkLogsTimeout - listEndsTimeout) // end is not older
 		first, err := r.FirstSince(ctx, c.topic, c.partition, kafka.TimeOfStart)
-		if err == nil && start == first && start == end {
-			c.mark.Tail = emptySince(c.mark.Tail, asked)
-		}
-		if err != nil || start <= first || start > end {
+		if err != nil {
 			return true
 		}
-		tail, epoch, _ := r.learn(ctx, c.topic, c.source, first, start)
+		log := Log{Source: c.source, Topic: c.topic, Range: offsets.Range{First: first, Next: end}}
+		tail, epoch := r.missingTail(ctx, log, start, c.mark.Tail, asked)
 		c.mark.Tail = tail
 		if start == end && epoch >= 0 && !c.mark.Epoch.Known { // otherwise tablets may have records of a newer epoch
 			c.mark.Epoch = offsets.Epoch{Known: true, Number: epoch, First: start - 1}
 		}
 		return true
 	}
+
+	// One record is proof enough: the last stored one must be at its offset, and no data record may
+	// follow it below the checkpoint.
 	tail, same := c.mark.Tail, true
 	fromLast := Log{Source: c.source, Topic: c.topic, Range: offsets.Range{First: tail.Last, Next: start}}
 	_ = r.Read(ctx, fromLast, func(records []*kgo.Record) bool {

@@ -28,15 +28,11 @@ func isOtherKafka(err error) bool { return codes.Of(err) == codes.OtherKafka }
 
 // confirmKafka checks the cluster in which the session has found some topics. It ends a session that
 // is in a group of another cluster.
-func (s *session) confirmKafka(ctx context.Context, topics []offsets.TopicID) error {
+func (s *session) confirmKafka(ctx context.Context, kafkaID string, topics []offsets.TopicID) error {
 	if !s.options.keepsPositions() {
 		return nil
 	}
-	id, err := kafka.ClusterID(ctx, s.client)
-	if err != nil {
-		return err
-	}
-	err = s.options.host().Positions().Confirm(ctx, id, func() ([]offsets.TopicID, error) { return topics, nil })
+	err := s.options.host().Positions().Confirm(ctx, kafkaID, func() ([]offsets.TopicID, error) { return topics, nil })
 	if isOtherKafka(err) && !s.connector.idle.Load() {
 		s.connector.otherKafka.Store(true)
 		s.fail(err)
@@ -50,7 +46,23 @@ func (v *surveyor) confirmedTopics(ctx context.Context, out *Survey) (kadm.Topic
 	if err != nil {
 		return nil, err
 	}
-	return topics, v.confirmKafka(ctx, topicIDsOf(topics))
+	if !v.options.keepsPositions() {
+		return topics, nil
+	}
+	kafkaID, err := v.kafkaOf(ctx, out)
+	if err != nil {
+		return topics, err
+	}
+	return topics, v.confirmKafka(ctx, kafkaID, topicIDsOf(topics))
+}
+
+// kafkaOf returns the id of the cluster that has described a survey's topics. It needs a request only if
+// none were described, as when a pattern matches nothing.
+func (v *surveyor) kafkaOf(ctx context.Context, found *Survey) (string, error) {
+	if found.kafkaID != "" {
+		return found.kafkaID, nil
+	}
+	return kafka.ClusterID(ctx, v.client)
 }
 
 func topicIDsOf(topics kadm.TopicDetails) (ids []offsets.TopicID) {

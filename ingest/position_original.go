@@ -84,7 +84,7 @@ func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, foun
 	for _, original := range s.options.host().Positions().Originals(c.topic, c.source) {
 		// Without a sum, a connector may read a copy beside an original that still exists.
 		if !original.Counted && s.options.selects(original.Topic) {
-			if ids, _ := kafka.TopicIDs(ctx, s.client, original.Topic); ids[original.Topic] == original.Source.Topic {
+			if ids, _, _ := kafka.TopicIDs(ctx, s.client, original.Topic); ids[original.Topic] == original.Source.Topic {
 				continue
 			}
 		}

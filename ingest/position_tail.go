@@ -128,6 +128,20 @@ func emptySince(known offsets.Tail, at time.Time) offsets.Tail {
 	return offsets.Tail{Latest: cmp.Or(known.Latest, at.UnixMilli())}
 }
 
+// missingTail returns what a log shows of the tail of the checkpoint next, whose known one is empty, and
+// the epoch that learn returns. The log's end was listed no earlier than listed. A failed read leaves the
+// tail empty.
+func (r *logReader) missingTail(ctx context.Context, log Log, next int64, known offsets.Tail, listed time.Time) (offsets.Tail, int32) {
+	switch {
+	case next == log.First && next == log.Next:
+		return emptySince(known, listed), -1
+	case next <= log.First || next > log.Next:
+		return known, -1
+	}
+	tail, epoch, _ := r.learn(ctx, log.Topic, log.Source, log.First, next)
+	return tail, epoch
+}
+
 // learnTails gives the checkpoints of an idle connector the tails that they lack, so that it can move
 // to a mirror without being resumed first. The next survey retries what fails.
 func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
@@ -149,11 +163,11 @@ func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition,
 		if err != nil || !mark.Tail.Empty() {
 			continue
 		}
-		if next == first && next == p.End && mark.Tail.Latest == 0 {
-			learned = append(learned, Checkpoint{source, next, offsets.Mark{Tail: emptySince(mark.Tail, time.Now().Add(-requestTimeout))}})
-		}
-		if tail, _, err := reader.learn(ctx, p.Topic, source, first, next); err == nil && !tail.Empty() {
-			learned = append(learned, Checkpoint{source, next, offsets.Mark{Tail: tail}})
+
+		log := Log{Source: source, Topic: p.Topic, Range: offsets.Range{First: first, Next: p.End}}
+		tail, _ := reader.missingTail(ctx, log, next, mark.Tail, time.Now().Add(-requestTimeout))
+		if gotTime := mark.Tail.Latest == 0 && tail.Latest != 0; gotTime || !tail.Empty() {
+			learned = append(learned, Checkpoint{Source: source, Next: next, Mark: offsets.Mark{Tail: tail}})
 		}
 	}
 	if len(learned) > 0 {

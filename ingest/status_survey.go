@@ -40,6 +40,7 @@ type Survey struct {
 
 	Partitions int // of all its existing topics
 
+	kafkaID     string    // of the cluster that described the topics; empty if it is unknown
 	groupDenied bool      // the user may not read with the consumer group
 	unreadAt    time.Time // when Unread was listed; earlier than At during a rebalance
 }

@@ -8,14 +8,12 @@ package ingest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/ingest/internal/kafka"
+	"nyala/offsets"
 )
 
 // datingTime bounds how long one survey dates partitions. Each costs a fetch of a full batch.
@@ -68,42 +66,11 @@ func (v *surveyor) dateOwned(ctx context.Context, owners map[topicPartition]*own
 
 // date returns the time of the record at p.Next, or p.Oldest if it has no usable timestamp.
 func (v *surveyor) date(ctx context.Context, topics kadm.TopicDetails, p *UnreadPartition) (time.Time, bool) {
-	at, err := v.batchTime(ctx, topics[p.Topic].Partitions[p.Partition].Leader, p)
+	log := Log{Source: offsets.Source{Topic: p.TopicID, Partition: p.Partition}, Topic: p.Topic, Range: offsets.Range{First: p.Next}}
+	at, err := kafka.NewReader(v.client).BatchTime(ctx, topics[p.Topic].Partitions[p.Partition].Leader, log)
 	if err != nil {
 		v.options.Logger.Debug("cannot determine the age of an unread record", "topic", p.Topic, "partition", p.Partition,
 			"offset", p.Next, "error", err)
 	}
 	return cmp.Or(usableTime(at, time.Now()), p.Oldest), err == nil
-}
-
-// batchTime returns the timestamp of an unread partition's next batch. It is in the batch header,
-// so nothing is decompressed.
-func (v *surveyor) batchTime(ctx context.Context, leader int32, p *UnreadPartition) (time.Time, error) {
-	req := kmsg.NewPtrFetchRequest()
-	// A broker returns at least one complete batch.
-	req.MinBytes, req.MaxBytes, req.SessionEpoch = 1, 1, -1
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = p.Topic, p.TopicID
-	f := kmsg.NewFetchRequestTopicPartition()
-	f.Partition, f.FetchOffset, f.PartitionMaxBytes = p.Partition, p.Next, 1
-	t.Partitions = append(t.Partitions, f)
-	req.Topics = append(req.Topics, t)
-	answer, err := v.client.Broker(int(leader)).RetriableRequest(ctx, req)
-	if err != nil {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", p.Topic, p.Partition, err)
-	}
-	resp := answer.(*kmsg.FetchResponse)
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", p.Topic, p.Partition, kafka.OrMissing(kerr.ErrorForCode(resp.ErrorCode)))
-	}
-	got := &resp.Topics[0].Partitions[0]
-	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", p.Topic, p.Partition, err)
-	}
-	var b kmsg.RecordBatch
-	if err := b.ReadFrom(got.RecordBatches); err != nil {
-		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %d bytes are not a valid batch: %w",
-			p.Topic, p.Partition, len(got.RecordBatches), err)
-	}
-	return time.UnixMilli(b.FirstTimestamp), nil
 }

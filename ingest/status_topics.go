@@ -98,6 +98,8 @@ func (v *surveyor) describeTopics(ctx context.Context, out *Survey, names []stri
 	if err != nil {
 		return nil, fmt.Errorf("ingest: topics %s: %w", strings.Join(names, ", "), err)
 	}
+
+	out.kafkaID = kafka.ClusterIDOf(resp)
 	for _, t := range resp.Topics {
 		if t.Topic != nil {
 			found[*t.Topic] = topicDetail(&t)

@@ -22,37 +22,43 @@ func ClusterID(ctx context.Context, client *kgo.Client) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("ingest: the id of the Kafka cluster: %w", err)
 	}
-	if resp.ClusterID == nil {
-		return "", nil
-	}
-	return *resp.ClusterID, nil
+	return ClusterIDOf(resp), nil
 }
 
-// TopicIDs requests the current ids of topics.
-func TopicIDs(ctx context.Context, client *kgo.Client, topics ...string) (map[string]offsets.TopicID, error) {
+// ClusterIDOf returns the id of the cluster that sent a response, or "" if its brokers report none.
+func ClusterIDOf(resp *kmsg.MetadataResponse) string {
+	if resp.ClusterID == nil {
+		return ""
+	}
+	return *resp.ClusterID
+}
+
+// TopicIDs requests the current ids of topics, and returns the id of the cluster that has them too.
+func TopicIDs(ctx context.Context, client *kgo.Client, topics ...string) (ids map[string]offsets.TopicID, cluster string, _ error) {
 	if len(topics) == 0 {
-		return nil, nil
+		return nil, "", nil
 	}
 	resp, err := MetadataRequest(topics).RequestWith(ctx, client)
 	if err != nil {
-		return nil, fmt.Errorf("ingest: topic ids: %w", err)
+		return nil, "", fmt.Errorf("ingest: topic ids: %w", err)
 	}
-	ids := map[string]offsets.TopicID{}
+
+	ids = map[string]offsets.TopicID{}
 	for _, t := range resp.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return nil, fmt.Errorf("ingest: topic %s: %w", *t.Topic, err)
+			return nil, "", fmt.Errorf("ingest: topic %s: %w", *t.Topic, err)
 		}
 		if t.TopicID == [16]byte{} {
-			return nil, fmt.Errorf("ingest: topic %s: the broker has no topic ids, want Kafka 2.8 or newer", *t.Topic)
+			return nil, "", fmt.Errorf("ingest: topic %s: the broker has no topic ids, want Kafka 2.8 or newer", *t.Topic)
 		}
 		ids[*t.Topic] = t.TopicID
 	}
 	for _, topic := range topics {
 		if _, ok := ids[topic]; !ok {
-			return nil, fmt.Errorf("ingest: topic %s: missing from the broker's response", topic)
+			return nil, "", fmt.Errorf("ingest: topic %s: missing from the broker's response", topic)
 		}
 	}
-	return ids, nil
+	return ids, ClusterIDOf(resp), nil
 }
 
 // AreDeleted reports whether Kafka confirms that none of some topics exists. A topic's ACLs are often

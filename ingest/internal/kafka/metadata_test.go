@@ -21,14 +21,14 @@ func TestRecreatedTopicHasAnotherID(t *testing.T) {
 		if _, err := admin.DeleteTopic(t.Context(), "app"); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := TopicIDs(t.Context(), client, "app"); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if _, _, err := TopicIDs(t.Context(), client, "app"); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			t.Errorf("a deleted topic got %v, want it to be unknown", err)
 		}
 
 		if _, err := admin.CreateTopic(t.Context(), 1, 1, nil, "app"); err != nil {
 			t.Fatal(err)
 		}
-		if ids, err := TopicIDs(t.Context(), client, "app"); err != nil || ids["app"] == old {
+		if ids, _, err := TopicIDs(t.Context(), client, "app"); err != nil || ids["app"] == old {
 			t.Errorf("got %v, %v, want another id than %s", ids, err, old)
 		}
 		if !AreDeleted(t.Context(), client, old) {

@@ -79,15 +79,12 @@ func (r *Reader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decompre
 	if err != nil {
 		return kgo.FetchPartition{}, at, err
 	}
-	req := kmsg.NewPtrFetchRequest()
-	req.MinBytes, req.MaxBytes, req.SessionEpoch, req.IsolationLevel = 1, readFetchBytes, -1, 1
+
+	req := fetchRequest(log, at, readFetchBytes)
+	req.IsolationLevel = 1 // committed records
 	if again {
 		req.MaxWaitMillis = int32(time.Second.Milliseconds()) // tiered storage needs time
 	}
-	t, p := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = log.Source.Partition, at, readFetchBytes
-	t.Topic, t.TopicID, t.Partitions = log.Topic, log.Source.Topic, []kmsg.FetchRequestTopicPartition{p}
-	req.Topics = append(req.Topics, t)
 	resp, err := req.RequestWith(ctx, r.client.Broker(int(leader)))
 	if err != nil {
 		return kgo.FetchPartition{}, at, err
@@ -95,11 +92,57 @@ func (r *Reader) fetch(ctx context.Context, log Log, at int64, d *fetch.Decompre
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return kgo.FetchPartition{LastStableOffset: log.Next}, at, kerr.ErrorForCode(resp.ErrorCode)
 	}
+
 	d.Polled()
 	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		KeepControlRecords: true, Offset: at, IsolationLevel: kgo.ReadCommitted(), Topic: log.Topic, Partition: log.Source.Partition,
 	}, &resp.Topics[0].Partitions[0], d, nil)
 	return got, next, got.Err
+}
+
+// fetchRequest requests up to bytes of one partition, outside any fetch session. A broker still returns
+// at least one complete batch.
+func fetchRequest(log Log, at int64, bytes int32) *kmsg.FetchRequest {
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.Partition = log.Source.Partition
+	partition.FetchOffset = at
+	partition.PartitionMaxBytes = bytes
+
+	topic := kmsg.NewFetchRequestTopic()
+	topic.Topic, topic.TopicID = log.Topic, log.Source.Topic
+	topic.Partitions = append(topic.Partitions, partition)
+
+	req := kmsg.NewPtrFetchRequest()
+	req.MinBytes, req.MaxBytes = 1, bytes
+	req.SessionEpoch = -1
+	req.Topics = append(req.Topics, topic)
+	return req
+}
+
+// BatchTime returns the timestamp of the batch at the start of a log's range, whose leader the caller knows.
+// It is in the batch header, so nothing is decompressed.
+func (r *Reader) BatchTime(ctx context.Context, leader int32, log Log) (time.Time, error) {
+	failed := func(err error) (time.Time, error) {
+		return time.Time{}, fmt.Errorf("ingest: fetch %s/%d: %w", log.Topic, log.Source.Partition, err)
+	}
+	answer, err := r.client.Broker(int(leader)).RetriableRequest(ctx, fetchRequest(log, log.First, 1))
+	if err != nil {
+		return failed(err)
+	}
+	resp := answer.(*kmsg.FetchResponse)
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return failed(OrMissing(kerr.ErrorForCode(resp.ErrorCode)))
+	}
+	got := &resp.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
+		return failed(err)
+	}
+
+	var batch kmsg.RecordBatch
+	if err := batch.ReadFrom(got.RecordBatches); err != nil {
+		return failed(fmt.Errorf("%d bytes are not a valid batch: %w", len(got.RecordBatches), err))
+	}
+	return time.UnixMilli(batch.FirstTimestamp), nil
 }
 
 // leader returns the broker that leads a partition.
@@ -132,7 +175,8 @@ func (r *Reader) FirstSince(ctx context.Context, topic string, partition int32, 
 	req := kmsg.NewPtrListOffsetsRequest()
 	t, p := kmsg.NewListOffsetsRequestTopic(), kmsg.NewListOffsetsRequestTopicPartition()
 	p.Partition, p.Timestamp = partition, millis
-	t.Topic, t.Partitions = topic, []kmsg.ListOffsetsRequestTopicPartition{p}
+	t.Topic = topic
+	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	resp, err := req.RequestWith(ctx, r.client)
 	if err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
@@ -169,8 +213,10 @@ func (r *Reader) EndOfEpoch(ctx context.Context, topic string, partition, epoch 
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	t, p := kmsg.NewOffsetForLeaderEpochRequestTopic(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	p.Partition, p.LeaderEpoch = partition, epoch
-	t.Topic, t.Partitions = topic, []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}
-	req.ReplicaID, req.Topics = -1, append(req.Topics, t)
+	t.Topic = topic
+	t.Partitions = append(t.Partitions, p)
+	req.ReplicaID = -1 // a consumer
+	req.Topics = append(req.Topics, t)
 	resp, err := req.RequestWith(ctx, r.client)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return 0, 0, false

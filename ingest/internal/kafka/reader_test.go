@@ -50,7 +50,7 @@ func fill(t *testing.T, client *kgo.Client) Log {
 	if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	ids, err := TopicIDs(t.Context(), client, "app")
+	ids, _, err := TopicIDs(t.Context(), client, "app")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,6 +88,15 @@ func TestDeletedRecordsAreOutOfBounds(t *testing.T) {
 		}
 		if err := reader.Read(t.Context(), log, func([]*kgo.Record) bool { return true }); !errors.Is(err, kerr.OffsetOutOfRange) {
 			t.Errorf("a read from offset 0 got %v, want it to be out of range", err)
+		}
+	})
+}
+
+func TestBatchTimeIsThatOfItsFirstRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := connect(t, newBroker(t).connection)
+		if at, err := NewReader(client).BatchTime(t.Context(), 0, fill(t, client)); err != nil || at.UnixMilli() != 1000 {
+			t.Errorf("got %d ms, %v, want 1000", at.UnixMilli(), err)
 		}
 	})
 }
