@@ -36,6 +36,8 @@ type mirror struct {
 	uncopied  []string            // the originals for which no copy was found
 	fresh     []string            // the topics that are no copy, and were never read
 	warnings  []string
+	// what pairByRecords has found of each original in its candidates, by their names
+	searched map[offsets.TopicID]map[string][]ingest.Match
 }
 
 // doubt is why the position in a partition is unknown, and the best estimate.
@@ -167,6 +169,7 @@ func (m *mirror) candidates(o original, open map[string][]ingest.Log) (names []s
 // for an original whose records are in none, so that the doubts concern the right topic. Topics that were
 // already gone come last, because a copy of their successor has their records too.
 func (m *mirror) pairAll(ctx context.Context, originals []original, open map[string][]ingest.Log) error {
+	m.searched = map[offsets.TopicID]map[string][]ingest.Match{}
 	var unfound, gone []original
 	for _, o := range originals {
 		if o.Deleted {
@@ -214,14 +217,16 @@ func (m *mirror) pairByRecords(ctx context.Context, o original, open map[string]
 		return true, nil
 	}
 	var having []string
-	var matches []ingest.Match
+	searched := map[string][]ingest.Match{}
+	m.searched[o.ID] = searched
 	for _, name := range m.candidates(o, open) {
 		found, err := m.findAll(ctx, o, open[name])
 		if err != nil {
 			return false, err
 		}
+		searched[name] = found
 		if hasAny(found) {
-			having, matches = append(having, name), found
+			having = append(having, name)
 		}
 	}
 	switch {
@@ -234,14 +239,15 @@ func (m *mirror) pairByRecords(ctx context.Context, o original, open map[string]
 		return false, notMirrored("topic %s has the records of %s and of another topic, so no single offset follows both: seek to the "+
 			"offsets of your choice instead", having[0], o.Name)
 	}
-	return true, m.pair(o, open[having[0]], matches)
+	return true, m.pair(o, open[having[0]], searched[having[0]])
 }
 
 func hasAny(matches []ingest.Match) bool {
 	return slices.ContainsFunc(matches, func(match ingest.Match) bool { return len(match.Ends) > 0 })
 }
 
-// pairByName pairs an original whose records none of the connector's topics has.
+// pairByName pairs an original whose records none of the connector's topics has. pairByRecords has already
+// searched all its candidates.
 func (m *mirror) pairByName(ctx context.Context, o original, open map[string][]ingest.Log) error {
 	if err := m.checkUnselected(ctx, o); err != nil {
 		return err
@@ -251,11 +257,7 @@ func (m *mirror) pairByName(ctx context.Context, o original, open map[string][]i
 		m.uncopied = append(m.uncopied, o.Name)
 		return nil
 	}
-	matches, err := m.findAll(ctx, o, open[names[0]])
-	if err != nil {
-		return err
-	}
-	return m.pair(o, open[names[0]], matches)
+	return m.pair(o, open[names[0]], m.searched[o.ID][names[0]])
 }
 
 // checkUnselected rejects a move if the copy of an original is a topic that the connector does not read.
