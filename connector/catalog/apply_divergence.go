@@ -50,6 +50,16 @@ func (p Position) sameSource(other Position) bool {
 	return p.Topic == other.Topic && p.Partition == other.Partition
 }
 
+// findInSource returns the first element of a list that is in the partition of a position, or a zero one.
+func findInSource[T interface{ sameSource(Position) bool }](list []T, in Position) (element T, found bool) {
+	for _, candidate := range list {
+		if candidate.sameSource(in) {
+			return candidate, true
+		}
+	}
+	return element, false
+}
+
 func withoutDivergence(list []Divergence, in Position) (others []Divergence) {
 	for _, d := range list {
 		if !d.sameSource(in) {
@@ -61,11 +71,7 @@ func withoutDivergence(list []Divergence, in Position) (others []Divergence) {
 
 // DivergenceOf returns where the log of a source diverges, if it does.
 func (k *Connector) DivergenceOf(s offsets.Source) (Divergence, bool) {
-	i := slices.IndexFunc(k.Diverged, func(d Divergence) bool { return d.Topic == s.Topic && d.Partition == s.Partition })
-	if i < 0 {
-		return Divergence{}, false
-	}
-	return k.Diverged[i], true
+	return findInSource(k.Diverged, Position{Topic: s.Topic, Partition: s.Partition})
 }
 
 // Readable returns the offset of a position, or the lower one at which its log diverges. Owners
@@ -79,7 +85,7 @@ func (k *Connector) Readable(p Position) int64 {
 
 // OpenDivergences lists the divergences of the topics that still exist.
 func (k *Connector) OpenDivergences() []Divergence {
-	return slices.DeleteFunc(slices.Clone(k.Diverged), func(d Divergence) bool { return k.topic(d.Topic).Deleted })
+	return slices.DeleteFunc(slices.Clone(k.Diverged), func(d Divergence) bool { return k.Topic(d.Topic).Deleted })
 }
 
 // forgetLost returns the runs without what they read or skipped from a divergence on. Those offsets now

@@ -100,10 +100,8 @@ func (cmd Seek) copiedAfter(k *Connector) (list []Position) {
 
 // copiedBelow returns the offset below which the table got a source's records from its original.
 func (k *Connector) copiedBelow(in Position) int64 {
-	if i := slices.IndexFunc(k.Copied, in.sameSource); i >= 0 {
-		return k.Copied[i].Next
-	}
-	return 0
+	entered, _ := findInSource(k.Copied, in)
+	return entered.Next
 }
 
 // WithLostOriginals returns the connector with a divergence wherever a forced seek returns to a topic below
@@ -114,7 +112,7 @@ func (k *Connector) WithLostOriginals(cmd Seek, checkpoint func(offsets.Source) 
 	for _, m := range cmd.To {
 		_, found := cmd.copyIn(m.Position)
 		at, _ := checkpoint(m.source(k.Name))
-		if cmd.Force && !found && k.topic(m.Topic).Moved && m.Next < at {
+		if cmd.Force && !found && k.Topic(m.Topic).Moved && m.Next < at {
 			next.Diverged = append(withoutDivergence(next.Diverged, m.Position), Divergence{Move: m})
 		}
 	}
@@ -131,13 +129,7 @@ func (cmd Seek) moves() bool {
 }
 
 // copyIn returns the Copy in a position's partition.
-func (cmd Seek) copyIn(p Position) (Copy, bool) {
-	i := slices.IndexFunc(cmd.Copies, func(c Copy) bool { return c.sameSource(p) })
-	if i < 0 {
-		return Copy{}, false
-	}
-	return cmd.Copies[i], true
-}
+func (cmd Seek) copyIn(p Position) (Copy, bool) { return findInSource(cmd.Copies, p) }
 
 // Unfinished lists the sources of some topics in which tablets may have records above the checkpoint.
 // Each Next is the checkpoint, and each Limit is where those records end.
@@ -152,11 +144,8 @@ func (k *Connector) Unfinished(topics []offsets.TopicID, checkpoint func(offsets
 
 // LaggingTail returns the stored records that a source lacked when the connector moved there, if any.
 func (k *Connector) LaggingTail(s offsets.Source) (offsets.Tail, bool) {
-	i := slices.IndexFunc(k.Lagging, func(l Copy) bool { return l.Topic == s.Topic && l.Partition == s.Partition })
-	if i < 0 {
-		return offsets.Tail{}, false
-	}
-	return k.Lagging[i].Tail, true
+	lagging, found := findInSource(k.Lagging, Position{Topic: s.Topic, Partition: s.Partition})
+	return lagging.Tail, found
 }
 
 // forgetAhead resets Connector.Ahead when an owner is about to read one of its sources, and so to move
@@ -195,6 +184,3 @@ func (cmd Seek) leaveTopics(k *Connector) {
 		}
 	}
 }
-
-// Topic returns what the connector knows of a topic. An unknown one has its id as its name.
-func (k *Connector) Topic(id offsets.TopicID) KnownTopic { return k.topic(id) }

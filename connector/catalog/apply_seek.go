@@ -146,7 +146,7 @@ func (cmd Seek) apply(c *change) Result {
 		if divergence, ok := old.DivergenceOf(move.source(old.Name)); ok {
 			c.renewOffsets(old.Table, divergence.Position)
 			next.Diverged = withoutDivergence(next.Diverged, move.Position)
-		} else if old.topic(move.Topic).Moved {
+		} else if old.Topic(move.Topic).Moved {
 			c.renewOutranked(old.Table, move.Position)
 		}
 	}

@@ -146,7 +146,7 @@ func (k *Connector) topicName(id offsets.TopicID) string {
 
 // isDeleted reports whether a connector of a table has noted that Kafka deleted a topic.
 func (s *Snapshot) isDeleted(table string, id offsets.TopicID) bool {
-	return slices.ContainsFunc(s.ConnectorsOf(table), func(k *Connector) bool { return k.topic(id).Deleted })
+	return slices.ContainsFunc(s.ConnectorsOf(table), func(k *Connector) bool { return k.Topic(id).Deleted })
 }
 
 // generations prints those of a table.

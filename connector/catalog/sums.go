@@ -28,8 +28,8 @@ func (s *Snapshot) SumOf(table string) *schema.Column {
 	return sum
 }
 
-// topic returns what the connector knows of a topic. An unknown one has its id as its name.
-func (k *Connector) topic(id offsets.TopicID) KnownTopic {
+// Topic returns what the connector knows of a topic. An unknown one has its id as its name.
+func (k *Connector) Topic(id offsets.TopicID) KnownTopic {
 	if i, ok := k.findTopic(id); ok {
 		return k.Known[i]
 	}
@@ -38,7 +38,7 @@ func (k *Connector) topic(id offsets.TopicID) KnownTopic {
 
 // PositionText formats a position as nyala connector seek takes it.
 func (k *Connector) PositionText(p Position) string {
-	return fmt.Sprintf("%s:%d:%d", k.topic(p.Topic).Name, p.Partition, p.Next)
+	return fmt.Sprintf("%s:%d:%d", k.Topic(p.Topic).Name, p.Partition, p.Next)
 }
 
 // rejectRecount rejects a command of a connector whose table has a sum.
@@ -99,7 +99,7 @@ func (c *change) checkSeekOfSums(connector *Connector, cmd Seek) Result {
 		// From here on, at is where the source continues. The checkpoints of a topic that was left
 		// for a copy lack what was read from that copy, so only the operator can vouch for an
 		// offset.
-		switch topic := connector.topic(at.Topic); {
+		switch topic := connector.Topic(at.Topic); {
 		case moves && topic.Moved && !cmd.Force:
 			return c.rejectRecount(connector, "connector %s has read a copy of topic %s since it left that topic. Seek with --to mirror, "+
 				"or with --force to the first records that the table has not counted", connector.Name, topic.Name)
@@ -138,7 +138,7 @@ func (c *change) checkStartOfSums(connector string, starts []Position) Result {
 	}
 	var moves []Move
 	for _, p := range starts {
-		moves = append(moves, Move{p, k.topic(p.Topic).Name})
+		moves = append(moves, Move{p, k.Topic(p.Topic).Name})
 	}
 	if r := c.checkNewTopics(k, Seek{To: moves}); r.Err() != nil {
 		return r
@@ -210,7 +210,7 @@ func (c *change) checkNewTopics(connector *Connector, cmd Seek) Result {
 // startedTopics lists the topics in which a connector has a checkpoint.
 func (c *change) startedTopics(k *Connector) (topics []KnownTopic) {
 	for _, p := range positionsOf(c.checkpoints, k.Name) {
-		topics = append(topics, k.topic(p.Topic))
+		topics = append(topics, k.Topic(p.Topic))
 	}
 	return slices.Compact(topics)
 }
@@ -256,7 +256,7 @@ func (c *change) unfinishedSums(r *Rebuild) string {
 func (c *change) unfinished(table string, limit func(*Connector, offsets.Source) int64) string {
 	for _, k := range c.view().ConnectorsOf(table) {
 		for _, p := range positionsOf(c.checkpoints, k.Name) {
-			if next := limit(k, p.source(k.Name)); p.Next < next && !k.topic(p.Topic).Deleted {
+			if next := limit(k, p.source(k.Name)); p.Next < next && !k.Topic(p.Topic).Deleted {
 				return fmt.Sprintf("the table has records above a checkpoint of connector %s. First let it read up to %s, or seek there",
 					k.Name, k.PositionText(Position{p.Topic, p.Partition, next}))
 			}
