@@ -13,6 +13,7 @@ import (
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/budget"
 	"nyala/store/rowset"
 )
 
@@ -104,7 +105,7 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 		// replaced with the actual usage at once, because the next entry must see what is left.
 		if reserved := t.endEntry(); reserved > 0 {
 			used := t.mu.usage()
-			t.manager.budget.add(used.minus(charged).minus(usage{rows: reserved}))
+			t.manager.budget.Add(used.Minus(charged).Minus(budget.Share{Rows: reserved}))
 			charged = used
 		}
 
@@ -126,7 +127,7 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	used := t.mu.usage()
 	wake := freezes || commits || t.mu.mem.full()
 	t.unlockTurn()
-	t.manager.budget.add(used.minus(charged))
+	t.manager.budget.Add(used.Minus(charged))
 
 	// A Freeze, a Commit or a full MemRowSet is work for the tablet's goroutine. It may be waiting
 	// for a proposal of its own, which must not delay a Commit.

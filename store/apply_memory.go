@@ -8,6 +8,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/budget"
 	"nyala/store/schema"
 )
 
@@ -58,9 +59,9 @@ func (t *Tablet) handle(bytes int64) {
 // room, and otherwise a copy without their large values.
 func (t *Tablet) retain(rows *batch.Batch, bytes int64) (*batch.Batch, int64) {
 	m := &t.entryMemory
-	budget := t.manager.budget
+	memory := t.manager.budget
 	perturbed := assert.Invariants && t.mu.applied%4 == 0
-	if perturbed || !budget.hasRoomFor(bytes) {
+	if perturbed || !memory.HasRoomFor(bytes) {
 		if spilled, err := t.spill(rows); spilled != nil {
 			rows, bytes = spilled, spilledBatchBytes(spilled)
 		} else if err != nil && !m.warned { // a committed entry cannot be rejected
@@ -68,7 +69,7 @@ func (t *Tablet) retain(rows *batch.Batch, bytes int64) (*batch.Batch, int64) {
 			m.warned = true
 		}
 	}
-	budget.add(usage{rows: bytes})
+	memory.Add(budget.Share{Rows: bytes})
 	m.reserved += bytes
 	return rows, bytes
 }
@@ -135,5 +136,5 @@ func (t *Tablet) awaitsFlush() bool {
 	t.mu.RLock()
 	m := t.mu.mem
 	t.mu.RUnlock()
-	return (m.spill.Load() != nil && m.full()) || t.manager.budget.isOverdrawn()
+	return (m.spill.Load() != nil && m.full()) || t.manager.budget.IsOverdrawn()
 }

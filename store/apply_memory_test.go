@@ -36,7 +36,7 @@ func newDocuments(t *testing.T, fsys vfs.FS, count, size int, rule schema.MergeR
 	d.manager.options.FlushBytes = int64(count * size / 8)
 	d.apply(textEntry(s, count, 0, d.document), 0)
 	d.flush(0)
-	d.manager.budget.limit = int64(count * size / 4)
+	d.manager.budget.SetLimit(int64(count * size / 4))
 	return d
 }
 
@@ -154,7 +154,7 @@ func TestReplicasAgreeWhateverTheySpill(t *testing.T) {
 	var outcomes []string
 	for _, limit := range []int64{1, 1 << 30} {
 		d := newDocuments(t, vfs.NewMem(), 20, 8000, "")
-		d.manager.budget.limit = limit
+		d.manager.budget.SetLimit(limit)
 		r := d.update(1)
 		if d.hasSpillFile() != (limit == 1) {
 			t.Fatalf("budget of %d bytes: spilled is %t", limit, d.hasSpillFile())
@@ -283,7 +283,7 @@ func TestUpdateOfWideLargeRowsStaysWithinMemory(t *testing.T) {
 	s.flush(0)
 	s.manager.cancel()
 	<-s.manager.done
-	s.manager.budget.limit = 1 << 20
+	s.manager.budget.SetLimit(1 << 20)
 	before := heap.measure()
 	heap.peak = 0
 	s.apply(pairs(batch.Update, keys...), 0)
@@ -321,7 +321,7 @@ func TestUpdateOfRowsOfManyKindsStaysWithinMemory(t *testing.T) {
 	s.flush(0)
 	s.manager.cancel()
 	<-s.manager.done
-	s.manager.budget.limit = 1 << 20
+	s.manager.budget.SetLimit(1 << 20)
 	before := heap.measure()
 	heap.peak = 0
 	s.apply(pairs(batch.Update, keys...), 0)

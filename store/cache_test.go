@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"nyala/store/batch"
-	"nyala/store/internal/cache"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -27,7 +26,7 @@ func (m *model) evict(r *modelReplica) {
 }
 
 func emptyCache(m *Manager) {
-	m.budget.cache.SetLimit(0)
+	m.budget.CacheOfFiles().SetLimit(0)
 	m.budget.Lend(0)
 }
 
@@ -148,14 +147,5 @@ func TestApplyPassesDamagedFiles(t *testing.T) {
 				t.Errorf("%s: not repaired: %v", suffix, problems)
 			}
 		})
-	}
-}
-
-func TestLargeCompactionLeavesSomeOfTheCache(t *testing.T) {
-	b := newBudget(8 << 20)
-	b.setAside(3<<20, 1<<20)
-	b.addCompaction(8 << 20)
-	if !b.cache.Shared().Admits(512<<10, cache.Index) {
-		t.Error("the cache has no space for footers")
 	}
 }

@@ -199,7 +199,7 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 	t.mu.Unlock()
 
 	// The usage is read before turn is released, or it would include the next entry.
-	t.manager.budget.add(state.usage().minus(usageBefore))
+	t.manager.budget.Add(state.usage().Minus(usageBefore))
 	if flushed != nil {
 		flushed.release()
 	}

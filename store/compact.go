@@ -173,8 +173,8 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 	writer.SetFormat(c.format)
 
 	memory := rowset.MergeIntoBytes(in.inputs, int(c.fileRows))
-	t.manager.budget.addCompaction(memory)
-	defer t.manager.budget.addCompaction(-memory)
+	t.manager.budget.AddCompaction(memory)
+	defer t.manager.budget.AddCompaction(-memory)
 
 	// A failed read of deletions does not stop the writer, but leaves dead rows in its output. So
 	// in.err is checked before each output is accepted, and again at the end.

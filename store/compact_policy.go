@@ -157,21 +157,21 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 // files of late rows move too, and would pile up.
 func withoutColdBulk(stack []*extent) []*extent {
 	var cold []*extent
-	var budget int64
+	var allowance int64
 	for _, e := range stack {
 		if e.isCold() {
 			cold = append(cold, e)
-			budget += e.fileBytes() / lateShare
+			allowance += e.fileBytes() / lateShare
 		} else {
-			budget += e.fileBytes()
+			allowance += e.fileBytes()
 		}
 	}
 	if cold == nil {
 		return stack
 	}
 	slices.SortStableFunc(cold, func(a, b *extent) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
-	for len(cold) > 0 && cold[0].fileBytes() <= budget {
-		budget -= cold[0].fileBytes()
+	for len(cold) > 0 && cold[0].fileBytes() <= allowance {
+		allowance -= cold[0].fileBytes()
 		cold = cold[1:]
 	}
 	return slices.DeleteFunc(slices.Clone(stack), func(e *extent) bool { return slices.Contains(cold, e) })

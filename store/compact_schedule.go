@@ -17,6 +17,8 @@ const (
 	compactRetryDelay = time.Minute
 	// compactionBytes is the memory that is set aside for one compaction.
 	compactionBytes = 32 << 20
+	// At most 1/compactionShare of the Budget is set aside for compactions.
+	compactionShare = 8
 	coresPerSlot    = 4
 )
 

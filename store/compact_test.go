@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/budget"
 	"nyala/store/vfs"
 )
 
@@ -251,7 +252,7 @@ func TestCompactionWaitsForCapacity(t *testing.T) {
 	s.manager.budget.Lend(most)
 	due(fanIn, "while reads take all memory")
 	s.manager.budget.Lend(-most)
-	s.manager.budget.add(usage{rows: most})
+	s.manager.budget.Add(budget.Share{Rows: most})
 	due(fanIn, "while rows take all memory")
 	fsys.SetTotal(1)
 	due(0, "on a full disk")

@@ -302,9 +302,9 @@ func (t *Tablet) replace(fresh *state) {
 	t.mu.state = *fresh
 	t.notifyLocked()
 	t.mu.Unlock()
-	change := fresh.usage().minus(old.usage()) // before Apply can modify the new state
+	change := fresh.usage().Minus(old.usage()) // before Apply can modify the new state
 	t.unlockTurn()
-	t.manager.budget.add(change)
+	t.manager.budget.Add(change)
 	releaseAll(old.disks)
 	old.spillFiles().release()
 	t.files.dirty.Store(true) // cancelled flushes leave temporary files

@@ -128,7 +128,7 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 
 	// The search builds the indexes of MemRowSets, which count towards the budget.
 	before := state.usage()
-	defer func() { t.manager.budget.add(state.usage().minus(before)) }()
+	defer func() { t.manager.budget.Add(state.usage().Minus(before)) }()
 
 	// Replicas differ in which traces they still have up to the horizon, so those are ignored.
 	out := Deletes{Last: state.deletes.last}

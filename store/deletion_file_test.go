@@ -116,7 +116,7 @@ func TestDeletionsKeepTheirTimes(t *testing.T) {
 
 	s.flush(0)
 	s = newSingle(t, mem)
-	s.manager.budget.setAside(0, 0) // no cache
+	s.manager.budget.SetAside(0, 0) // no cache
 	check("after a restart")
 }
 

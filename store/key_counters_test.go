@@ -66,8 +66,8 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tablet := benchTablet(t, positionsSchema())
-			m, budget := tablet.mu.mem, tablet.manager.budget
-			others := budget.Used() - tablet.mu.usage().rows - tablet.mu.usage().resident
+			m, memory := tablet.mu.mem, tablet.manager.budget
+			others := memory.Used() - tablet.mu.usage().Rows - tablet.mu.usage().Resident
 			for _, entry := range append([][]byte{positionsEntry(4000, 1000, 2), positionsEntry(-1000, 1000, 2)}, c.then...) {
 				applyNow(t, tablet, entry)
 			}
@@ -90,8 +90,8 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 			if stored := cap(m.keys.Data) > 0; stored != c.indexed {
 				t.Errorf("keys stored by a follower: got %v, want %v", stored, c.indexed)
 			}
-			if u := tablet.mu.usage(); budget.Used()-others != u.rows+u.resident || u.rows < m.base+m.footprint() {
-				t.Errorf("the budget has %d bytes, the tablet %+v, its first MemRowSet %d", budget.Used()-others, u, m.base+m.footprint())
+			if u := tablet.mu.usage(); memory.Used()-others != u.Rows+u.Resident || u.Rows < m.base+m.footprint() {
+				t.Errorf("the budget has %d bytes, the tablet %+v, its first MemRowSet %d", memory.Used()-others, u, m.base+m.footprint())
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/store/internal/budget"
 	"nyala/store/vfs"
 )
 
@@ -63,10 +64,10 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 	}
 	for _, d := range disks {
 		memory := d.residentBytes() + d.recent.bytes.Load()
-		t.manager.budget.add(usage{resident: memory})
+		t.manager.budget.Add(budget.Share{Resident: memory})
 		t.files.addLease(&lease{until: until, disk: d.hold(), release: func() {
 			d.release()
-			t.manager.budget.add(usage{resident: -memory})
+			t.manager.budget.Add(budget.Share{Resident: -memory})
 		}})
 	}
 }

@@ -26,7 +26,7 @@ func TestWriteIgnoresOldVersionsOfItsKey(t *testing.T) {
 		t.Error("the write did not read just the deletions of the newest versions")
 	}
 	s.want(0, "1=7 2=0 ")
-	s.manager.budget.setAside(0, 0)
+	s.manager.budget.SetAside(0, 0)
 	fsys.Add(vfs.Rule{Op: vfs.OpRead, Err: syscall.EIO})
 	if err := s.apply(pairs(batch.Upsert, 1, 9), 0).Err(); err != nil {
 		t.Errorf("a key in memory was searched in the files: %v", s.Err())

@@ -163,7 +163,7 @@ func (t *Tablet) full(s *state, age time.Duration) bool {
 // thresholds, so a change of leader has no effect.
 func (t *Tablet) nextFlush(m *memRowSet) int64 {
 	most := t.manager.options.FlushBytes
-	if m.full() || t.manager.budget.underPressure() { // flushes under memory pressure are already staggered
+	if m.full() || t.manager.budget.UnderPressure() { // flushes under memory pressure are already staggered
 		return most
 	}
 	return firstFlush(t.spec.ID, most)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/budget"
 	"nyala/store/internal/cold"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -159,7 +160,7 @@ func (o *ManagerOptions) fill() error {
 // compaction, and each open tablet has one more. Close waits for all of them.
 type Manager struct {
 	options         ManagerOptions
-	budget          *Budget
+	budget          budget.Owner
 	workers         chan *worker  // idle workers; limits concurrent encoding
 	copies          chan struct{} // semaphore for flushes that are being copied
 	compactionSlots chan struct{} // semaphore for the compactions that this node proposes
@@ -209,11 +210,11 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	}
 
 	slots := compactionSlots(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MemoryBytes)
-	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
+	m := &Manager{options: o, budget: budget.New(o.MemoryBytes), workers: make(chan *worker, o.Workers),
 		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
 		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
 	m.largeRowSlots = make(chan struct{}, max(1, o.MemoryBytes/largeRowSlotBytes))
-	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
+	m.budget.SetAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
 	m.mu.directories = map[ID]*directory{}
 	m.mu.keepUntil = map[string]time.Time{}
 	for range o.Workers {
@@ -222,7 +223,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	m.pool.limit = o.MemoryBytes / poolShare
 	m.mu.tablets = map[ID]*Tablet{}
 	m.mu.spares = map[ID]string{}
-	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.cache.Shared(), Memory: o.MemoryBytes,
+	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.CacheOfFiles().Shared(), Memory: o.MemoryBytes,
 		Lend: m.budget.Lend})
 	m.waiting, m.stopWaiting = context.WithCancel(context.Background())
 
@@ -239,8 +240,15 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 // started.
 func (m *Manager) WrittenAgain() int64 { return m.compactedBytes.Load() }
 
+// Budget accounts for the memory that a node uses for rows. Its Acquire blocks while that memory is
+// exhausted, which provides the node's backpressure. Package internal/budget has the rules.
+type Budget = budget.Budget
+
+// Usage breaks down the bytes in use in a Budget.
+type Usage = budget.Usage
+
 // Budget returns the memory budget that MemRowSets and ingestion share.
-func (m *Manager) Budget() *Budget { return m.budget }
+func (m *Manager) Budget() *Budget { return m.budget.Budget }
 
 func (m *Manager) dirOf(id ID) string {
 	return path.Join(m.options.Home(id), strconv.FormatUint(uint64(id), 10))
@@ -342,7 +350,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 		releaseAll(t.mu.disks)
 		return nil, errors.Join(err, records.close())
 	}
-	m.budget.add(t.mu.usage())
+	m.budget.Add(t.mu.usage())
 	return t, nil
 }
 
@@ -433,7 +441,7 @@ func (t *Tablet) close() error {
 
 	releaseAll(s.disks)
 	s.spillFiles().release()
-	t.manager.budget.add(usage{}.minus(s.usage()))
+	t.manager.budget.Add(budget.Share{}.Minus(s.usage()))
 	return t.manifest.close()
 }
 
@@ -513,11 +521,11 @@ func (m *Manager) run(ctx context.Context, s *scrubber) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.budget.pressure:
+		case <-m.budget.Pressure():
 			m.relievePressure()
 			wait.Sleep(ctx, pressurePause) // every entry may signal, thousands of times a second
 		case <-timer.C:
-			if m.budget.underPressure() {
+			if m.budget.UnderPressure() {
 				m.relievePressure()
 			}
 			for _, t := range m.Tablets() {
@@ -607,7 +615,7 @@ func (t *Tablet) awaitState(ctx context.Context, reached func(*state) bool) erro
 // similar number, because growing is expensive. Under memory pressure it does not, because the
 // MemRowSet will stay small.
 func (m *Manager) nextMemRowSet(s *schema.Schema, rows int) *memRowSet {
-	if m.budget.underPressure() {
+	if m.budget.UnderPressure() {
 		return newMemRowSet(s, 0, &m.pool)
 	}
 	return newMemRowSet(s, rows+rows/8, &m.pool)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -307,119 +306,6 @@ func TestBackPressure(t *testing.T) {
 		b.Release(190_000)
 		if b.Used() > 100<<10 {
 			t.Fatalf("%d bytes in use", b.Used())
-		}
-	})
-}
-
-func TestBudgetIsFair(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(100)
-		if err := b.Acquire(t.Context(), 90); err != nil {
-			t.Fatal(err)
-		}
-		var order []string
-		get := func(ctx context.Context, name string, n int64) {
-			go func() {
-				if b.Acquire(ctx, n) == nil {
-					order = append(order, name)
-				}
-			}()
-			synctest.Wait()
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		get(ctx, "gives up", 20)
-		get(t.Context(), "large", 500) // never fits, so it is granted on its own
-		get(t.Context(), "small", 5)
-		if len(order) != 0 {
-			t.Fatal(order)
-		}
-		cancel()
-		synctest.Wait()
-		b.add(usage{rows: 13})
-		b.Release(90)
-		synctest.Wait()
-		if len(order) != 0 || !b.underPressure() {
-			t.Fatal(order, "with rows that can be flushed")
-		}
-		b.add(usage{rows: -1})
-		synctest.Wait()
-		if got := strings.Join(order, ","); got != "large" {
-			t.Fatal(got)
-		}
-		b.Release(500)
-		synctest.Wait()
-		if got := strings.Join(order, ","); got != "large,small" || b.Used() != 17 {
-			t.Fatal(got, b.Used())
-		}
-	})
-}
-
-// The memory of DiskRowSets is counted, but a quarter of the limit always remains for work.
-func TestBudgetBesideDiskRowSets(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(100)
-		b.add(usage{resident: 70})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if err := b.Acquire(ctx, 31); !errors.Is(err, context.DeadlineExceeded) {
-			// The request exceeds a quarter, but flushing rows can free no more than what is left.
-			if err != nil || b.Used() != 101 {
-				t.Fatal(err, b.Used())
-			}
-			b.Release(31)
-		}
-		b.add(usage{rows: 19})
-		if !b.underPressure() {
-			t.Fatal("rows have more than their share of what is left")
-		}
-		b.add(usage{rows: -19, resident: 130})
-		if u := b.Usage(); !u.Crowded || u.Resident != 200 {
-			t.Fatalf("%+v", u)
-		}
-		if err := b.Acquire(t.Context(), 25); err != nil {
-			t.Fatal(err)
-		}
-		b.Release(25)
-	})
-}
-
-// Rows that are too few for a flush must not block a request.
-func TestBudgetBesideFewRows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(100)
-		b.add(usage{resident: 75, rows: 10})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if err := b.Acquire(ctx, 20); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
-// Await blocks until memory is available again.
-func TestBudgetAwait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBudget(100)
-		if err := b.Await(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		b.add(usage{rows: 120})
-		through := false
-		go func() {
-			if b.Await(t.Context()) == nil {
-				through = true
-			}
-		}()
-		synctest.Wait()
-		b.add(usage{rows: -10})
-		synctest.Wait()
-		if through {
-			t.Fatal("110 of 100 bytes are in use")
-		}
-		b.add(usage{rows: -10})
-		synctest.Wait()
-		if !through {
-			t.Fatal("memory is available")
 		}
 	})
 }

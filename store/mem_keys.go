@@ -36,8 +36,8 @@ func (t *Tablet) appendKeys(b *batch.Batch, bytes int) *batch.Keys {
 // that will fill the MemRowSet, so then it allocates the final size at once, if memory is plentiful.
 func (t *Tablet) makeRoomForKeys(need, entryRows, entryBytes int) {
 	m := t.mu.mem
-	final := min(m.flushAt, t.manager.budget.limit) / int64(entryBytes) * int64(entryRows*m.keys.Width)
-	if entryBytes >= queuedBytes && t.manager.budget.hasRoomFor(8*final) {
+	final := min(m.flushAt, t.manager.budget.Limit()) / int64(entryBytes) * int64(entryRows*m.keys.Width)
+	if entryBytes >= queuedBytes && t.manager.budget.HasRoomFor(8*final) {
 		need = max(need, int(final))
 	}
 	m.growKeys(need)
@@ -83,7 +83,7 @@ func (t *Tablet) withTurn(grow func()) {
 	defer t.unlockTurn()
 	before := t.mu.usage()
 	grow()
-	t.manager.budget.add(t.mu.usage().minus(before))
+	t.manager.budget.Add(t.mu.usage().Minus(before))
 }
 
 // keyOf returns the key of a row, whether or not f stores its keys.

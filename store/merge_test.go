@@ -184,11 +184,11 @@ func TestShortOrderedScanIsTriedInMemory(t *testing.T) {
 			}
 			return rows
 		}
-		s.manager.budget.cache.SetLimit(0)
+		s.manager.budget.CacheOfFiles().SetLimit(0)
 		if rows := tried(); rows > 0 {
 			t.Errorf("got %d rows from an empty cache, want no batch before the disk has responded", rows)
 		}
-		s.manager.budget.cache.SetLimit(1 << 24)
+		s.manager.budget.CacheOfFiles().SetLimit(1 << 24)
 		if want, got := len(collect(t, s.Tablet, o)), tried(); got != want || want != 22 {
 			t.Errorf("descending %t: got %d of %d rows from the cache, want 22", descending, got, want)
 		}

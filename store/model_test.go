@@ -134,7 +134,7 @@ func (m *model) open(r *modelReplica) {
 		}
 		return last, uint64(1 + (last-1)/7)
 	}
-	r.manager.budget.setAside(1500<<(m.seed%7*4), 0) // from three pages on
+	r.manager.budget.SetAside(1500<<(m.seed%7*4), 0) // from three pages on
 	r.tablet, err = r.manager.load(Spec{ID: 5, Table: "t", Schema: m.schema}, 0)
 	if err != nil {
 		m.failf("open: %w", err)

@@ -116,14 +116,14 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 	const rows = 20_000
 	tablet := visitsTablet(t, rows, 4096)
 	flushNow(t, tablet)
-	budget := tablet.manager.budget
+	memory := tablet.manager.budget
 	long := func() {
-		before := budget.Cache()
+		before := memory.Cache()
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.GreaterEqual, 15_000)}}, ids(15_000, rows, 1)...)
 		rare := rowset.Predicate{Column: 2, Op: rowset.Equal, Values: []schema.Value{{Int: 7919}}}
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{rare}, Ordered: true, Limit: 1}, 1)
-		if now := budget.Cache(); now.Hits != before.Hits || now.Misses != before.Misses { // footers are cached, but no pages
-			t.Fatalf("long scans changed the cache from %+v to %+v", before, budget.Cache())
+		if now := memory.Cache(); now.Hits != before.Hits || now.Misses != before.Misses { // footers are cached, but no pages
+			t.Fatalf("long scans changed the cache from %+v to %+v", before, memory.Cache())
 		}
 	}
 	inMemory := func(where ...rowset.Predicate) bool {
@@ -145,28 +145,29 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 	for range 2 {
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.In, ids(0, 2*rows, 4)...)}}, ids(0, rows, 4)...)
 	}
-	full := budget.Cache()
+	full := memory.Cache()
 	acrossPages := []rowset.Predicate{onID(rowset.Greater, 4089), onID(rowset.Less, 4100)}
 	wantVisits(t, tablet, ScanOptions{Where: acrossPages}, ids(4090, 4100, 1)...)
 	long()
-	if !inMemory() || budget.Cache().Misses != full.Misses {
-		t.Fatalf("got %+v after %+v, want only hits", budget.Cache(), full)
+	if !inMemory() || memory.Cache().Misses != full.Misses {
+		t.Fatalf("got %+v after %+v, want only hits", memory.Cache(), full)
 	}
 
-	budget.mu.Lock()
-	budget.cacheMin, budget.compactionMin = 0, 0 // all of the cache is borrowed
-	budget.mu.Unlock()
+	memory.SetAside(full.Bytes*2/5, 0) // so that the cache has borrowed what exceeds that
+	if cached := memory.Cache().Bytes; cached <= full.Bytes/2 {
+		t.Fatalf("the cache has %d of %d bytes before the request, want more than half", cached, full.Bytes)
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so that a request fails if it has to wait
-	if err := budget.Acquire(ctx, budget.Limit()-budget.Used()-full.Bytes/2); err != nil || budget.Cache().Bytes > full.Bytes/2 {
-		t.Fatalf("the cache kept %d of %d bytes that ingestion needs: %v", budget.Cache().Bytes, full.Bytes, err)
+	if err := memory.Acquire(ctx, memory.Limit()-memory.Used()-full.Bytes/2); err != nil || memory.Cache().Bytes > full.Bytes/2 {
+		t.Fatalf("the cache kept %d of %d bytes that ingestion needs: %v", memory.Cache().Bytes, full.Bytes, err)
 	}
 	for first := range 20 {
 		want := ids(first, rows, 1999)
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.In, want...)}}, want...)
 	}
-	if used := budget.Used() + budget.Cache().Bytes; used > budget.Limit() {
-		t.Fatalf("got %d bytes in use, want at most %d", used, budget.Limit())
+	if used := memory.Used() + memory.Cache().Bytes; used > memory.Limit() {
+		t.Fatalf("got %d bytes in use, want at most %d", used, memory.Limit())
 	}
 }
 
@@ -312,7 +313,7 @@ func BenchmarkRandomAccess(b *testing.B) {
 	run("memory", t, 500_000)
 	flushNow(b, t)
 	run("cached", t, 500_000)
-	cache := &t.manager.budget.cache
+	cache := t.manager.budget.CacheOfFiles()
 	b.Logf("%d bytes cached", cache.Stats().Bytes)
 	cache.SetLimit(cache.Stats().Bytes / 10)
 	run("tenth", t, 500_000)

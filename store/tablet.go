@@ -17,6 +17,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/budget"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -220,7 +221,7 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *m
 		manifest:   f,
 		prepared:   map[string]bool{},
 	}
-	t.source = fileSource{fs: t.fs, dir: t.dir, cache: &m.budget.cache, owner: files, otherCopy: t.otherCopy}
+	t.source = fileSource{fs: t.fs, dir: t.dir, cache: m.budget.CacheOfFiles(), owner: files, otherCopy: t.otherCopy}
 	t.source.cold = coldSource{tablet: spec.ID, reader: m.coldReader, storage: m.options.Cold, damaged: t.noteDamage}
 	t.closing, t.cancel = context.WithCancel(context.Background())
 	t.mu.changed = make(chan struct{})
@@ -422,10 +423,10 @@ func (t *Tablet) wake() {
 }
 
 // usage returns the memory of s that the budget counts.
-func (s *state) usage() usage {
-	u := usage{rows: s.mem.base + s.mem.bytes.Load(), resident: s.resident + s.progress.bytes}
+func (s *state) usage() budget.Share {
+	u := budget.Share{Rows: s.mem.base + s.mem.bytes.Load(), Resident: s.resident + s.progress.bytes}
 	for _, f := range s.frozen {
-		u.rows += f.base + f.bytes.Load()
+		u.Rows += f.base + f.bytes.Load()
 	}
 	return u
 }

@@ -1,4 +1,4 @@
-package store
+package budget
 
 // The memory budget that stored rows and ingestion share.
 
@@ -65,19 +65,31 @@ const (
 	idleShare = 8
 	// limit/workShare is reserved for work, regardless of how much DiskRowSets use.
 	workShare = 4
-	// At most limit/compactionShare is set aside for compactions.
-	compactionShare = 8
 )
 
-func newBudget(limit int64) *Budget {
+// Owner is the engine's side of a Budget. It has the operations that package store does not offer
+// to its callers.
+type Owner struct{ *Budget }
+
+// New returns a Budget of limit bytes, of which nothing is set aside.
+func New(limit int64) Owner {
 	b := &Budget{limit: limit, pressure: make(chan struct{}, 1)}
 	b.released.changed = make(chan struct{})
-	return b
+	return Owner{b}
 }
 
-// setAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
+// SetLimit changes the limit. Only tests call it, while nothing else uses the Budget.
+func (b Owner) SetLimit(limit int64) { b.limit = limit }
+
+// CacheOfFiles returns the cache through which all files are read.
+func (b Owner) CacheOfFiles() *rowset.Cache { return &b.cache }
+
+// Pressure is signalled when rows should be flushed.
+func (b Owner) Pressure() <-chan struct{} { return b.pressure }
+
+// SetAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
 // of its share.
-func (b *Budget) setAside(cache, compactions int64) {
+func (b Owner) SetAside(cache, compactions int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cacheMin = cache
@@ -186,13 +198,13 @@ func (b *Budget) Release(n int64) {
 
 // Lend accounts for n bytes that a read now holds, or releases them if n is negative. It never
 // blocks.
-func (b *Budget) Lend(n int64) { b.adjust(usage{}, n) }
+func (b *Budget) Lend(n int64) { b.adjust(Share{}, n) }
 
 // AddResident accounts for n bytes that the caller keeps for open tablets, or releases them if n is negative.
-func (b *Budget) AddResident(n int64) { b.add(usage{resident: n}) }
+func (b *Budget) AddResident(n int64) { b.adjust(Share{Resident: n}, 0) }
 
-// addCompaction accounts for n bytes of a compaction, or releases them if n is negative.
-func (b *Budget) addCompaction(n int64) {
+// AddCompaction accounts for n bytes of a compaction, or releases them if n is negative.
+func (b Owner) AddCompaction(n int64) {
 	b.mu.Lock()
 	b.mu.compacting += n
 	b.grantLocked()
@@ -200,20 +212,21 @@ func (b *Budget) addCompaction(n int64) {
 	b.notifyReleased()
 }
 
-// usage is a tablet's share of the budget.
-type usage struct{ rows, resident int64 }
+// Share is a tablet's share of the budget. Its fields are those of Usage.
+type Share struct{ Rows, Resident int64 }
 
-func (u usage) minus(o usage) usage { return usage{u.rows - o.rows, u.resident - o.resident} }
+// Minus returns the change from o to u.
+func (u Share) Minus(o Share) Share { return Share{u.Rows - o.Rows, u.Resident - o.Resident} }
 
-// add adjusts the usage without blocking.
-func (b *Budget) add(u usage) { b.adjust(u, 0) }
+// Add adjusts the usage without blocking.
+func (b Owner) Add(u Share) { b.adjust(u, 0) }
 
-func (b *Budget) adjust(u usage, lent int64) {
+func (b *Budget) adjust(u Share, lent int64) {
 	b.mu.Lock()
 	b.mu.lent += lent
 	assert.That(b.mu.lent >= 0, "store: budget: %d bytes lent", b.mu.lent)
-	b.mu.rows += u.rows
-	b.mu.resident += u.resident
+	b.mu.rows += u.Rows
+	b.mu.resident += u.Resident
 	assert.That(b.mu.rows >= 0 && b.mu.resident >= 0, "store: budget: %d bytes of rows, %d resident", b.mu.rows, b.mu.resident)
 	b.grantLocked()
 	underPressure := b.underPressureLocked()
@@ -221,20 +234,20 @@ func (b *Budget) adjust(u usage, lent int64) {
 	if underPressure {
 		b.signalPressure()
 	}
-	if u.rows+u.resident+lent < 0 {
+	if u.Rows+u.Resident+lent < 0 {
 		b.notifyReleased()
 	}
 }
 
-// hasRoomFor reports whether rows may grow by n bytes.
-func (b *Budget) hasRoomFor(n int64) bool {
+// HasRoomFor reports whether rows may grow by n bytes.
+func (b Owner) HasRoomFor(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.rows+b.mu.acquired+n <= b.workLocked()
 }
 
-// isOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
-func (b *Budget) isOverdrawn() bool {
+// IsOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
+func (b Owner) IsOverdrawn() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.rows > b.workLocked()
@@ -291,8 +304,8 @@ func (b *Budget) signalPressure() {
 	wait.Signal(b.pressure)
 }
 
-// underPressure reports whether rows should be flushed now.
-func (b *Budget) underPressure() bool {
+// UnderPressure reports whether rows should be flushed now.
+func (b Owner) UnderPressure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.underPressureLocked()
