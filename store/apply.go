@@ -14,26 +14,26 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
 // scratch holds buffers that Apply reuses.
 type scratch struct {
-	keys   batch.Keys // of the entry, if the MemRowSet is keyless
-	hashes []uint64   // by key; empty until hash is called
-	older  []storedRow
-	newest []uint32 // by key; empty until findNewest is called
-	order  []uint32 // positions of the keys in ascending order; empty until within is called
-	wanted []uint32
-	sorter batch.Sorter
-	lists  []*deletionList
-	sum    uint64 // keeps the compiler from eliminating loads that only prefetch
-	floors []int64
-	hits   []rowset.Hit
-	found  []bool    // by key: older or the active MemRowSet holds its newest version
-	skip   []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
-	ranges keyRanges // ranges of the entry's keys
-	cells  *cellColumns
+	keys       batch.Keys // of the entry, if the MemRowSet is keyless
+	hashes     []uint64   // by key; empty until hash is called
+	older      []storedRow
+	newest     []uint32 // by key; empty until findNewest is called
+	order      []uint32 // positions of the keys in ascending order; empty until within is called
+	wanted     []uint32
+	sorter     batch.Sorter
+	floors     []int64
+	hits       []rowset.Hit
+	found      []bool    // by key: older or the active MemRowSet holds its newest version
+	skip       []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
+	ranges     keyRanges // ranges of the entry's keys
+	prefetcher deletion.Prefetcher
+	cells      *cellColumns
 
 	ignored  []byte // Result.Ignored
 	versions versionCheck

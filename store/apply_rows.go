@@ -244,7 +244,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// A duplicate was decided when it first arrived. Deciding it again could undo a later write,
 		// or add to a sum twice.
 		if scratch.isDuplicate(entry, i) {
-			mem.deletions.set(row, now)
+			mem.deletions.Set(row, now)
 			result.Dropped++
 			continue
 		}
@@ -268,7 +268,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// of versions, which would leave a marker for a rejected delete.
 		op := entry.Op(i)
 		if op.Ignores(alive && !expired) || scratch.verdicts.rejects(i) {
-			mem.deletions.set(row, now)
+			mem.deletions.Set(row, now)
 			scratch.ignore(entry, i)
 			if expired { // its writer has learned that there is no row, so a read must not find one
 				t.deleteReplaced(i, inMem, keys, now)
@@ -280,7 +280,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// A late write must not replace a higher version, or revive a key that one has deleted. If it
 		// has a first version, its source may have recreated the key, so it is also counted apart.
 		if versions != nil && !versions.admits(t, i, op, inMem, alive, expired, now) {
-			mem.deletions.set(row, now)
+			mem.deletions.Set(row, now)
 			scratch.ignore(entry, i)
 			result.Outdated++
 			if !alive && op != batch.Delete && entry.Header.Semantics >= batch.FourthSemantics && versions.isFirst(i) {
@@ -294,7 +294,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		if partial != nil {
 			partial.replaced[i].isOlder = versions != nil && versions.higher
 			if overflowed := partial.combine(i); overflowed != 0 {
-				mem.deletions.set(row, now)
+				mem.deletions.Set(row, now)
 				scratch.verdicts.reject(i, overflowed)
 				continue
 			}
@@ -309,14 +309,14 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 			scratch.deletes.unseen = now
 		}
 		if op == batch.Delete {
-			scratch.deletes.note(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.has(row)})
+			scratch.deletes.note(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.Has(row)})
 		}
 
 		// The row of a delete is itself never visible, and stays out of the index. It has changed
 		// something only if it has deleted a row, or if admits has made it a marker.
 		if op == batch.Delete || op == batch.Remember {
-			mem.deletions.set(row, now)
-			if alive || mem.markers.rows.has(row) {
+			mem.deletions.Set(row, now)
+			if alive || mem.markers.rows.Has(row) {
 				result.Rows++
 			} else {
 				scratch.ignore(entry, i)
@@ -336,7 +336,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 // one, or 0 if it is the row that findOlder has found.
 func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timestamp) {
 	if inMem != 0 {
-		t.mu.mem.deletions.set(inMem-1, at)
+		t.mu.mem.deletions.Set(inMem-1, at)
 	} else {
 		t.deleteRow(t.scratch.older[i], at, keys.At(i))
 	}

@@ -365,12 +365,12 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 
 		// Only the last row that had an effect on a key receives the merged cells.
 		if row.last != i {
-			mem.deletions.set(number, at)
+			mem.deletions.Set(number, at)
 			continue
 		}
 
 		if row.inMem != 0 {
-			mem.deletions.set(row.inMem-1, at)
+			mem.deletions.Set(row.inMem-1, at)
 		} else if row.alive {
 			t.deleteRow(scratch.older[row.first], at, keys.At(i))
 		}
@@ -386,14 +386,14 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 		}
 
 		// A row without cells is deleted. It stays as a marker if it has the versions of deleted cells.
-		mem.deletions.set(number, at)
+		mem.deletions.Set(number, at)
 		if len(row.versions.Deleted) > 0 {
 			mem.setPrevious(number, mem.addMarker(number, scratch.hashes[i], at)) // for traceSearch.ownMarker
 		}
 		if merge.entry.Op(i) != batch.Remember {
 			// The earlier semantics also count a marker that only carries on a family delete.
 			uncovered := row.forgotten && merge.entry.Header.Semantics >= batch.FourthSemantics
-			scratch.deletes.note(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.has(number) && !uncovered})
+			scratch.deletes.note(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.Has(number) && !uncovered})
 		}
 	}
 }

@@ -91,7 +91,7 @@ func TestLeaderStampsTheSemanticsThatAllNodesHave(t *testing.T) {
 		entry := cellEntry(`{"deleted":{"a:x":5}}`)
 		s.Stamp(entry)
 		s.apply(entry, 200)
-		if got := int(s.mu.mem.rows) - int(s.mu.mem.deletions.count.Load()); got != want {
+		if got := int(s.mu.mem.rows) - int(s.mu.mem.deletions.Count()); got != want {
 			t.Errorf("supported %t: got %d rows, want %d", supported, got, want)
 		}
 	}

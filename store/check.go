@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -108,7 +109,7 @@ func (d *diskRowSet) checkDeletions() error {
 	var wrong error
 	dead := int64(0)
 	for chunk := range d.chunks() {
-		err := d.eachDeletion(chunk, endOfTime, func(row uint32, inserted, deleted Timestamp) {
+		err := d.eachDeletion(chunk, deletion.EndOfTime, func(row uint32, inserted, deleted Timestamp) {
 			dead++
 			if deleted < inserted || (deleted == inserted && file.Schema().VersionColumn() < 0) {
 				wrong = fmt.Errorf("store: rowset %s: row %d was inserted at %d but deleted at %d: %w",

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"path"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -102,5 +103,5 @@ func (s *StoredRowSet) Mask() (func(first int, selection []uint64), error) {
 			row++
 		}
 	}
-	return func(first int, selection []uint64) { clearBits(selection, bits, -first) }, nil
+	return func(first int, selection []uint64) { deletion.ClearBits(selection, bits, -first) }, nil
 }

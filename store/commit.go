@@ -10,6 +10,7 @@ import (
 	"sort"
 
 	"nyala/offsets/assert"
+	"nyala/store/internal/deletion"
 )
 
 // executeCommit executes the oldest waiting Commit, always in this order: write and sync the files,
@@ -175,7 +176,7 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 
 	// The deletions up to the manifest's timestamp are in runs now, so their memory can be freed.
 	for _, d := range r.changed {
-		d.recent = d.recent.after(d.rows, r.saved.timestamp)
+		d.recent = d.recent.After(d.rows, r.saved.timestamp)
 	}
 
 	// Readers keep copies of the state, so its slices are replaced instead of modified. The
@@ -227,8 +228,8 @@ func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, e
 	}
 	d := opened[0]
 	d.ranges.divide(f.batches)
-	f.deletions.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
-		if e := f.markDeleted(d, deletion{row, at}, files.rowOf); e != nil {
+	f.deletions.Each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+		if e := f.markDeleted(d, deletion.Row{Number: row, At: at}, files.rowOf); e != nil {
 			err = e
 		}
 	})
@@ -285,22 +286,22 @@ func (t *Tablet) rename(a added, temporary string) error {
 // time. A row deleted by the entry that inserted it is not in the file, and must be skipped: its
 // replacement has the same key and insert time. Delete markers are in the file. They precede such
 // a replacement there, and are marked before it.
-func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion, rowOf []uint32) error {
+func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion.Row, rowOf []uint32) error {
 	if rowOf != nil {
-		if row := rowOf[deleted.row]; row != noRow {
-			d.recent.set(row, deleted.at)
+		if row := rowOf[deleted.Number]; row != noRow {
+			d.recent.Set(row, deleted.At)
 		}
 		return nil
 	}
 
-	insertTime := f.insertTime(deleted.row)
-	if deleted.at == insertTime && !f.markers.rows.has(deleted.row) {
+	insertTime := f.insertTime(deleted.Number)
+	if deleted.At == insertTime && !f.markers.rows.Has(deleted.Number) {
 		return nil
 	}
 
 	// The versions of a key are adjacent in the file, in the order of their insert times. A read
-	// error ends both the search and the loop, because no row has endOfTime.
-	first, count, err := d.Lookup(f.keyOf(deleted.row))
+	// error ends both the search and the loop, because no row has EndOfTime.
+	first, count, err := d.Lookup(f.keyOf(deleted.Number))
 	if err != nil || count == 0 {
 		return err
 	}
@@ -310,7 +311,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion, rowOf []uint
 			times, err = d.AppendInsertTimes(times[:0], first+i, first+i+1)
 		}
 		if err != nil {
-			return endOfTime
+			return deletion.EndOfTime
 		}
 		return times[0]
 	}
@@ -318,7 +319,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion, rowOf []uint
 	// A marker and a row may share the insert time, so the first that is not marked yet is the one.
 	i := sort.Search(count-1, func(i int) bool { return inserted(i) >= insertTime })
 	for ; i < count && inserted(i) == insertTime; i++ {
-		if marked := d.recent.set(uint32(first+i), deleted.at); marked {
+		if marked := d.recent.Set(uint32(first+i), deleted.At); marked {
 			break
 		}
 	}
@@ -326,7 +327,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion, rowOf []uint
 }
 
 // applyLateDeletions applies the deletions since the Freeze to the DiskRowSet that replaces f.
-func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *diskRowSet, late []deletion, rowOf []uint32) error {
+func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *diskRowSet, late []deletion.Row, rowOf []uint32) error {
 	if fresh == nil {
 		return nil
 	}

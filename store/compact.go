@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -101,7 +102,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	if deletionFiles {
 		for i, d := range disks {
 			disks[i] = d.withRuns(d.runs)
-			disks[i].recent = &deletions{}
+			disks[i].recent = &deletion.Vector{}
 			d.release()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -75,8 +76,8 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 		// timestamp. A recent truncation is left to finish, which records it once for all rows.
 		if at := stored[input].at(inputRow); at != 0 {
 			c.job.add(outputRow, at)
-		} else if at := source.recent.at(inputRow); at != 0 && at != c.truncation(source) {
-			output.recent.set(outputRow, at)
+		} else if at := source.recent.At(inputRow); at != 0 && at != c.truncation(source) {
+			output.recent.Set(outputRow, at)
 		}
 
 		outputRow++
@@ -99,12 +100,12 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 }
 
 // truncation returns the time at which an input was truncated, if that is after the manifest, and
-// otherwise endOfTime. All rows of all inputs are older, so it applies to all outputs.
+// otherwise EndOfTime. All rows of all inputs are older, so it applies to all outputs.
 func (c *carry) truncation(d *diskRowSet) Timestamp {
-	if at := d.recent.truncated.Load(); at > c.job.upTo {
+	if at := d.recent.TruncatedAt(); at > c.job.upTo {
 		return at
 	}
-	return endOfTime
+	return deletion.EndOfTime
 }
 
 // takeLate returns the deletions since its last call. The caller holds turn.
@@ -124,7 +125,7 @@ func (c *carry) byKey(late []lateDeletion) error {
 			if row, alive, err := d.liveRow(k.key); err != nil {
 				return err
 			} else if alive {
-				d.recent.set(row, k.at)
+				d.recent.Set(row, k.at)
 			}
 		}
 	}
@@ -134,13 +135,13 @@ func (c *carry) byKey(late []lateDeletion) error {
 // finish carries the last deletions over. The caller holds turn.
 func (c *carry) finish() error {
 	err := c.byKey(c.takeLate())
-	truncated := endOfTime
+	truncated := deletion.EndOfTime
 	for _, d := range c.inputs {
 		truncated = min(truncated, c.truncation(d))
 	}
 	for _, d := range c.outputs {
-		if truncated != endOfTime && d.hasLiveRows() { // after the deletions by key, which happened earlier
-			d.recent.truncate(truncated)
+		if truncated != deletion.EndOfTime && d.hasLiveRows() { // after the deletions by key, which happened earlier
+			d.recent.Truncate(truncated)
 		}
 	}
 	return err

@@ -35,7 +35,7 @@ func (l *tabletHistory) add(keys []int64) {
 	d.summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
 	for row, k := range keys {
 		if old, ok := l.live[k]; ok && l.keys[old.disk] != nil {
-			old.disk.recent.set(old.row, 1)
+			old.disk.recent.Set(old.row, 1)
 		}
 		l.live[k] = storedRow{disk: d, row: uint32(row)}
 		d.ranges[0].lo, d.ranges[0].hi = min(d.ranges[0].lo, k&math.MaxUint32), max(d.ranges[0].hi, k&math.MaxUint32)
@@ -47,7 +47,7 @@ func (l *tabletHistory) compact(picked []*diskRowSet) {
 	var keys []int64
 	for _, d := range picked {
 		for row, k := range l.keys[d] {
-			if !d.recent.has(uint32(row)) {
+			if !d.recent.Has(uint32(row)) {
 				keys = append(keys, k)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 )
 
 // deleteRecord has the times of a tablet's latest deletes, or 0. Apply raises them for entries of
@@ -181,7 +182,7 @@ func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
 
 // rejectOverwrites rejects the rows that batch.Write.UnlessWritten keeps out.
 func (t *Tablet) rejectOverwrites(p *batch.Parsed, keys *batch.Keys) error {
-	search := traceSearch{Tablet: t, after: endOfTime} // only live rows matter
+	search := traceSearch{Tablet: t, after: deletion.EndOfTime} // only live rows matter
 	for i, since := range p.UnlessWritten {
 		if since == 0 || t.scratch.isDuplicate(p, i) {
 			continue
@@ -236,7 +237,7 @@ func (t *Tablet) deletedVersions(entry *batch.Parsed, keys *batch.Keys) ([]batch
 	versions := make([]batch.Version, keys.Len())
 	for i := range versions {
 		// A key with a live row needs nothing, because that row's own version decides.
-		if older := t.scratch.older; len(older) > 0 && older[i].alive(endOfTime) {
+		if older := t.scratch.older; len(older) > 0 && older[i].alive(deletion.EndOfTime) {
 			continue
 		}
 		trace := search.inMemory(keys.At(i))

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/schema"
 )
 
@@ -84,7 +85,7 @@ func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, del
 		return
 	}
 	for row1 := m.find(xxhash.Sum64(key), key); row1 != 0; row1 = m.previousOf(row1 - 1) {
-		visit(row1-1, m.insertTime(row1-1), m.deletions.at(row1-1))
+		visit(row1-1, m.insertTime(row1-1), m.deletions.At(row1-1))
 	}
 }
 
@@ -122,10 +123,10 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 // left, or NoVersion.
 func (m *memRowSet) markerAt(key []byte, at Timestamp, s *schema.Schema) batch.Version {
 	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
-	for row1 != 0 && m.markers.rows.at(row1-1) > at {
+	for row1 != 0 && m.markers.rows.At(row1-1) > at {
 		row1 = m.previousOf(row1 - 1)
 	}
-	if row1 == 0 || m.markers.rows.at(row1-1) != at {
+	if row1 == 0 || m.markers.rows.At(row1-1) != at {
 		return batch.NoVersion
 	}
 	position := s.VersionColumn()
@@ -155,20 +156,20 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 		return
 	}
 	if row1 := m.findMarker(hash, key, s.after); row1 != 0 {
-		trace.marked = max(trace.marked, m.markers.rows.at(row1-1))
+		trace.marked = max(trace.marked, m.markers.rows.At(row1-1))
 		if len(m.versions) > 0 {
 			trace.marker = max(trace.marker, m.versions[row1-1])
 		}
 	}
 	m.buildIndex()
 	row1 := m.find(hash, key)
-	for row1 != 0 && m.deletions.at(row1-1) == m.insertTime(row1-1) { // a flush drops such a row
+	for row1 != 0 && m.deletions.At(row1-1) == m.insertTime(row1-1) { // a flush drops such a row
 		row1 = m.previousOf(row1 - 1)
 	}
 	if row1 == 0 {
 		return
 	}
-	if deleted := m.deletions.at(row1 - 1); deleted == 0 {
+	if deleted := m.deletions.At(row1 - 1); deleted == 0 {
 		trace.alive = true
 		trace.written = m.insertTime(row1 - 1)
 		trace.inMemory = m.cell(row1 - 1)
@@ -222,7 +223,7 @@ func (s *traceSearch) eachVersionIn(d *diskRowSet, key []byte, visit func(row ui
 	if err != nil {
 		return err
 	}
-	dead := d.deadAt(endOfTime)
+	dead := d.deadAt(deletion.EndOfTime)
 	for i := range count {
 		row := uint32(first + i)
 		deleted := Timestamp(0)
@@ -246,7 +247,7 @@ func (s *traceSearch) deleteTime(d *diskRowSet, row uint32) (Timestamp, error) {
 	if at := s.times.at(row); at != 0 {
 		return at, nil
 	}
-	return d.recent.at(row), nil
+	return d.recent.At(row), nil
 }
 
 // version returns that of the deleted row, in a table with a version column.

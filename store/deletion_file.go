@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -155,32 +156,32 @@ type deletionWriter struct {
 
 	run   deletionRun
 	index []byte
-	chunk []deletion
+	chunk []deletion.Row
 }
 
 const deletionBufferBytes = 256 << 10
 
 // add adds a deletion to the current run. Rows must ascend.
 func (w *deletionWriter) add(row uint32, at Timestamp) {
-	if len(w.chunk) > 0 && w.chunk[0].row/chunkRows != row/chunkRows {
+	if len(w.chunk) > 0 && w.chunk[0].Number/chunkRows != row/chunkRows {
 		w.endChunk()
 	}
-	w.chunk = append(w.chunk, deletion{row, at})
+	w.chunk = append(w.chunk, deletion.Row{Number: row, At: at})
 }
 
 // endChunk encodes the collected deletions, of which there must be at least one.
 func (w *deletionWriter) endChunk() {
 	le := binary.LittleEndian
 	start := len(w.buf)
-	entry := chunkEntry{number: w.chunk[0].row / chunkRows, count: uint32(len(w.chunk)), earliest: math.MaxInt64}
+	entry := chunkEntry{number: w.chunk[0].Number / chunkRows, count: uint32(len(w.chunk)), earliest: math.MaxInt64}
 
 	// The rows come first and have their own checksum, so that a lookup can read them without the
 	// times.
 	w.buf = append(w.buf, make([]byte, entry.rowsBytes())...)
 	rows := w.buf[start:]
 	for i, deleted := range w.chunk {
-		entry.earliest, entry.latest = min(entry.earliest, deleted.at), max(entry.latest, deleted.at)
-		row := deleted.row % chunkRows
+		entry.earliest, entry.latest = min(entry.earliest, deleted.At), max(entry.latest, deleted.At)
+		row := deleted.Number % chunkRows
 		if entry.isBitmap() {
 			rows[row/8] |= 1 << (row % 8)
 		} else {
@@ -193,7 +194,7 @@ func (w *deletionWriter) endChunk() {
 	// truncated, which drops only zeros because the low bytes come first.
 	width := entry.timeWidth()
 	for _, deleted := range w.chunk {
-		w.buf = le.AppendUint64(w.buf, uint64(deleted.at-entry.earliest))[:len(w.buf)+width]
+		w.buf = le.AppendUint64(w.buf, uint64(deleted.At-entry.earliest))[:len(w.buf)+width]
 	}
 	entry.crc = crc32.Checksum(w.buf[start:], castagnoli)
 

@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
-	"math"
 	"path"
 	"slices"
 
 	"nyala/store/internal/cache"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -191,9 +191,6 @@ type deadCursor struct {
 	err   error
 }
 
-// endOfTime is after every deletion.
-const endOfTime = Timestamp(math.MaxInt64)
-
 func (d *diskRowSet) deadAt(at Timestamp) *deadCursor { return &deadCursor{disk: d, at: at} }
 
 func (c *deadCursor) seek(chunk uint32) {
@@ -219,19 +216,19 @@ func (c *deadCursor) has(row uint32) bool {
 		return true
 	}
 	recent := c.disk.recent
-	if !recent.anyBy(c.at) || !recent.has(row) {
+	if !recent.AnyBy(c.at) || !recent.Has(row) {
 		return false
 	}
-	return c.at == endOfTime || recent.at(row) <= c.at
+	return c.at == deletion.EndOfTime || recent.At(row) <= c.at
 }
 
 // mask clears the bits of the dead rows; bit i of selection is row first+i.
 func (c *deadCursor) mask(first int, selection []uint64) {
-	c.disk.recent.mask(first, selection, c.at)
+	c.disk.recent.Mask(first, selection, c.at)
 	end := min(first+64*len(selection), int(c.disk.rows))
 	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
 		if rows := c.stored(uint32(chunk)); rows != &noRows {
-			clearBits(selection, rows[:], chunk*chunkRows-first)
+			deletion.ClearBits(selection, rows[:], chunk*chunkRows-first)
 		}
 	}
 }
@@ -280,7 +277,7 @@ func (d *diskRowSet) eachDeletion(chunk uint32, upTo Timestamp, visit func(row u
 		return err
 	}
 	first, end := d.chunkBounds(chunk)
-	d.recent.span(first, end, upTo, dead.add)
+	d.recent.Span(first, end, upTo, dead.add)
 	if dead.rows == noRows {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
+
+	"nyala/store/internal/deletion"
 )
 
 // deletionJob writes the deletion file of one Commit or Compact. Each replica writes it itself. Its
@@ -58,7 +60,7 @@ func (j *deletionJob) store(disks []*diskRowSet) error {
 		if allowance > 0 {
 			kept = keptRuns(d.runs, fresh, used)
 		}
-		if kept == len(d.runs) && !d.recent.anyBy(j.upTo) {
+		if kept == len(d.runs) && !d.recent.AnyBy(j.upTo) {
 			continue
 		}
 		allowance -= countOf(d.runs[kept:])
@@ -96,13 +98,13 @@ func (j *deletionJob) writeRun(d *diskRowSet, kept int) (err error) {
 			return err
 		}
 		stored := &noRows
-		if d.recent.truncated.Load() != 0 { // which also covers rows that were dead already
-			if stored, err = d.storedDead(chunk, endOfTime); err != nil {
+		if d.recent.TruncatedAt() != 0 { // which also covers rows that were dead already
+			if stored, err = d.storedDead(chunk, deletion.EndOfTime); err != nil {
 				return err
 			}
 		}
 		first, end := d.chunkBounds(chunk)
-		d.recent.span(first, end, j.upTo, func(row uint32, at Timestamp) {
+		d.recent.Span(first, end, j.upTo, func(row uint32, at Timestamp) {
 			if !stored.has(row) {
 				j.times.add(row, at)
 			}

@@ -12,6 +12,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/cache"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -194,7 +195,7 @@ func (d *diskRowSet) liveRow(key []byte) (row uint32, ok bool, err error) {
 	if err != nil {
 		return 0, false, err
 	}
-	dead := d.deadAt(endOfTime)
+	dead := d.deadAt(deletion.EndOfTime)
 	row, ok = dead.liveAmong(uint32(first), uint32(count))
 	return row, ok, dead.err
 }
@@ -219,10 +220,10 @@ func (d *diskRowSet) storedUpTo() Timestamp {
 
 // deadRows returns the number of dead rows.
 func (d *diskRowSet) deadRows() int64 {
-	if d.recent.truncated.Load() != 0 {
+	if d.recent.TruncatedAt() != 0 {
 		return int64(d.rows)
 	}
-	return d.stored + d.recent.count.Load()
+	return d.stored + d.recent.Count()
 }
 
 func (d *diskRowSet) hasLiveRows() bool { return d.deadRows() < int64(d.rows) }
@@ -232,12 +233,12 @@ func (d *diskRowSet) firstDeletion() Timestamp {
 	if len(d.runs) > 0 {
 		return d.runs[0].earliest
 	}
-	return d.recent.earliest.Load()
+	return d.recent.Earliest()
 }
 
 // anyDeadBy reports whether a row was dead at a time.
 func (d *diskRowSet) anyDeadBy(at Timestamp) bool {
-	return (len(d.runs) > 0 && d.runs[0].earliest <= at) || d.recent.anyBy(at)
+	return (len(d.runs) > 0 && d.runs[0].earliest <= at) || d.recent.AnyBy(at)
 }
 
 // allDeadBy reports whether all rows were dead at a time.
@@ -247,10 +248,10 @@ func (d *diskRowSet) allDeadBy(at Timestamp) bool {
 
 // recentBy counts the deletions up to a time that are not in runs.
 func (d *diskRowSet) recentBy(at Timestamp) (n int64) {
-	if truncated := d.recent.truncated.Load(); truncated != 0 && truncated <= at {
+	if truncated := d.recent.TruncatedAt(); truncated != 0 && truncated <= at {
 		return int64(d.rows) - d.stored
 	}
-	d.recent.each(uint32(d.rows), at, func(uint32, Timestamp) { n++ })
+	d.recent.Each(uint32(d.rows), at, func(uint32, Timestamp) { n++ })
 	return n
 }
 

@@ -206,7 +206,7 @@ const lookupsPerSort = 16
 // numbers as encoding, but is worthwhile only if many rows are dead. Otherwise it returns nil, and
 // rows are looked up by key.
 func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32, error) {
-	if !f.same || f.deletions.count.Load()*lookupsPerSort < int64(f.rows) {
+	if !f.same || f.deletions.Count()*lookupsPerSort < int64(f.rows) {
 		return nil, nil
 	}
 	w, err := t.manager.takeWorker(ctx)
@@ -247,7 +247,7 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	}
 	s := sums{entries: h.Sum64()}
 	h.Reset()
-	f.deletions.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+	f.deletions.Each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
 		le.PutUint32(buf[:], row)
 		le.PutUint64(buf[4:], uint64(at))
 		h.Write(buf[:12])

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/vfs"
 )
 
@@ -33,7 +34,7 @@ func BenchmarkBury(b *testing.B) {
 	defer d.release()
 	b.Run("lookup", func(b *testing.B) {
 		for range b.N {
-			if err := f.markDeleted(d, deletion{rng.Uint32N(rows), 1 << 60}, nil); err != nil {
+			if err := f.markDeleted(d, deletion.Row{Number: rng.Uint32N(rows), At: 1 << 60}, nil); err != nil {
 				b.Fatal(err)
 			}
 		}

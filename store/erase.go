@@ -128,7 +128,7 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (de
 			marked = append(marked, row)
 			continue
 		case row.inMem != 0:
-			mem.deletions.set(row.inMem-1, at)
+			mem.deletions.Set(row.inMem-1, at)
 		default:
 			t.deleteRow(row.older, at, row.key)
 		}
@@ -273,7 +273,7 @@ func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint
 	}
 	m.buildIndex()
 	row1 := m.find(hash, key)
-	return row1 - 1, row1 != 0 && !m.deletions.has(row1-1) && m.insertTime(row1-1) <= asOf
+	return row1 - 1, row1 != 0 && !m.deletions.Has(row1-1) && m.insertTime(row1-1) <= asOf
 }
 
 func (d *diskRowSet) liveSince(key []byte, asOf Timestamp) (row uint32, ok bool, err error) {

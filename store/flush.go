@@ -174,9 +174,9 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 
 // isInvisible reports whether no reader can see a row as of the Freeze, so that its file leaves it out.
 func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
-	deleted := f.deletions.at(row)
+	deleted := f.deletions.At(row)
 	return deleted != 0 &&
-		((deleted == insertTime && !f.markers.rows.has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp
+		((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp
 }
 
 // part returns a view of the n keys starting at base.

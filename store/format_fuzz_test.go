@@ -7,6 +7,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -16,8 +17,8 @@ func sampleManifest() *manifest {
 	m.freeze, m.timestamp, m.horizon, m.committed = 12, 500, 20, 13
 	m.ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: 7}})
 	m.rowsets = []manifestRowSet{newManifestRowSet(added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}})}
-	for _, k := range []deletion{{0, 499}, {3, 500}, {9, 1}} {
-		m.rowsets[0].recent.set(k.row, k.at)
+	for _, k := range []deletion.Row{{Number: 0, At: 499}, {Number: 3, At: 500}, {Number: 9, At: 1}} {
+		m.rowsets[0].recent.Set(k.Number, k.At)
 	}
 	return m
 }
@@ -83,9 +84,9 @@ func sampleChanges() []byte {
 	fresh.id = 14
 	before := m.base()
 	m.timestamp = 600
-	old.recent.set(5, 550)
-	old.recent.set(7, 600)
-	fresh.recent.set(1, 40)
+	old.recent.Set(5, 550)
+	old.recent.Set(7, 600)
+	fresh.recent.Set(1, 40)
 	m.rowsets = append(m.rowsets, fresh)
 	return m.appendChanges(nil, before)
 }
@@ -101,7 +102,7 @@ func FuzzManifestChanges(f *testing.F) {
 			return
 		}
 		for _, r := range m.rowsets {
-			r.recent.span(r.rows, r.rows+chunkRows, endOfTime, func(row uint32, _ Timestamp) {
+			r.recent.Span(r.rows, r.rows+chunkRows, deletion.EndOfTime, func(row uint32, _ Timestamp) {
 				t.Fatalf("row %d of %d is deleted", row, r.rows)
 			})
 		}

@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"nyala/store/internal/deletion"
 )
 
 // A tablet with no rows in memory has all its rows on disk, up to the last entry. Its manifest ends
@@ -139,7 +141,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 // onDisk reports whether a manifest can describe s without a flush, and none is in progress. s may be
 // a copy, so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {
-	if s.saved.deletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.recent.anyBy(endOfTime) }) {
+	if s.saved.deletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.recent.AnyBy(deletion.EndOfTime) }) {
 		return false
 	}
 	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0 && !s.awaitsDropFlush()

@@ -93,7 +93,7 @@ func (t *Tablet) Pin() (*Pin, error) {
 	rest := manifest{ledger: &offsets.Ledger{}, deletionFiles: saved.deletionFiles}
 	for _, disk := range s.disks {
 		pin.Rows += int64(disk.rows) - disk.deletedBy(saved.timestamp)
-		disk.recent.each(uint32(disk.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
+		disk.recent.Each(uint32(disk.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
 	}
 
 	head := saved.appendTo(nil)

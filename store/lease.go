@@ -63,7 +63,7 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 		return
 	}
 	for _, d := range disks {
-		memory := d.residentBytes() + d.recent.bytes.Load()
+		memory := d.residentBytes() + d.recent.Bytes()
 		t.manager.budget.Add(budget.Share{Resident: memory})
 		t.files.addLease(&lease{until: until, disk: d.hold(), release: func() {
 			d.release()

@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -18,7 +19,7 @@ func (p *storedRow) alive(t Timestamp) bool {
 	case p.frozen != nil:
 		return p.frozen.alive(p.row, t)
 	case p.disk != nil:
-		d := p.disk.recent.at(p.row) // a lookup returns no row that is dead in a run
+		d := p.disk.recent.At(p.row) // a lookup returns no row that is dead in a run
 		return d == 0 || d > t
 	}
 	return false
@@ -32,19 +33,19 @@ const lateDeletionBytes = 16
 // compacted.
 func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 	if p.frozen != nil {
-		before := p.frozen.deletions.bytes.Load()
-		if p.frozen.deletions.set(p.row, ts) {
-			p.frozen.late = append(p.frozen.late, deletion{p.row, ts})
-			p.frozen.bytes.Add(p.frozen.deletions.bytes.Load() - before + lateDeletionBytes)
+		before := p.frozen.deletions.Bytes()
+		if p.frozen.deletions.Set(p.row, ts) {
+			p.frozen.late = append(p.frozen.late, deletion.Row{Number: p.row, At: ts})
+			p.frozen.bytes.Add(p.frozen.deletions.Bytes() - before + lateDeletionBytes)
 		}
 		return
 	}
-	before := p.disk.recent.bytes.Load()
-	p.disk.recent.set(p.row, ts)
+	before := p.disk.recent.Bytes()
+	p.disk.recent.Set(p.row, ts)
 	if p.disk.compacting {
 		p.disk.late = append(p.disk.late, lateDeletion{bytes.Clone(key), ts})
 	}
-	if grown := p.disk.recent.bytes.Load() - before; grown > 0 {
+	if grown := p.disk.recent.Bytes() - before; grown > 0 {
 		t.mu.mem.bytes.Add(grown) // its flush frees them
 	}
 }
@@ -108,19 +109,13 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 }
 
 // prefetchDeletions loads the memory that deleting the older rows of a group of keys will write to.
-// The cache misses overlap here, whereas deleteRow would incur them one by one.
 func (x *scratch) prefetchDeletions(first int) {
-	x.lists = x.lists[:0]
-	for _, p := range x.older[first:min(first+probeGroup, len(x.older))] {
-		if p.disk != nil {
-			x.lists = append(x.lists, p.disk.recent.listOf(p.row))
+	for _, older := range x.older[first:min(first+probeGroup, len(x.older))] {
+		if older.disk != nil {
+			x.prefetcher.Add(older.disk.recent, older.row)
 		}
 	}
-	for _, l := range x.lists {
-		if _, times := l.items(); len(times) > 0 {
-			x.sum += uint64(times[len(times)-1])
-		}
-	}
+	x.prefetcher.Load()
 }
 
 // findOnDisk looks up the keys that no MemRowSet contains, from the newest DiskRowSet to the
@@ -208,7 +203,7 @@ func (x *scratch) findNewest(m *memRowSet, keys *batch.Keys) []uint32 {
 
 // takeLive records the live rows among the hits in d.
 func (x *scratch) takeLive(d *diskRowSet, hits []rowset.Hit) error {
-	dead := d.deadAt(endOfTime)
+	dead := d.deadAt(deletion.EndOfTime)
 	for _, h := range hits {
 		if row, ok := dead.liveAmong(h.Row, h.Count); ok {
 			x.older[h.Key] = storedRow{disk: d, row: row}

@@ -73,11 +73,6 @@ type manifest struct {
 	deletionFiles bool // deletions are in files; set by the first Commit of data format 8, and never reset
 }
 
-type deletion struct {
-	row uint32
-	at  Timestamp
-}
-
 const (
 	manifestVersion       = 1
 	manifestVersionSchema = 2
@@ -372,7 +367,7 @@ func (m *manifest) String() string {
 
 	for _, r := range m.rowsets {
 		fmt.Fprintf(&out, "rowset %s rows %d dead %d parquet %d %s keys %d %s\n",
-			rowSetName(r.id), r.rows, countOf(r.runs)+r.recent.count.Load(), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
+			rowSetName(r.id), r.rows, countOf(r.runs)+r.recent.Count(), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
 		if r.isCold() {
 			fmt.Fprintf(&out, "  cold in %s, stub %d %s\n", r.cold.directory, r.cold.stub.size, r.cold.stub.hash)
 		}

@@ -40,7 +40,7 @@ func (c *changingTablet) deleteRows(most int) {
 	for range c.rng.IntN(most) * min(1, len(c.disks)) {
 		c.now += c.rng.Int64N(3)
 		d := c.disks[c.rng.IntN(len(c.disks))]
-		d.recent.set(uint32(c.rng.Uint64N(d.rows)), c.now)
+		d.recent.Set(uint32(c.rng.Uint64N(d.rows)), c.now)
 	}
 }
 
@@ -61,7 +61,7 @@ func (c *changingTablet) change() {
 		c.disks = slices.DeleteFunc(c.disks, func(*diskRowSet) bool { return c.rng.IntN(2) == 0 })
 		merged := c.rowset()
 		for range c.rng.IntN(200) {
-			merged.recent.set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
+			merged.recent.Set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
 		}
 		c.disks = append(c.disks, merged)
 	}

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -32,17 +33,19 @@ import (
 //	   uvarint durable timestamp minus delete time
 type manifestRowSet struct {
 	added
-	summary *rowset.Summary // nil if it must be read from the files
-	runs    []deletionRun   // each is entirely later than the previous one
-	recent  *deletions      // those that are not in runs; before version 7, all
-	cold    *coldCopy       // nil if its files are on the local disk
+	summary *rowset.Summary  // nil if it must be read from the files
+	runs    []deletionRun    // each is entirely later than the previous one
+	recent  *deletion.Vector // those that are not in runs; before version 7, all
+	cold    *coldCopy        // nil if its files are on the local disk
 }
 
 // Encoded sizes: of a summary without keys and ranges, a range, a run, and a deletion of a row that
 // lived for days.
 const summaryBytes, rangeBytes, deletionRunBytes, deletionBytes = 44, 20, 92, 7
 
-func newManifestRowSet(a added) manifestRowSet { return manifestRowSet{added: a, recent: &deletions{}} }
+func newManifestRowSet(a added) manifestRowSet {
+	return manifestRowSet{added: a, recent: &deletion.Vector{}}
+}
 
 // allNames returns the names of the rowset's local files and deletion files.
 func (s *manifestRowSet) allNames() []string {
@@ -96,7 +99,7 @@ func (m *manifest) rowSetsBytes() int {
 			s := r.summary
 			size += summaryBytes + len(s.Least) + len(s.Greatest) + rangeBytes*len(s.Ranges) + 4 + deletionRunBytes*len(r.runs)
 		} else {
-			size += deletionBytes * int(r.recent.count.Load())
+			size += deletionBytes * int(r.recent.Count())
 		}
 	}
 	return size
@@ -149,7 +152,7 @@ func (m *manifest) appendDeletions(b []byte, s *manifestRowSet, before *manifest
 	n := uint32(0)
 	last := -1
 	b = append(b, 0, 0, 0, 0)
-	s.recent.between(0, s.rows, since, m.timestamp, func(row uint32, deleted Timestamp) {
+	s.recent.Between(0, s.rows, since, m.timestamp, func(row uint32, deleted Timestamp) {
 		b = binary.AppendUvarint(b, uint64(int(row)-last))
 		b = binary.AppendUvarint(b, uint64(m.timestamp-deleted))
 		n++
@@ -220,6 +223,6 @@ func (r *reader) deletions(s *manifestRowSet, until Timestamp) {
 			return
 		}
 		row += int64(step)
-		s.recent.set(uint32(row), until-int64(ago))
+		s.recent.Set(uint32(row), until-int64(ago))
 	}
 }

@@ -56,7 +56,7 @@ func TestPickAll(t *testing.T) {
 	}
 	l.addRandom(50)
 	l.addRandom(50)
-	l.disks[31].recent.set(7, 1)
+	l.disks[31].recent.Set(7, 1)
 	merges := 0
 	for picked := testPolicy.pickAll(l.disks); picked != nil; picked = testPolicy.pickAll(l.disks) {
 		l.compact(picked)

@@ -17,12 +17,13 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cache"
+	"nyala/store/internal/deletion"
 )
 
 // memMarkers are the delete markers of a MemRowSet.
 type memMarkers struct {
-	rows   deletions // with their times
-	newest keyIndex  // without slots until the first marker; guarded by turn
+	rows   deletion.Vector // with their times
+	newest keyIndex        // without slots until the first marker; guarded by turn
 }
 
 // diskMarkers are the delete markers in a chunk of a DiskRowSet, in row order.
@@ -45,11 +46,11 @@ func (m *memRowSet) addMarker(row uint32, hash uint64, at Timestamp) (old1 uint3
 	index.reserve(1)
 	slot, old1 := index.find(m.keys, hash, m.keys.At(int(row)))
 	index.put(slot, hash, row)
-	m.markers.rows.set(row, at)
+	m.markers.rows.Set(row, at)
 	return old1
 }
 
-func (m *memMarkers) bytes() int64 { return m.rows.bytes.Load() + 8*int64(len(m.newest.slots)) }
+func (m *memMarkers) bytes() int64 { return m.rows.Bytes() + 8*int64(len(m.newest.slots)) }
 
 // markerInMemory returns the highest version of a key's markers in all MemRowSets.
 func (s *state) markerInMemory(hash uint64, key []byte) batch.Version {
@@ -70,7 +71,7 @@ func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.V
 // findMarker returns the row of a key's newest marker plus one, or 0 if it has none that counts.
 func (m *memRowSet) findMarker(hash uint64, key []byte, horizon Timestamp) uint32 {
 	if index := &m.markers.newest; index.slots != nil {
-		if _, row1 := index.find(m.keys, hash, key); row1 != 0 && m.markers.rows.at(row1-1) > horizon {
+		if _, row1 := index.find(m.keys, hash, key); row1 != 0 && m.markers.rows.At(row1-1) > horizon {
 			return row1
 		}
 	}

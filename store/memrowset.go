@@ -14,6 +14,7 @@ import (
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/schema"
 )
 
@@ -63,7 +64,7 @@ type memRowSet struct {
 	hint      int          // expected number of rows
 	previous  []uint32     // by row: the row, or the marker of cells, that it follows, plus one; ends with the last such row
 	ranges    keyRanges    // ranges of the keys
-	deletions deletions
+	deletions deletion.Vector
 	rows      uint32
 	bytes     atomic.Int64 // approximate memory of its rows
 	base      int64        // memory that does not count towards flushAt: its keys and first index; guarded by turn
@@ -106,7 +107,7 @@ func (m *memRowSet) buildIndex() {
 		hashes = hashKeys(part(m.keys, int(b.first), b.rows.Rows), 0, hashes[:0])
 		for i, h := range hashes {
 			index.prefetch(hashes, i)
-			if row := b.first + uint32(i); m.deletions.at(row) != b.insertTime {
+			if row := b.first + uint32(i); m.deletions.At(row) != b.insertTime {
 				slot, old := index.find(m.keys, h, m.keys.At(int(row)))
 				if old != 0 {
 					assert.That(false, "store: the lookup of row %d was skipped, but row %d has its key", row, old-1)
@@ -147,7 +148,7 @@ func (m *memRowSet) insertTime(row uint32) Timestamp {
 
 // alive reports whether an inserted row is not yet deleted as of t.
 func (m *memRowSet) alive(row uint32, t Timestamp) bool {
-	d := m.deletions.at(row)
+	d := m.deletions.At(row)
 	return d == 0 || d > t
 }
 
@@ -181,7 +182,7 @@ func (m *memRowSet) previousOf(row uint32) uint32 {
 // footprint returns the memory of m, excluding the entries and base.
 func (m *memRowSet) footprint() int64 {
 	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)+8*cap(m.versions)+4*cap(m.previous)) +
-		m.deletions.bytes.Load() + m.markers.bytes() + m.families.bytes + m.counters.bytes() - m.base
+		m.deletions.Bytes() + m.markers.bytes() + m.families.bytes + m.counters.bytes() - m.base
 }
 
 // entryBytes returns the memory of a retained entry: its bytes plus its parsed metadata, which

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -142,7 +143,7 @@ func TestPurgeWaitsForTheTemporaryFileOfAScan(t *testing.T) {
 	}
 	row := collect(t, s.Tablet, orderedPairs(0))[700]
 	key := schema.AppendKeyInt(schema.AppendKeyInt(nil, row[1], 8), row[0], 8)
-	s.apply(Erase{Keys: [][]byte{key}, AsOf: endOfTime, Purge: endOfTime}.Entry(), 0)
+	s.apply(Erase{Keys: [][]byte{key}, AsOf: deletion.EndOfTime, Purge: deletion.EndOfTime}.Entry(), 0)
 	s.finishPurge()
 	if err := s.Sweep(t.Context(), 0); err == nil {
 		t.Error("the purge ended during the scan")

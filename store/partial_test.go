@@ -8,6 +8,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/schema"
 )
 
@@ -101,14 +102,14 @@ func TestTruncationWhileCompacting(t *testing.T) {
 		want = [2]Timestamp{m.put(r, textEntry(m.schema, 1, 2, nil), 1), m.put(r, truncation(offsets.Source{Connector: "a"}, 0), 0)}
 		m.put(r, truncation(offsets.Source{Connector: "a"}, 1), 0)
 	})
-	if got := [2]Timestamp{dead.at(0), dead.at(1)}; got != want || m.fault != nil {
+	if got := [2]Timestamp{dead.At(0), dead.At(1)}; got != want || m.fault != nil {
 		t.Errorf("got deletions at %v, want %v: %v", got, want, m.fault)
 	}
 }
 
 // compactAround compacts a replica's only rowset, and calls write after the pass over the keys. It
 // returns the deletions of the output.
-func (m *model) compactAround(r *modelReplica, write func()) *deletions {
+func (m *model) compactAround(r *modelReplica, write func()) *deletion.Vector {
 	input := r.tablet.mu.disks[0].id
 	m.compact(r)
 	m.proposeCompact()

@@ -163,7 +163,7 @@ func (m memView) insertedIn(first, last Timestamp) memView {
 func (m memView) rows(yield func(batch.Ref) bool) {
 	for i, b := range m.batches {
 		for row := range uint32(b.rows.Rows) {
-			if m.deletions.at(b.first+row) != b.insertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
+			if m.deletions.At(b.first+row) != b.insertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
 				return
 			}
 		}
@@ -419,7 +419,7 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 	note := func(_ uint32, deleted Timestamp) { since = max(since, deleted) }
 	if p.disks == nil {
 		last := p.mem.batches[len(p.mem.batches)-1]
-		p.mem.deletions.span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
+		p.mem.deletions.Span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
 		return since
 	}
 	d := p.disks[0]
@@ -432,7 +432,7 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 			since = min(run.latest, at)
 		}
 	}
-	d.recent.each(uint32(d.rows), at, note)
+	d.recent.Each(uint32(d.rows), at, note)
 	if since == 0 {
 		return 0
 	}
@@ -446,7 +446,7 @@ func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 		return p.hiddenInRowSet(at)
 	}
 	for i, ref := range p.inOrder() {
-		if deleted := p.mem.deletions.at(p.mem.batches[ref.Batch].first + ref.Row); deleted != 0 && deleted <= at {
+		if deleted := p.mem.deletions.At(p.mem.batches[ref.Batch].first + ref.Row); deleted != 0 && deleted <= at {
 			hidden = append(hidden, uint32(i))
 		}
 	}
@@ -476,7 +476,7 @@ func (p *Part) hiddenInRowSet(at Timestamp) ([]uint32, error) {
 	for chunk := range d.chunks() {
 		dead.stored(chunk).each(chunk*chunkRows, func(row uint32) { hidden = append(hidden, row) })
 	}
-	d.recent.each(uint32(d.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
+	d.recent.Each(uint32(d.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
 	slices.Sort(hidden)
 	return slices.Compact(hidden), cmp.Or(err, dead.err) // a truncation repeats the rows of the runs
 }

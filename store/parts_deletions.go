@@ -42,9 +42,9 @@ func (p *Part) HiddenCuts(at Timestamp, least int) (cuts []Timestamp) {
 
 	// The deletions since the last flush are in no run. Their cut moves only once per recentGrain, so
 	// that the set before it stays the same meanwhile.
-	if pending+int(d.recent.count.Load()) >= least {
+	if pending+int(d.recent.Count()) >= least {
 		var latest Timestamp
-		d.recent.each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) {
+		d.recent.Each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) {
 			pending++
 			latest = max(latest, t)
 		})
@@ -75,9 +75,9 @@ func (p *Part) DeletedIn(after, upTo Timestamp) (rows []uint32, err error) {
 			err = cmp.Or(err, d.eachStored(i, chunk, add))
 		}
 	}
-	d.recent.between(0, uint64(d.rows), after, upTo, add)
+	d.recent.Between(0, uint64(d.rows), after, upTo, add)
 	slices.Sort(rows)
-	if d.recent.truncated.Load() != 0 { // which also covers rows that were dead already
+	if d.recent.TruncatedAt() != 0 { // which also covers rows that were dead already
 		dead := d.deadAt(after)
 		rows = slices.DeleteFunc(rows, dead.has)
 		err = cmp.Or(err, dead.err)

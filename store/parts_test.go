@@ -13,6 +13,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -39,11 +40,11 @@ func readFile(file []byte, hidden []uint32, s *schema.Schema, ids []schema.Colum
 		return nil, err
 	}
 	defer f.Close()
-	var gone deletions
+	var gone deletion.Vector
 	for _, row := range hidden {
-		gone.set(row, 1)
+		gone.Set(row, 1)
 	}
-	o := rowset.ScanOptions{Mask: func(first int, selection []uint64) { gone.mask(first, selection, 1) }}
+	o := rowset.ScanOptions{Mask: func(first int, selection []uint64) { gone.Mask(first, selection, 1) }}
 	for _, id := range ids {
 		c := s.Columns[s.PositionOf(id)]
 		if at := f.Schema().PositionOf(id); at != f.Schema().Position(c.Name) {

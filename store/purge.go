@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"nyala/store/internal/deletion"
 )
 
 // An Erase sets the tablet's purge time, which is a part of its manifest. Whoever leads the tablet
@@ -47,7 +49,7 @@ func (s *state) purging() bool {
 func (t *Tablet) PurgeBytes() (n int64) {
 	s := t.stateNow()
 	for _, d := range s.disks {
-		if s.purge.rewrites(d, endOfTime) {
+		if s.purge.rewrites(d, deletion.EndOfTime) {
 			n += d.fileBytes()
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"nyala/store/internal/deletion"
 )
 
 // purgeOrder is what all purges so far demand of a tablet. The log determines it.
@@ -97,7 +99,7 @@ func (r Remnants) And(o Remnants) Remnants {
 func (p purgeOrder) exemptionOf(disks []*diskRowSet) Exemption {
 	e := Exemption{Basis: p.digest()}
 	for _, d := range disks {
-		if !p.rewrites(d, endOfTime) {
+		if !p.rewrites(d, deletion.EndOfTime) {
 			e.RowSets = append(e.RowSets, d.fingerprint())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -17,7 +18,7 @@ func (s *single) search(key int64) Erase {
 	if err != nil {
 		s.tb.Fatal(err)
 	}
-	return Erase{Keys: pairKeys(key), AsOf: endOfTime, Purge: endOfTime, Exempt: e}
+	return Erase{Keys: pairKeys(key), AsOf: deletion.EndOfTime, Purge: deletion.EndOfTime, Exempt: e}
 }
 
 func (s *single) rewrite(disks []*diskRowSet) {

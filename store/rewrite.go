@@ -104,7 +104,7 @@ func (m *memRowSet) fullRows(b *memBatch, columns int) int {
 // visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
 func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
 	visible := batch.SelectAll(nil, b.rows.Rows)
-	m.deletions.mask(int(b.first), visible, b.insertTime)
+	m.deletions.Mask(int(b.first), visible, b.insertTime)
 	return visible
 }
 

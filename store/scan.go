@@ -15,6 +15,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -107,7 +108,7 @@ type Scanner struct {
 // memView is a MemRowSet as of the start of the scan.
 type memView struct {
 	batches   []memBatch
-	deletions *deletions
+	deletions *deletion.Vector
 	of        *memRowSet
 }
 
@@ -495,7 +496,7 @@ func (s *Scanner) end() Timestamp { return cmp.Or(s.deletedBy, s.at) }
 
 // choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
 // their number.
-func (s *Scanner) choose(b *memBatch, dead *deletions) int {
+func (s *Scanner) choose(b *memBatch, dead *deletion.Vector) int {
 	s.steps.Add(1)
 	if b.insertTime > s.at || b.insertTime <= s.after {
 		return 0
@@ -508,8 +509,8 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 		}
 	}
 	s.mask(int(b.first), s.selection,
-		func(first int, rows []uint64) { dead.mask(first, rows, s.at) },
-		func(first int, rows []uint64) { dead.mask(first, rows, s.end()) })
+		func(first int, rows []uint64) { dead.Mask(first, rows, s.at) },
+		func(first int, rows []uint64) { dead.Mask(first, rows, s.end()) })
 	if batch.CountBits(s.selection) == 0 { // the filter may have to read spilled values
 		return 0
 	}
@@ -519,7 +520,7 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 
 // project returns the requested columns of the selected rows of b, or nil if there are none. If all
 // rows are selected, it does not copy the columns. It leaves rows pending if they are too large.
-func (s *Scanner) project(b *memBatch, dead *deletions) *batch.Batch {
+func (s *Scanner) project(b *memBatch, dead *deletion.Vector) *batch.Batch {
 	n := s.choose(b, dead)
 	switch {
 	case n == 0:

@@ -5,6 +5,7 @@ package store
 import (
 	"sync"
 
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 )
 
@@ -64,10 +65,10 @@ func (t *Tablet) statusOf(s *state) Status {
 
 	// s is a copy, and Apply may be adding rows. So they are counted from the batches, and not by
 	// the MemRowSet's own counter.
-	addLiveRows := func(batches []memBatch, deleted *deletions) {
+	addLiveRows := func(batches []memBatch, deleted *deletion.Vector) {
 		if n := len(batches); n > 0 {
 			last := batches[n-1]
-			out.Rows += int64(last.first) + int64(last.rows.Rows) - deleted.count.Load()
+			out.Rows += int64(last.first) + int64(last.rows.Rows) - deleted.Count()
 		}
 	}
 	addLiveRows(s.batches, &s.mem.deletions)

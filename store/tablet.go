@@ -18,6 +18,7 @@ import (
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
+	"nyala/store/internal/deletion"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -197,11 +198,11 @@ func (w *waitingCommit) outputs() []added {
 type frozenRowSet struct {
 	*memRowSet
 	schema   *schema.Schema
-	freeze   uint64        // index of the Freeze
-	format   rowset.Format // from the Freeze
-	manifest manifest      // without rowsets
-	late     []deletion    // deletions after the Freeze, in order; guarded by turn
-	encoded  *encoded      // this and the following fields are owned by the tablet's goroutine
+	freeze   uint64         // index of the Freeze
+	format   rowset.Format  // from the Freeze
+	manifest manifest       // without rowsets
+	late     []deletion.Row // deletions after the Freeze, in order; guarded by turn
+	encoded  *encoded       // this and the following fields are owned by the tablet's goroutine
 
 	copied     bool // the Commit's files have been copied from another replica
 	copyFailed bool // the files could not be copied in time
@@ -299,7 +300,7 @@ func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
 	for _, d := range disks {
 		s.resident += d.residentBytes()
 		if !s.saved.deletionFiles { // otherwise a flush frees them, and they count as rows
-			s.resident += d.recent.bytes.Load()
+			s.resident += d.recent.Bytes()
 		}
 	}
 	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return files[f.name] == file{} })

@@ -28,7 +28,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	s := &t.mu.state
 	at := r.Timestamp
 	before := s.mem.footprint()
-	s.mem.deletions.setAll(s.mem.rows, at)
+	s.mem.deletions.SetAll(s.mem.rows, at)
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	for _, f := range s.frozen {
 		for row := range f.rows {
@@ -37,17 +37,10 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	}
 	for _, d := range s.searched {
 		if d.hasLiveRows() {
-			d.recent.truncate(at)
+			d.recent.Truncate(at)
 		}
 	}
 	return r, nil
-}
-
-// setAll marks the live rows in [0, rows) as deleted at t.
-func (d *deletions) setAll(rows uint32, t Timestamp) {
-	for row := uint32(0); row < rows && d.count.Load() < int64(rows); row++ {
-		d.set(row, t)
-	}
 }
 
 // truncateScope marks the live rows of a scope deleted. It reads the scope's columns of all files.
@@ -73,7 +66,7 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 		f.eachInScope(scope, columns, func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
 	}
 	before := s.mem.footprint()
-	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deletions.set(row, at) })
+	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deletions.Set(row, at) })
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	return r, nil
 }

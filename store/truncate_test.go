@@ -73,7 +73,7 @@ func TestScopedTruncationWhileCompacting(t *testing.T) {
 	m.putInFiles(r)
 	var at Timestamp
 	dead := m.compactAround(r, func() { at = m.put(r, truncationOf(m.schema, "even", 0), 0) })
-	if got := [3]Timestamp{dead.at(0), dead.at(1), dead.at(2)}; got != [3]Timestamp{at, 0, at} || m.fault != nil {
+	if got := [3]Timestamp{dead.At(0), dead.At(1), dead.At(2)}; got != [3]Timestamp{at, 0, at} || m.fault != nil {
 		t.Errorf("got delete times %v, want %d for the even keys: %v", got, at, m.fault)
 	}
 }

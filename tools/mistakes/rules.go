@@ -265,7 +265,7 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`((deleted == insertTime && !f.markers.rows.has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp`,
+		`((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp`,
 		`($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
@@ -273,7 +273,7 @@ var flushRules = []rule{
 			break
 		}`}}},
 	{"a manifest has later deletions", []edit{{"store/manifest_rowset.go",
-		`s.recent.between(0, s.rows, since, m.timestamp,`,
+		`s.recent.Between(0, s.rows, since, m.timestamp,`,
 		`s.recent.between(0, s.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
 		`known := &before`, `$code

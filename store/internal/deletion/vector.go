@@ -1,4 +1,4 @@
-package store
+package deletion
 
 // The deletion vector, which holds the delete times of a rowset's rows and is read without locks.
 
@@ -10,14 +10,17 @@ import (
 	"unsafe"
 )
 
-// deletions is a deletion vector: the delete time of each dead row of a rowset. It has a single
+// Timestamp is store.Timestamp.
+type Timestamp = int64
+
+// Vector is a deletion vector: the delete time of each dead row of a rowset. It has a single
 // writer, the goroutine that applies entries or the one that builds the rowset. Readers need no
 // lock: a reader at T ignores deletions after T, and those up to T were recorded before it started.
 //
 // It is a fixed-shape tree over row numbers, whose leaves hold pages of 256 rows. Only branches
 // with a deletion are allocated. A page has one bit per row, the time of its first deletion, and a
 // list of the deletions at other times. A row's delete time never changes once it is set.
-type deletions struct {
+type Vector struct {
 	root      atomic.Pointer[branch[branch[branch[deletionLeaf]]]]
 	count     atomic.Int64 // excludes the rows that only truncated covers
 	bytes     atomic.Int64 // approximate memory use
@@ -143,8 +146,20 @@ func (p *deletionPage) between(since, upTo Timestamp) (rows [pageRows / 64]uint6
 	return rows
 }
 
+// Count returns the number of dead rows, without those that only a truncation covers.
+func (d *Vector) Count() int64 { return d.count.Load() }
+
+// Bytes returns the approximate memory of d.
+func (d *Vector) Bytes() int64 { return d.bytes.Load() }
+
+// Earliest returns the earliest delete time, or 0 if no row is dead.
+func (d *Vector) Earliest() Timestamp { return d.earliest.Load() }
+
+// TruncatedAt returns the time of a truncation, or 0.
+func (d *Vector) TruncatedAt() Timestamp { return d.truncated.Load() }
+
 // leaf returns the leaf that covers row, or nil if it has no deletions.
-func (d *deletions) leaf(row uint32) *deletionLeaf {
+func (d *Vector) leaf(row uint32) *deletionLeaf {
 	root := d.root.Load()
 	if root == nil {
 		return nil
@@ -162,14 +177,14 @@ func (d *deletions) leaf(row uint32) *deletionLeaf {
 
 func (l *deletionLeaf) page(row uint32) *deletionPage { return &l[row>>pageBits&(1<<leafBits-1)] }
 
-// has reports whether row is deleted.
-func (d *deletions) has(row uint32) bool {
+// Has reports whether row is deleted.
+func (d *Vector) Has(row uint32) bool {
 	l := d.leaf(row)
 	return (l != nil && l.page(row).has(byte(row))) || d.truncated.Load() != 0
 }
 
-// at returns the delete time of row, or 0 if it is alive.
-func (d *deletions) at(row uint32) Timestamp {
+// At returns the delete time of row, or 0 if it is alive.
+func (d *Vector) At(row uint32) Timestamp {
 	truncated := d.truncated.Load() // first, because no row is set after it
 	if l := d.leaf(row); l != nil && l.page(row).has(byte(row)) {
 		return l.page(row).at(byte(row))
@@ -177,30 +192,22 @@ func (d *deletions) at(row uint32) Timestamp {
 	return truncated
 }
 
-// listOf returns the list to which a deletion of row would be added, or nil.
-func (d *deletions) listOf(row uint32) *deletionList {
-	if l := d.leaf(row); l != nil {
-		return l.page(row).list.Load()
-	}
-	return nil
-}
-
-// anyBy reports whether a row was deleted at or before t.
-func (d *deletions) anyBy(t Timestamp) bool {
+// AnyBy reports whether a row was deleted at or before t.
+func (d *Vector) AnyBy(t Timestamp) bool {
 	earliest := d.earliest.Load()
 	return earliest != 0 && earliest <= t
 }
 
-// set marks row as deleted at t, and reports whether it was alive before. A dead row keeps its
+// Set marks row as deleted at t, and reports whether it was alive before. A dead row keeps its
 // delete time.
-func (d *deletions) set(row uint32, t Timestamp) bool {
+func (d *Vector) Set(row uint32, t Timestamp) bool {
 	upper := allocate(d, allocate(d, &d.root).child(row, 2))
 	lower := allocate(d, upper.child(row, 1))
 	p := allocate(d, lower.child(row, 0)).page(row)
 	if p.has(byte(row)) || d.truncated.Load() != 0 {
 		return false
 	}
-	if !d.anyBy(t) {
+	if !d.AnyBy(t) {
 		d.earliest.Store(t)
 	}
 	if grown := p.add(byte(row), t); grown > 0 {
@@ -210,14 +217,14 @@ func (d *deletions) set(row uint32, t Timestamp) bool {
 	return true
 }
 
-// truncate marks all live rows as deleted at t, in constant time and memory.
-func (d *deletions) truncate(t Timestamp) {
+// Truncate marks all live rows as deleted at t, in constant time and memory.
+func (d *Vector) Truncate(t Timestamp) {
 	d.earliest.CompareAndSwap(0, t)
 	d.truncated.CompareAndSwap(0, t)
 }
 
 // allocate returns a node of d's tree, and creates it if necessary.
-func allocate[T any](d *deletions, p *atomic.Pointer[T]) *T {
+func allocate[T any](d *Vector, p *atomic.Pointer[T]) *T {
 	if c := p.Load(); c != nil {
 		return c
 	}
@@ -229,7 +236,7 @@ func allocate[T any](d *deletions, p *atomic.Pointer[T]) *T {
 
 // pages calls f for each page that has deletions and overlaps [first, end). base is the page's
 // first row.
-func (d *deletions) pages(first, end uint64, f func(base uint64, p *deletionPage)) {
+func (d *Vector) pages(first, end uint64, f func(base uint64, p *deletionPage)) {
 	for base := first &^ (pageRows - 1); base < end; base += pageRows {
 		l := d.leaf(uint32(base))
 		if l == nil {
@@ -240,15 +247,15 @@ func (d *deletions) pages(first, end uint64, f func(base uint64, p *deletionPage
 	}
 }
 
-// between calls f, in row order, for each row in [first, end) whose delete time is in (since,
+// Between calls f, in row order, for each row in [first, end) whose delete time is in (since,
 // upTo].
-func (d *deletions) between(first, end uint64, since, upTo Timestamp, f func(row uint32, t Timestamp)) {
-	if !d.anyBy(upTo) {
+func (d *Vector) Between(first, end uint64, since, upTo Timestamp, f func(row uint32, t Timestamp)) {
+	if !d.AnyBy(upTo) {
 		return
 	}
 	if truncated := d.truncated.Load(); truncated != 0 && since < truncated && truncated <= upTo {
 		for row := first; row < end; row++ {
-			if t := d.at(uint32(row)); since < t {
+			if t := d.At(uint32(row)); since < t {
 				f(uint32(row), t)
 			}
 		}
@@ -268,29 +275,29 @@ func (d *deletions) between(first, end uint64, since, upTo Timestamp, f func(row
 	})
 }
 
-// after returns a copy with only the deletions after since. The caller must be the writer.
-func (d *deletions) after(rows uint64, since Timestamp) *deletions {
-	out := &deletions{}
+// After returns a copy with only the deletions after since. The caller must be the writer.
+func (d *Vector) After(rows uint64, since Timestamp) *Vector {
+	out := &Vector{}
 	truncated := d.truncated.Load()
 	upTo := Timestamp(math.MaxInt64)
 	if truncated != 0 {
 		upTo = truncated - 1
 	}
-	d.between(0, rows, since, upTo, func(row uint32, t Timestamp) { out.set(row, t) })
+	d.Between(0, rows, since, upTo, func(row uint32, t Timestamp) { out.Set(row, t) })
 	if truncated > since {
-		out.truncate(truncated)
+		out.Truncate(truncated)
 	}
 	return out
 }
 
-// span calls f, in row order, for each row in [first, end) that was deleted at or before upTo.
-func (d *deletions) span(first, end uint64, upTo Timestamp, f func(row uint32, t Timestamp)) {
-	d.between(first, end, math.MinInt64, upTo, f)
+// Span calls f, in row order, for each row in [first, end) that was deleted at or before upTo.
+func (d *Vector) Span(first, end uint64, upTo Timestamp, f func(row uint32, t Timestamp)) {
+	d.Between(first, end, math.MinInt64, upTo, f)
 }
 
-// mask clears the bits of rows that were dead at t; bit i of selection is row first+i.
-func (d *deletions) mask(first int, selection []uint64, t Timestamp) {
-	if !d.anyBy(t) {
+// Mask clears the bits of rows that were dead at t; bit i of selection is row first+i.
+func (d *Vector) Mask(first int, selection []uint64, t Timestamp) {
+	if !d.AnyBy(t) {
 		return
 	}
 	if truncated := d.truncated.Load(); truncated != 0 && truncated <= t {
@@ -300,12 +307,12 @@ func (d *deletions) mask(first int, selection []uint64, t Timestamp) {
 	end := min(uint64(first)+uint64(len(selection))*64, 1<<32)
 	d.pages(uint64(first), end, func(base uint64, p *deletionPage) {
 		dead := p.between(math.MinInt64, t)
-		clearBits(selection, dead[:], int(base)-first)
+		ClearBits(selection, dead[:], int(base)-first)
 	})
 }
 
-// clearBits clears bit offset+i of selection, if it exists, for each bit i of set.
-func clearBits(selection, set []uint64, offset int) {
+// ClearBits clears bit offset+i of selection, if it exists, for each bit i of set.
+func ClearBits(selection, set []uint64, offset int) {
 	words, shift := offset>>6, offset&63
 	for i := max(0, -words-1); i < len(set) && words+i < len(selection); i++ {
 		if at := words + i; at >= 0 {
@@ -317,7 +324,23 @@ func clearBits(selection, set []uint64, offset int) {
 	}
 }
 
-// each calls f, in row order, for each row in [0, rows) that was deleted at or before upTo.
-func (d *deletions) each(rows uint32, upTo Timestamp, f func(row uint32, t Timestamp)) {
-	d.span(0, uint64(rows), upTo, f)
+// Each calls f, in row order, for each row in [0, rows) that was deleted at or before upTo.
+func (d *Vector) Each(rows uint32, upTo Timestamp, f func(row uint32, t Timestamp)) {
+	d.Span(0, uint64(rows), upTo, f)
 }
+
+// SetAll marks the live rows in [0, rows) as deleted at t.
+func (d *Vector) SetAll(rows uint32, t Timestamp) {
+	for row := uint32(0); row < rows && d.count.Load() < int64(rows); row++ {
+		d.Set(row, t)
+	}
+}
+
+// Row is the delete time of one row.
+type Row struct {
+	Number uint32
+	At     Timestamp
+}
+
+// EndOfTime is after every deletion.
+const EndOfTime = Timestamp(math.MaxInt64)
