@@ -9,6 +9,7 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
+	"nyala/store/internal/gather"
 	"nyala/store/schema"
 )
 
@@ -119,7 +120,7 @@ func (t *Tablet) isWorthSpilling(c batch.Column) bool {
 func spilledBatchBytes(b *batch.Batch) int64 {
 	n := entryBytes(nil, b)
 	for i := range b.Columns {
-		n += int64(b.Columns[i].Size() + 2*slackBytes)
+		n += int64(b.Columns[i].Size() + 2*gather.SlackBytes)
 		if b.Columns[i].Sparse.IsSpilled() {
 			n += int64(4 * b.Rows) // checksums
 		}

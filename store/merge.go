@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 	"nyala/store/schema"
 )
 
@@ -223,7 +224,7 @@ func (t *takenRows) add(r *run, columns int) {
 	t.refs = append(t.refs, batch.Ref{Batch: r.lastIndex, Row: row})
 	t.bytes += r.rowSize
 	if r.refs != nil {
-		t.bytes += gatheredBytes(b, row) + 8*int64(columns-len(b.Columns)) // and the slots of omitted columns
+		t.bytes += gather.RowBytes(b, row) + 8*int64(columns-len(b.Columns)) // and the slots of omitted columns
 		t.fromMemory = true
 	}
 }
@@ -236,7 +237,7 @@ func (t *takenRows) batch(columns []schema.Column) (*batch.Batch, error) {
 	if first := t.batches[0]; len(t.batches) == 1 && len(t.refs) == first.Rows && !t.fromMemory {
 		return &batch.Batch{Rows: first.Rows, Columns: slices.Clone(first.Columns[:len(columns)])}, nil
 	}
-	return gather(columns, t.batches, t.refs), nil
+	return gather.Rows(columns, t.batches, t.refs), nil
 }
 
 // loadFirst loads the first run, and removes it if it has ended.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 	"nyala/store/rowset"
 )
 
@@ -117,7 +118,7 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	if len(batches) == 1 && len(refs) == batches[0].Rows {
 		return batches[0], nil
 	}
-	return gather(f.s.fetch, batches, refs), nil
+	return gather.Rows(f.s.fetch, batches, refs), nil
 }
 
 // dropTaken drops the last of the parts if all its rows were returned.
@@ -148,7 +149,7 @@ func (f *diskFeed) blockBack(bytes, ahead int64) (*batch.Batch, error) {
 		}
 		f.dropTaken()
 	}
-	return gather(f.s.fetch, batches, refs), nil
+	return gather.Rows(f.s.fetch, batches, refs), nil
 }
 
 // readWindow decodes the rows that precede those already returned, or returns io.EOF. The window
@@ -253,7 +254,7 @@ func (f *memFeed) load(r *run) error {
 			continue
 		}
 		if f.views[i] == nil {
-			f.views[i] = viewForGather(source.rows, f.s.columns)
+			f.views[i] = gather.View(source.rows, f.s.columns)
 		}
 
 		// A row is dropped if an earlier pass has returned it, or if it is left for a later one.

@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 )
 
 // spool is a feed that holds one block of rows in memory, and the following ones in a spoolFile.
@@ -135,7 +136,7 @@ func (g spoolGroup) park(r *run, f *spool) {
 	for i := range rest {
 		rest[i].Row = uint32(r.at + i)
 	}
-	if len(rest) == 0 || f.file.push(&f.parked, gather(g.columns, r.batches, rest)) {
+	if len(rest) == 0 || f.file.push(&f.parked, gather.Rows(g.columns, r.batches, rest)) {
 		r.head = bytes.Clone(r.head)
 		r.keys = r.keys.Pick(nil)
 		r.unload()

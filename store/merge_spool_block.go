@@ -13,6 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/delta"
 
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 	"nyala/store/schema"
 )
 
@@ -63,7 +64,7 @@ func (s *spoolBlock) encode(b *batch.Batch) (err error) {
 	if errSpoolCodec != nil {
 		return errSpoolCodec
 	}
-	var zeros [slackBytes]byte
+	var zeros [gather.SlackBytes]byte
 	addOther := func(v []byte) { s.others = append(append(s.others, v...), zeros[:-len(v)&7]...) }
 	s.stored = binary.AppendUvarint(append(s.stored[:0], zeros[:spoolHeaderBytes]...), uint64(b.Rows))
 	s.others = s.others[:0]

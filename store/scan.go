@@ -16,6 +16,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/gather"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -538,7 +539,7 @@ func (s *Scanner) project(b *memBatch, dead *deletion.Vector) *batch.Batch {
 	}
 	s.refs = appendSelected(s.refs[:0], s.selection, 0)
 	if fits {
-		return gather(s.columns, []*batch.Batch{view}, s.refs)
+		return gather.Rows(s.columns, []*batch.Batch{view}, s.refs)
 	}
 	s.projected, s.pending = view, s.refs
 	return s.gatherPending()
@@ -552,11 +553,11 @@ func (s *Scanner) partBytes() int64 { return min(int64(len(s.columns))*256<<10, 
 func (s *Scanner) gatherPending() *batch.Batch {
 	n := 0
 	for left := s.partBytes(); left > 0 && n < len(s.pending); n++ {
-		left -= gatheredBytes(s.projected, s.pending[n].Row)
+		left -= gather.RowBytes(s.projected, s.pending[n].Row)
 	}
 	part := s.pending[:n]
 	s.pending = s.pending[n:]
-	return gather(s.columns, []*batch.Batch{s.projected}, part)
+	return gather.Rows(s.columns, []*batch.Batch{s.projected}, part)
 }
 
 // appendSelected appends a Ref for each selected row of the batch with index at.

@@ -10,6 +10,7 @@ import (
 
 	"nyala/internal/uncleared"
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 	"nyala/store/vfs"
 )
 
@@ -111,7 +112,7 @@ func (v *spilledValues) Read(first, end int) []byte {
 
 func (v *spilledValues) read(first, end int) ([]byte, error) {
 	from, to := v.offsets[first], v.offsets[end]
-	padded := uncleared.Bytes(int(to-from) + slackBytes)
+	padded := uncleared.Bytes(int(to-from) + gather.SlackBytes)
 	at := v.start + int64(from)
 	values := padded[: to-from : len(padded)]
 	clear(padded[len(values):])

@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/gather"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -146,7 +147,7 @@ func (d *diskRowSet) readFirstRows(rows []uint32, columns []schema.Column) (*bat
 	if len(parts) == 1 {
 		return parts[0], nil
 	}
-	return gather(columns, parts, refs), nil
+	return gather.Rows(columns, parts, refs), nil
 }
 
 // capacityOf returns the memory of a scan's batch, whose buffers may have been allocated for larger values.

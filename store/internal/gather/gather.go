@@ -1,4 +1,4 @@
-package store
+package gather
 
 // Copies selected rows of several batches into a new batch.
 
@@ -10,12 +10,12 @@ import (
 	"nyala/store/schema"
 )
 
-// slackBytes is the zeroed padding after a gathered buffer. Word-sized reads may run past the end.
-const slackBytes = 64
+// SlackBytes is the zeroed padding after a gathered buffer. Word-sized reads may run past the end.
+const SlackBytes = 64
 
-// gather copies the given columns of rows of several batches into a new batch. A column that a batch
+// Rows copies the given columns of rows of several batches into a new batch. A column that a batch
 // lacks is filled as by rowset.Fill.
-func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *batch.Batch {
+func Rows(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *batch.Batch {
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
 	for i, column := range columns {
@@ -46,7 +46,7 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 		case schema.Bytes:
 			gatherBytes(to, in, refs)
 		case schema.Bits:
-			to.Values = make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+slackBytes)
+			to.Values = make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+SlackBytes)
 			for k, ref := range refs {
 				if in[ref.Batch].Bit(int(ref.Row)) {
 					to.Values[k>>3] |= 1 << (k & 7)
@@ -67,9 +67,9 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
-// viewForGather is rowset.FillSparse without the columns that b lacks. Adding them to each of thousands of
+// View is rowset.FillSparse without the columns that b lacks. Adding them to each of thousands of
 // small entries would take fifty times the memory of these.
-func viewForGather(b *batch.Batch, columns []schema.Column) *batch.Batch {
+func View(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	view := &batch.Batch{Rows: b.Rows, Columns: make([]batch.Column, 0, min(len(b.Columns), len(columns)))}
 	for i := range columns {
 		if c := b.Find(i, columns[i].ID); c != nil {
@@ -79,8 +79,8 @@ func viewForGather(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	return view
 }
 
-// gatheredBytes returns the size of a row in the result of gather.
-func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
+// RowBytes returns the size of a row in the result of gather.
+func RowBytes(b *batch.Batch, row uint32) (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
 		at := row
@@ -123,7 +123,7 @@ func gatherFixed[T int8 | int16 | int32 | int64 | [16]byte](in []*batch.Column, 
 	for k, c := range in {
 		views[k] = batch.View[T](c.Values, c.Rows)
 	}
-	out := make([]T, len(refs), len(refs)+slackBytes)
+	out := make([]T, len(refs), len(refs)+SlackBytes)
 	for k, r := range refs {
 		out[k] = views[r.Batch][r.Row]
 	}
@@ -131,7 +131,7 @@ func gatherFixed[T int8 | int16 | int32 | int64 | [16]byte](in []*batch.Column, 
 }
 
 func gatherNulls(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
-	valid := make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+slackBytes)
+	valid := make([]byte, (len(refs)+7)/8, (len(refs)+7)/8+SlackBytes)
 	for k, ref := range refs {
 		if in[ref.Batch].IsNull(int(ref.Row)) {
 			to.Nulls++
@@ -176,7 +176,7 @@ func gatherBytes(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
 	}
 
 	// A sparse column stores the common prefix of its values only once, so each copy gets it back.
-	out := slices.Grow([]byte(nil), int(total)+slackBytes)
+	out := slices.Grow([]byte(nil), int(total)+SlackBytes)
 	for k, ref := range refs {
 		if view, n := &views[ref.Batch], int(to.Offsets[k+1]-to.Offsets[k]); n > 0 {
 			out = append(append(out, view.prefix...), view.values[starts[k]:][:n-len(view.prefix)]...)
