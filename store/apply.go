@@ -15,6 +15,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 )
 
@@ -29,9 +30,9 @@ type scratch struct {
 	sorter     batch.Sorter
 	floors     []int64
 	hits       []rowset.Hit
-	found      []bool    // by key: older or the active MemRowSet holds its newest version
-	skip       []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
-	ranges     keyRanges // ranges of the entry's keys
+	found      []bool          // by key: older or the active MemRowSet holds its newest version
+	skip       []bool          // by key: no lookup is needed in the current rowset; filled by mayHave
+	ranges     keyrange.Ranges // ranges of the entry's keys
 	prefetcher deletion.Prefetcher
 	cells      *cellColumns
 

@@ -94,7 +94,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	}
 
 	// Append all rows. Readers do not see them until the caller publishes the MemRowSet's batches.
-	mem.ranges.join(scratch.ranges)
+	mem.ranges.Join(scratch.ranges)
 	rows := entry.Batch // a pointer into entry would retain its segments, which can be larger than the rows
 	mem.batches = append(mem.batches, memBatch{
 		rows: &rows, first: first, insertTime: result.Timestamp, sum: entry.Sum, version: entry.Header.SchemaVersion,

@@ -227,7 +227,7 @@ func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, e
 		return nil, err
 	}
 	d := opened[0]
-	d.ranges.divide(f.batches)
+	d.ranges.Divide(f.columns())
 	f.deletions.Each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
 		if e := f.markDeleted(d, deletion.Row{Number: row, At: at}, files.rowOf); e != nil {
 			err = e

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -30,7 +31,7 @@ func newTabletHistory(rowBytes int64) *tabletHistory {
 // add adds a file, whose rows replace those with the same keys. The lower half of a key is a column.
 func (l *tabletHistory) add(keys []int64) {
 	slices.Sort(keys)
-	d := &diskRowSet{rowSetFiles: &rowSetFiles{ranges: keyRanges{{lo: math.MaxInt64}}}}
+	d := &diskRowSet{rowSetFiles: &rowSetFiles{ranges: keyrange.Ranges{{Lo: math.MaxInt64}}}}
 	d.manifestRowSet = newManifestRowSet(added{rows: uint64(len(keys)), parquet: file{size: int64(len(keys)) * l.rowBytes}})
 	d.summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
 	for row, k := range keys {
@@ -38,7 +39,7 @@ func (l *tabletHistory) add(keys []int64) {
 			old.disk.recent.Set(old.row, 1)
 		}
 		l.live[k] = storedRow{disk: d, row: uint32(row)}
-		d.ranges[0].lo, d.ranges[0].hi = min(d.ranges[0].lo, k&math.MaxUint32), max(d.ranges[0].hi, k&math.MaxUint32)
+		d.ranges[0].Lo, d.ranges[0].Hi = min(d.ranges[0].Lo, k&math.MaxUint32), max(d.ranges[0].Hi, k&math.MaxUint32)
 	}
 	l.disks, l.keys[d] = append(l.disks, d), keys
 }

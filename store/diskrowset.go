@@ -13,6 +13,7 @@ import (
 	"nyala/store/internal/cache"
 	"nyala/store/internal/cold"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -38,7 +39,7 @@ type rowSetFiles struct {
 	*rowset.Handle
 	source     *fileSource
 	remote     *cold.Files // nil unless it is cold
-	ranges     keyRanges
+	ranges     keyrange.Ranges
 	seeks      atomic.Int64                 // pages that short scans of key ranges have read since it was opened; an estimate
 	versionMax batch.Version                // no row has a higher version
 	versions   atomic.Int32                 // number of diskRowSets that have users
@@ -76,7 +77,7 @@ func (f *fileSource) open(m manifestRowSet, s *schema.Schema) (*diskRowSet, erro
 		}
 		m.summary = &summary
 	}
-	files := &rowSetFiles{source: f, ranges: rangesOfDisk(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
+	files := &rowSetFiles{source: f, ranges: keyrange.OfFile(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
 	fsys := f.fs
 	options := rowset.HandleOptions{
 		Rows: int(m.rows), ParquetSize: m.parquet.size, KeysSize: m.keys.size, Checksum: m.summary.Checksum, Cache: f.cache,

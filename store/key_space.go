@@ -11,7 +11,7 @@ import (
 )
 
 // keySpace arranges rowsets as boxes. Axis 0 is the order of the encoded keys, and each of the
-// keyRanges adds another. A lookup searches only the boxes that contain its key. With a key of tenant
+// Ranges adds another. A lookup searches only the boxes that contain its key. With a key of tenant
 // and time, all files overlap on axis 0, but time separates them.
 type keySpace struct {
 	extents []*extent
@@ -46,7 +46,7 @@ func newKeySpace(disks []*diskRowSet) *keySpace {
 	for _, disk := range disks {
 		box := &extent{diskRowSet: disk, lo: rank(disk.summary.Least), hi: rank(disk.summary.Greatest)}
 		for _, column := range disk.ranges {
-			box.lo, box.hi = append(box.lo, column.lo), append(box.hi, column.hi)
+			box.lo, box.hi = append(box.lo, column.Lo), append(box.hi, column.Hi)
 		}
 		space.extents = append(space.extents, box)
 	}

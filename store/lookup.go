@@ -10,6 +10,7 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 )
 
@@ -58,10 +59,10 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	x := &t.scratch
 	s := &t.mu.state
 	if x.ranges == nil {
-		x.ranges = newKeyRanges(s.schema)
+		x.ranges = keyrange.New(s.schema)
 	}
-	x.ranges.reset()
-	x.ranges.take(b)
+	x.ranges.Reset()
+	x.ranges.Take(b)
 	x.older, x.newest = x.older[:0], x.newest[:0]
 	if len(s.frozen) == 0 && len(s.disks) == 0 {
 		return nil
@@ -73,7 +74,7 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	clear(x.found)
 	for k := len(s.frozen) - 1; k >= 0; k-- {
 		f := s.frozen[k]
-		if t.mayHave(f.ranges, b) {
+		if t.scratch.mayHave(f.ranges, b) {
 			x.findFrozen(f, b, keys)
 		}
 	}
@@ -128,13 +129,13 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 		// The bounds and ranges of a file are in memory, and exclude most keys before any is
 		// probed.
 		scratch.wanted = scratch.wanted[:0]
-		if disk.hasLiveRows() && disk.ranges.overlap(scratch.ranges) {
+		if disk.hasLiveRows() && disk.ranges.Overlap(scratch.ranges) {
 			for _, i := range scratch.within(disk, keys) {
 				if !scratch.found[i] {
 					scratch.wanted = append(scratch.wanted, i)
 				}
 			}
-			scratch.wanted = disk.ranges.filter(b, scratch.ranges, scratch.wanted)
+			scratch.wanted = disk.ranges.Filter(b, scratch.ranges, scratch.wanted)
 		}
 
 		// A key of the active MemRowSet has no live row in a file. That search waits for the first
@@ -259,4 +260,11 @@ func (x *scratch) left() (n int64) {
 		}
 	}
 	return n
+}
+
+// mayHave marks in skip the keys of b that are already found or lie outside r. It reports
+// whether any key may still need a lookup.
+func (x *scratch) mayHave(r keyrange.Ranges, b *batch.Batch) bool {
+	x.skip = append(x.skip[:0], x.found...)
+	return r.Exclude(b, x.ranges, x.skip)
 }

@@ -4,12 +4,12 @@ package store
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 	"slices"
 	"sort"
 	"sync"
 
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 )
 
@@ -104,23 +104,13 @@ func (m *memRowSet) searchRun(first int, order []uint16, set *rowset.KeySet, des
 }
 
 func (m *memRowSet) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
-	low, high := firstWord(set.From), uint64(math.MaxUint64)
+	low, high := keyrange.FirstWord(set.From), uint64(math.MaxUint64)
 	if set.To != nil {
-		high = firstWord(set.To)
+		high = keyrange.FirstWord(set.To)
 	}
 	for row := first; row < next; row++ {
-		if key := m.keys.At(row); firstWord(key)-low <= high-low && set.Contains(key) {
+		if key := m.keys.At(row); keyrange.FirstWord(key)-low <= high-low && set.Contains(key) {
 			visit(uint32(row), key)
 		}
 	}
-}
-
-// firstWord returns the first 8 bytes of a key, padded with zeros.
-func firstWord(key []byte) uint64 {
-	var padded [8]byte
-	if len(key) < len(padded) {
-		copy(padded[:], key)
-		key = padded[:]
-	}
-	return binary.BigEndian.Uint64(key)
 }

@@ -15,6 +15,7 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/keyrange"
 	"nyala/store/schema"
 )
 
@@ -59,11 +60,11 @@ type memRowSet struct {
 	keyless   atomic.Bool // reset by storeKeys (mem_keys.go)
 	piece     []uint64    // backing memory of fixed-width keys
 	pool      *memoryPool
-	index     keyIndex     // without slots until buildIndex
-	counters  *keyCounters // nil if the index is built, or the next write must build it
-	hint      int          // expected number of rows
-	previous  []uint32     // by row: the row, or the marker of cells, that it follows, plus one; ends with the last such row
-	ranges    keyRanges    // ranges of the keys
+	index     keyIndex        // without slots until buildIndex
+	counters  *keyCounters    // nil if the index is built, or the next write must build it
+	hint      int             // expected number of rows
+	previous  []uint32        // by row: the row, or the marker of cells, that it follows, plus one; ends with the last such row
+	ranges    keyrange.Ranges // ranges of the keys
 	deletions deletion.Vector
 	rows      uint32
 	bytes     atomic.Int64 // approximate memory of its rows
@@ -84,7 +85,7 @@ func (m *memRowSet) full() bool { return m.bytes.Load()+m.spill.Load().bytes() >
 
 // newMemRowSet returns a MemRowSet that expects hint rows, and allocates from a pool, which may be nil.
 func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
-	m := &memRowSet{keys: batch.NewKeys(s), counters: newKeyCounters(s), hint: hint, ranges: newKeyRanges(s), pool: from,
+	m := &memRowSet{keys: batch.NewKeys(s), counters: newKeyCounters(s), hint: hint, ranges: keyrange.New(s), pool: from,
 		flushAt: math.MaxInt64}
 	m.keyless.Store(m.keys.Width > 0)
 	m.base = m.footprint()
@@ -208,4 +209,13 @@ func hashKeys(k *batch.Keys, from int, out []uint64) []uint64 {
 		out = append(out, xxhash.Sum64(k.At(i)))
 	}
 	return out
+}
+
+// columns returns the rows of all batches.
+func (m *memRowSet) columns() []*batch.Batch {
+	all := make([]*batch.Batch, len(m.batches))
+	for i := range m.batches {
+		all[i] = m.batches[i].rows
+	}
+	return all
 }

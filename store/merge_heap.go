@@ -6,6 +6,8 @@ package store
 import (
 	"bytes"
 	"slices"
+
+	"nyala/store/internal/keyrange"
 )
 
 // compare compares keys in the order of the merge. Nil, the head of a MemRowSet that is not yet
@@ -20,9 +22,9 @@ func (m *merge) compare(a, b []byte) int {
 // rankOf returns a number that does not fall in the order of compare.
 func (m *merge) rankOf(key []byte) uint64 {
 	if m.sign < 0 && key != nil {
-		return ^firstWord(key)
+		return ^keyrange.FirstWord(key)
 	}
-	return firstWord(key)
+	return keyrange.FirstWord(key)
 }
 
 func (m *merge) precedes(a, b *run) bool {

@@ -200,7 +200,7 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 			return !s.keys.Overlaps(disk.summary.Least, disk.summary.Greatest)
 		}
 		keys := s.keys.Between(disk.summary.Least, disk.summary.Greatest)
-		return !slices.ContainsFunc(keys, func(key []byte) bool { return disk.ranges.mayContain(t.spec.Schema, key) })
+		return !slices.ContainsFunc(keys, func(key []byte) bool { return disk.ranges.MayContain(t.spec.Schema, key) })
 	})
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -167,7 +168,7 @@ func versionMaxOf(s *schema.Schema, of *rowset.Summary) batch.Version {
 	if position < 0 {
 		return batch.NoVersion
 	}
-	_, highest := rangeOf(of, s.Columns[position].ID)
+	_, highest := keyrange.OfColumn(of, s.Columns[position].ID)
 	return batch.VersionOf(highest)
 }
 

@@ -12,11 +12,11 @@ func storageGuards() []guard {
 	}
 	return []guard{
 		one("a deletion file is not synced", "deletion_file.go", `w.err = w.out.Sync()`, omitted, "TestModel", `\.deletions`),
-		one("a compaction forgets unflushed deletions", "compact_carry.go", `output.recent.set(outputRow, at)`, omitted,
+		one("a compaction forgets unflushed deletions", "compact_carry.go", `output.recent.Set(outputRow, at)`, omitted,
 			"TestDeletionsDuringCompaction", `got "0=0`),
-		one("a compaction forgets a truncation", "compact_carry.go", `d.recent.truncate(truncated)`, omitted,
+		one("a compaction forgets a truncation", "compact_carry.go", `d.recent.Truncate(truncated)`, omitted,
 			"TestTruncationWhileCompacting", "got deletions at"),
-		one("an idle manifest passes unflushed deletions", "idle.go", `d.recent.anyBy(endOfTime)`, never,
+		one("an idle manifest passes unflushed deletions", "idle.go", `d.recent.AnyBy(deletion.EndOfTime)`, never,
 			"TestIdleManifestWaitsForDeletions", "only in memory"),
 		one("a scan ignores unreadable deletions", "scan_disk.go", `failed != nil`, never, unreadable, wrong),
 		one("a lookup ignores unreadable deletions", "lookup.go", `return dead.err`, "if $broken {\nreturn nil\n}\n$code",

@@ -361,8 +361,8 @@ var lookupRules = []rule{
 			continue
 		}`}}},
 	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/lookup.go",
-		`f.checkAbsent(keys.At(i), f.rows)`, `if !$broken { $code }`}, {"store/key_ranges.go",
-		`return r.exclude(b, x.ranges, x.skip)`, `if $broken {
+		`f.checkAbsent(keys.At(i), f.rows)`, `if !$broken { $code }`}, {"store/lookup.go",
+		`return r.Exclude(b, x.ranges, x.skip)`, `if $broken {
 			r = append(keyRanges{}, r...)
 			for i := range r {
 				r[i].hi--
@@ -370,8 +370,8 @@ var lookupRules = []rule{
 		}
 		$code`}}},
 	{"a rowset's key ranges cover only its first entry", []edit{unchecked, {"store/commit.go",
-		`d.ranges.divide(f.batches)`, `if $broken {
-			d.ranges.divide(f.batches[:1])
+		`d.ranges.Divide(f.columns())`, `if $broken {
+			d.ranges.Divide(f.columns()[:1])
 		} else {
 			$code
 		}`}}},

@@ -1,4 +1,4 @@
-package store
+package keyrange
 
 import (
 	"math"
@@ -34,13 +34,13 @@ func TestKeyRanges(t *testing.T) {
 	}
 	rapid.Check(t, func(r *rapid.T) {
 		old, older, fresh := rows.Draw(r, "old"), rows.Draw(r, "older"), rows.Draw(r, "fresh")
-		have, more, of := newKeyRanges(s), newKeyRanges(s), newKeyRanges(s)
-		have.take(build(old))
-		more.take(build(older))
-		have.join(more)
-		of.take(build(fresh))
+		have, more, of := New(s), New(s), New(s)
+		have.Take(build(old))
+		more.Take(build(older))
+		have.Join(more)
+		of.Take(build(fresh))
 		skip := make([]bool, len(fresh))
-		some := have.exclude(build(fresh), of, skip)
+		some := have.Exclude(build(fresh), of, skip)
 		for i, f := range fresh {
 			in := true
 			for c := range f {
@@ -81,16 +81,16 @@ func TestKeyParts(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		old, left, fresh := rapid.SliceOfN(id, 1, 6).Draw(r, "old"), rapid.SliceOfN(id, 0, 3).Draw(r, "left out"),
 			rapid.SliceOfN(id, 1, 4).Draw(r, "fresh")
-		have, of := newKeyRanges(s), newKeyRanges(s)
-		have.take(build(old))
-		of.take(build(fresh))
-		batches := []memBatch{{rows: build(old)}}
+		have, of := New(s), New(s)
+		have.Take(build(old))
+		of.Take(build(fresh))
+		batches := []*batch.Batch{build(old)}
 		if len(left) > 0 {
-			batches = append(batches, memBatch{rows: build(left)})
+			batches = append(batches, build(left))
 		}
-		have.divide(batches)
+		have.Divide(batches)
 		skip := make([]bool, len(fresh))
-		some := have.exclude(build(fresh), of, skip)
+		some := have.Exclude(build(fresh), of, skip)
 		for i, f := range fresh {
 			if slices.Contains(old, f) && some && skip[i] {
 				r.Fatalf("row %d is left out of %v", f, old)
@@ -98,14 +98,14 @@ func TestKeyParts(t *testing.T) {
 		}
 		inside, near := false, false // within the entry, and within the parts that it touches
 		for _, o := range append(slices.Clone(old), left...) {
-			if o < have[0].lo || o > have[0].hi {
+			if o < have[0].Lo || o > have[0].Hi {
 				continue
 			}
 			width := uint64(1) << have[0].parts.shift
-			below, above := uint64(of[0].lo)-uint64(o), uint64(o)-uint64(of[0].hi)
-			in := o >= of[0].lo && o <= of[0].hi
+			below, above := uint64(of[0].Lo)-uint64(o), uint64(o)-uint64(of[0].Hi)
+			in := o >= of[0].Lo && o <= of[0].Hi
 			inside = inside || in && slices.Contains(old, o)
-			near = near || in || o < of[0].lo && below < width || o > of[0].hi && above < width
+			near = near || in || o < of[0].Lo && below < width || o > of[0].Hi && above < width
 		}
 		if inside && !some || !near && some {
 			r.Fatalf("old %v, left out %v, fresh %v: %v", old, left, fresh, some)

@@ -1,4 +1,4 @@
-package store
+package keyrange
 
 // The minimum and maximum key values of a rowset. Keys outside them need no lookup.
 
@@ -13,17 +13,18 @@ import (
 	"nyala/store/schema"
 )
 
-// keyRanges holds a rowset's minimum and maximum for each key column that is a 4- or 8-byte number.
+// Ranges holds a rowset's minimum and maximum for each key column that is a 4- or 8-byte number.
 // Most streams have a time or a counter in their keys, so new rows lie above all stored ones and
 // need no lookup. One comparison of cached values suffices, whereas a Bloom filter or an
 // index costs a cache miss per row. The values are Parquet's page bounds, which scans use in the
 // same way (small materialized aggregates, Moerkotte: VLDB 1998).
-type keyRanges []keyRange
+type Ranges []Range
 
-type keyRange struct {
+// Range is the range of one key column.
+type Range struct {
 	column int // position in the schema with which the ranges were created
 	id     schema.ColumnID
-	lo, hi int64
+	Lo, Hi int64
 	parts  keyParts
 }
 
@@ -37,27 +38,27 @@ type keyParts struct {
 
 const partsLog = 12 // at most 1<<partsLog parts, which take 512 bytes
 
-// newKeyRanges returns the ranges of an empty rowset.
-func newKeyRanges(s *schema.Schema) (r keyRanges) {
+// New returns the ranges of an empty rowset.
+func New(s *schema.Schema) (r Ranges) {
 	for _, k := range s.Key {
 		if t := s.Columns[k].Type; t.Integral() && t.Width() >= 4 {
-			r = append(r, keyRange{column: k, id: s.Columns[k].ID, lo: math.MaxInt64, hi: math.MinInt64})
+			r = append(r, Range{column: k, id: s.Columns[k].ID, Lo: math.MaxInt64, Hi: math.MinInt64})
 		}
 	}
 	return r
 }
 
-// rangesOfDisk returns the ranges of a DiskRowSet.
-func rangesOfDisk(s *schema.Schema, of *rowset.Summary) keyRanges {
-	r := newKeyRanges(s)
+// OfFile returns the ranges of a DiskRowSet.
+func OfFile(s *schema.Schema, of *rowset.Summary) Ranges {
+	r := New(s)
 	for i := range r {
-		r[i].lo, r[i].hi = rangeOf(of, r[i].id)
+		r[i].Lo, r[i].Hi = OfColumn(of, r[i].id)
 	}
 	return r
 }
 
-// rangeOf returns bounds of a column's values.
-func rangeOf(s *rowset.Summary, column schema.ColumnID) (lo, hi int64) {
+// OfColumn returns bounds of a column's values.
+func OfColumn(s *rowset.Summary, column schema.ColumnID) (lo, hi int64) {
 	for _, r := range s.Ranges {
 		if r.ID == column {
 			return r.Least, r.Greatest
@@ -66,20 +67,20 @@ func rangeOf(s *rowset.Summary, column schema.ColumnID) (lo, hi int64) {
 	return math.MinInt64, math.MaxInt64
 }
 
-// divide records which parts of the ranges contain rows. batches must include all rows of the
+// Divide records which parts of the ranges contain rows. batches must include all rows of the
 // DiskRowSet, and may include others.
-func (r keyRanges) divide(batches []memBatch) {
+func (r Ranges) Divide(batches []*batch.Batch) {
 	for i := range r {
 		k := &r[i]
-		if k.hi < k.lo {
+		if k.Hi < k.Lo {
 			continue
 		}
-		width := uint64(k.hi) - uint64(k.lo)
+		width := uint64(k.Hi) - uint64(k.Lo)
 		k.parts.shift = uint(max(0, bits.Len64(width)-partsLog))
 		k.parts.bits = make([]uint64, width>>k.parts.shift/64+1)
 		var used usedParts
 		for _, b := range batches {
-			if c := b.rows.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
+			if c := b.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
 				takeParts(k, &used, c.Int64s())
 			} else {
 				takeParts(k, &used, c.Int32s())
@@ -103,9 +104,9 @@ func (p *keyParts) full(width uint64) bool {
 // previous row's write to the same word.
 type usedParts [1 << partsLog]byte
 
-func takeParts[T int32 | int64](k *keyRange, used *usedParts, values []T) {
-	lo := uint64(k.lo)
-	width := uint64(k.hi) - uint64(k.lo)
+func takeParts[T int32 | int64](k *Range, used *usedParts, values []T) {
+	lo := uint64(k.Lo)
+	width := uint64(k.Hi) - uint64(k.Lo)
 	shift := k.parts.shift % 64
 	for _, v := range values {
 		if at := uint64(int64(v)) - lo; at <= width { // skip rows that were dropped from the file
@@ -115,15 +116,15 @@ func takeParts[T int32 | int64](k *keyRange, used *usedParts, values []T) {
 }
 
 // mayOverlap reports whether there may be keys in [lo, hi].
-func (k *keyRange) mayOverlap(lo, hi int64) bool {
-	if hi < k.lo || lo > k.hi {
+func (k *Range) mayOverlap(lo, hi int64) bool {
+	if hi < k.Lo || lo > k.Hi {
 		return false
 	}
 	if k.parts.bits == nil {
 		return true
 	}
-	from := (uint64(max(lo, k.lo)) - uint64(k.lo)) >> k.parts.shift
-	to := (uint64(min(hi, k.hi)) - uint64(k.lo)) >> k.parts.shift
+	from := (uint64(max(lo, k.Lo)) - uint64(k.Lo)) >> k.parts.shift
+	to := (uint64(min(hi, k.Hi)) - uint64(k.Lo)) >> k.parts.shift
 	first, last := ^uint64(0)<<(from%64), ^uint64(0)>>(63-to%64)
 	for w := from / 64; w <= to/64; w++ {
 		word := k.parts.bits[w]
@@ -140,21 +141,21 @@ func (k *keyRange) mayOverlap(lo, hi int64) bool {
 	return false
 }
 
-// reset empties the ranges.
-func (r keyRanges) reset() {
+// Reset empties the ranges.
+func (r Ranges) Reset() {
 	for i := range r {
-		r[i].lo, r[i].hi = math.MaxInt64, math.MinInt64
+		r[i].Lo, r[i].Hi = math.MaxInt64, math.MinInt64
 	}
 }
 
-// take extends r to cover a non-empty batch.
-func (r keyRanges) take(b *batch.Batch) {
+// Take extends r to cover a non-empty batch.
+func (r Ranges) Take(b *batch.Batch) {
 	for i := range r {
 		k := &r[i]
 		if c := b.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
-			k.lo, k.hi = widened(k.lo, k.hi, c.Int64s())
+			k.Lo, k.Hi = widened(k.Lo, k.Hi, c.Int64s())
 		} else {
-			k.lo, k.hi = widened(k.lo, k.hi, c.Int32s())
+			k.Lo, k.Hi = widened(k.Lo, k.Hi, c.Int32s())
 		}
 	}
 }
@@ -167,18 +168,18 @@ func widened[T int32 | int64](lo, hi int64, values []T) (int64, int64) {
 	return min(lo, int64(least)), max(hi, int64(most))
 }
 
-// join extends r to cover o.
-func (r keyRanges) join(o keyRanges) {
+// Join extends r to cover o.
+func (r Ranges) Join(o Ranges) {
 	for i := range r {
-		r[i].lo, r[i].hi = min(r[i].lo, o[i].lo), max(r[i].hi, o[i].hi)
+		r[i].Lo, r[i].Hi = min(r[i].Lo, o[i].Lo), max(r[i].Hi, o[i].Hi)
 		r[i].parts = keyParts{}
 	}
 }
 
-// exclude marks in skip the rows of b that cannot be in r, given the ranges of b in of. If that is
+// Exclude marks in skip the rows of b that cannot be in r, given the ranges of b in of. If that is
 // all rows, it returns false and leaves skip unchanged.
-func (r keyRanges) exclude(b *batch.Batch, of keyRanges, skip []bool) (some bool) {
-	if !r.overlap(of) {
+func (r Ranges) Exclude(b *batch.Batch, of Ranges, skip []bool) (some bool) {
+	if !r.Overlap(of) {
 		return false
 	}
 	for i := range r {
@@ -195,7 +196,7 @@ func (r keyRanges) exclude(b *batch.Batch, of keyRanges, skip []bool) (some bool
 	return true
 }
 
-func skipOutside[T int32 | int64](values []T, k *keyRange, skip []bool) {
+func skipOutside[T int32 | int64](values []T, k *Range, skip []bool) {
 	for i, v := range values {
 		if !k.mayContain(int64(v)) {
 			skip[i] = true
@@ -203,8 +204,8 @@ func skipOutside[T int32 | int64](values []T, k *keyRange, skip []bool) {
 	}
 }
 
-// filter is like exclude for some rows of b, and returns the others in the same slice.
-func (r keyRanges) filter(b *batch.Batch, of keyRanges, rows []uint32) []uint32 {
+// Filter is like exclude for some rows of b, and returns the others in the same slice.
+func (r Ranges) Filter(b *batch.Batch, of Ranges, rows []uint32) []uint32 {
 	for i := range r {
 		k := &r[i]
 		if k.includes(&of[i]) {
@@ -219,7 +220,7 @@ func (r keyRanges) filter(b *batch.Batch, of keyRanges, rows []uint32) []uint32 
 	return rows
 }
 
-func keepInside[T int32 | int64](values []T, k *keyRange, rows []uint32) []uint32 {
+func keepInside[T int32 | int64](values []T, k *Range, rows []uint32) []uint32 {
 	kept := rows[:0]
 	for _, row := range rows {
 		if k.mayContain(int64(values[row])) {
@@ -229,10 +230,10 @@ func keepInside[T int32 | int64](values []T, k *keyRange, rows []uint32) []uint3
 	return kept
 }
 
-// overlap reports whether r may have a key within the ranges of.
-func (r keyRanges) overlap(of keyRanges) bool {
+// Overlap reports whether r may have a key within the ranges of.
+func (r Ranges) Overlap(of Ranges) bool {
 	for i := range r {
-		if !r[i].mayOverlap(of[i].lo, of[i].hi) {
+		if !r[i].mayOverlap(of[i].Lo, of[i].Hi) {
 			return false
 		}
 	}
@@ -240,20 +241,20 @@ func (r keyRanges) overlap(of keyRanges) bool {
 }
 
 // includes reports whether k excludes no value of o.
-func (k *keyRange) includes(o *keyRange) bool {
-	return k.parts.bits == nil && o.lo >= k.lo && o.hi <= k.hi
+func (k *Range) includes(o *Range) bool {
+	return k.parts.bits == nil && o.Lo >= k.Lo && o.Hi <= k.Hi
 }
 
-func (k *keyRange) mayContain(v int64) bool {
-	if v < k.lo || v > k.hi {
+func (k *Range) mayContain(v int64) bool {
+	if v < k.Lo || v > k.Hi {
 		return false
 	}
-	part := (uint64(v) - uint64(k.lo)) >> k.parts.shift
+	part := (uint64(v) - uint64(k.Lo)) >> k.parts.shift
 	return k.parts.bits == nil || k.parts.bits[part/64]>>(part%64)&1 != 0
 }
 
-// mayContain reports whether an encoded key of a table with schema s may be in r.
-func (r keyRanges) mayContain(s *schema.Schema, key []byte) bool {
+// MayContain reports whether an encoded key of a table with schema s may be in r.
+func (r Ranges) MayContain(s *schema.Schema, key []byte) bool {
 	for i := 0; i < len(s.Key) && len(r) > 0; i++ {
 		c := &s.Columns[s.Key[i]]
 		width := c.Type.Width()
@@ -282,10 +283,12 @@ func keyInt(b []byte) int64 {
 	return int64(binary.BigEndian.Uint64(b) ^ 1<<63)
 }
 
-// mayHave marks in scratch.skip the keys of b that are already found or lie outside r. It reports
-// whether any key may still need a lookup.
-func (t *Tablet) mayHave(r keyRanges, b *batch.Batch) bool {
-	x := &t.scratch
-	x.skip = append(x.skip[:0], x.found...)
-	return r.exclude(b, x.ranges, x.skip)
+// FirstWord returns the first 8 bytes of a key, padded with zeros.
+func FirstWord(key []byte) uint64 {
+	var padded [8]byte
+	if len(key) < len(padded) {
+		copy(padded[:], key)
+		key = padded[:]
+	}
+	return binary.BigEndian.Uint64(key)
 }
