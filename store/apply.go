@@ -16,6 +16,7 @@ import (
 	"nyala/store/internal/budget"
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/keyrange"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -39,7 +40,7 @@ type scratch struct {
 	ignored  []byte // Result.Ignored
 	versions versionCheck
 	verdicts verdicts
-	deletes  deleteRecord // of the current entry
+	deletes  manifest.DeleteRecord // of the current entry
 }
 
 // storedRow identifies a row outside the active MemRowSet. The zero value means no row.
@@ -158,7 +159,7 @@ func (t *Tablet) apply(entry Entry) Result {
 	// An earlier leader may have promised its readers that some timestamps stay unused. They are
 	// skipped before this entry gets its own.
 	t.skipReserved(entry.Term)
-	t.scratch.deletes = deleteRecord{}
+	t.scratch.deletes = manifest.DeleteRecord{}
 
 	// The membership is opaque, and is kept only for the manifest. It takes no timestamp.
 	if entry.Membership {
@@ -339,7 +340,7 @@ func (t *Tablet) commitLocked(body []byte, result Result) Result {
 	}
 	c, err := parseCommit(body)
 	switch {
-	case err != nil, len(c.removed) > 0, len(c.added) > 1, len(c.added) == 1 && c.added[0].id != c.freeze:
+	case err != nil, len(c.removed) > 0, len(c.added) > 1, len(c.added) == 1 && c.added[0].ID != c.freeze:
 		result.Outcome = Malformed
 	case len(s.pending) == 0 || s.pending[0] != c.freeze:
 		result.Outcome = Superseded
@@ -372,9 +373,9 @@ func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
 	case err != nil:
 		result.Outcome = Malformed
 		result.Timestamp = state.last + 1
-	case state.closed != 0: // checked before the columns, because the schema is updated on reopening
+	case state.Closed != 0: // checked before the columns, because the schema is updated on reopening
 		result.Outcome = Closed
-		result.Next = int64(state.wakes)
+		result.Next = int64(state.Wakes)
 	case !t.fits(parsed):
 		result.Outcome = Malformed
 	default:

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -163,7 +164,7 @@ func BenchmarkFlush(b *testing.B) {
 	t.Apply(eventEntries(s, rows, per, false))
 	f := &frozenRowSet{memRowSet: t.mu.mem, schema: s, freeze: 7}
 	b.Run("sort", func(b *testing.B) {
-		w := &worker{keptRows: rowsMax}
+		w := &worker{keptRows: manifest.RowsMax}
 		for b.Loop() {
 			got, _ := w.gather(s, f)
 			if len(got.Refs) != rows {

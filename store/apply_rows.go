@@ -5,6 +5,7 @@ package store
 import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 )
 
 // rowsAhead estimates, from the size of the current entry, how many rows the log still holds for
@@ -70,7 +71,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	mem := t.mu.mem
 	first := mem.rows
 	end := uint64(first) + uint64(count)
-	assert.That(end < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, end)
+	assert.That(end < manifest.RowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, end)
 	footprintBefore := mem.footprint()
 	mem.hint = max(mem.hint, int(first)+max(count, t.rowsAhead(count, entrySize)))
 
@@ -272,7 +273,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 			scratch.ignore(entry, i)
 			if expired { // its writer has learned that there is no row, so a read must not find one
 				t.deleteReplaced(i, inMem, keys, now)
-				scratch.deletes.note(now, keyDelete{hadRow: true, unseen: fromThisEntry})
+				scratch.noteDelete(now, keyDelete{hadRow: true, unseen: fromThisEntry})
 			}
 			continue
 		}
@@ -306,10 +307,10 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 			t.deleteReplaced(i, inMem, keys, now)
 		}
 		if expired && fromThisEntry {
-			scratch.deletes.unseen = now
+			scratch.deletes.Unseen = now
 		}
 		if op == batch.Delete {
-			scratch.deletes.note(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.Has(row)})
+			scratch.noteDelete(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.Has(row)})
 		}
 
 		// The row of a delete is itself never visible, and stays out of the index. It has changed

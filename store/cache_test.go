@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -43,7 +44,7 @@ type countedFile struct {
 
 func (c *readCounter) Open(name string) (vfs.File, error) {
 	f, err := c.FS.Open(name)
-	if err != nil || path.Base(name) == manifestName {
+	if err != nil || path.Base(name) == manifest.FileName {
 		return f, err
 	}
 	return countedFile{f, c}, nil
@@ -125,7 +126,7 @@ func corrupt(t *testing.T, of *Tablet, suffix string) {
 
 // Apply reads a damaged file from another replica, and the file is repaired.
 func TestApplyPassesDamagedFiles(t *testing.T) {
-	for _, suffix := range []string{rowset.KeysSuffix, deletionsSuffix} {
+	for _, suffix := range []string{rowset.KeysSuffix, manifest.DeletionsSuffix} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
 			defer g.close()

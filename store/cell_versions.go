@@ -147,13 +147,13 @@ func (t *Tablet) mergeCells(entry *batch.Parsed, result *Result, keys *batch.Key
 
 			// indexMerged records only the deletes that had an effect.
 			if op == batch.Delete && !row.exists && row.last < 0 {
-				scratch.deletes.note(result.Timestamp, keyDelete{})
+				scratch.noteDelete(result.Timestamp, keyDelete{})
 			}
 		}
 
 		// No file gets a row that one entry both writes and deletes, or lets expire.
 		if fromThisEntry && (!survived || !row.exists) {
-			scratch.deletes.unseen = result.Timestamp
+			scratch.deletes.Unseen = result.Timestamp
 		}
 	}
 
@@ -393,7 +393,7 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 		if merge.entry.Op(i) != batch.Remember {
 			// The earlier semantics also count a marker that only carries on a family delete.
 			uncovered := row.forgotten && merge.entry.Header.Semantics >= batch.FourthSemantics
-			scratch.deletes.note(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.Has(number) && !uncovered})
+			scratch.noteDelete(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.Has(number) && !uncovered})
 		}
 	}
 }

@@ -3,7 +3,6 @@ package store
 // Verifies the files of a stopped node, and prints manifests.
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"strconv"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -43,7 +43,7 @@ func Check(fsys vfs.FS, dir string) (problems []error) {
 }
 
 func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
-	_, m, err := readManifest(fsys, dir)
+	m, err := manifest.Read(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // being created or dropped
 	}
@@ -51,10 +51,10 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 		return []error{err}
 	}
 	var problems []error
-	if m.tablet != id {
-		problems = append(problems, fmt.Errorf("store: the manifest belongs to tablet %d", m.tablet))
+	if m.Tablet != id {
+		problems = append(problems, fmt.Errorf("store: the manifest belongs to tablet %d", m.Tablet))
 	}
-	files := m.files()
+	files := m.Files()
 	broken := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := verifyFileAs(fsys, path.Join(dir, name), name, files[name]); err != nil {
@@ -62,8 +62,8 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 			broken[name] = true
 		}
 	}
-	for _, r := range m.rowsets {
-		if slices.ContainsFunc(r.allNames(), func(name string) bool { return broken[name] }) {
+	for _, r := range m.RowSets {
+		if slices.ContainsFunc(r.AllNames(), func(name string) bool { return broken[name] }) {
 			continue
 		}
 		if err := checkRowSet(fsys, dir, r); err != nil {
@@ -76,26 +76,26 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 // checkCacheBytes is enough for the indexes of one rowset.
 const checkCacheBytes = 64 << 20
 
-func checkRowSet(fsys vfs.FS, dir string, r manifestRowSet) error {
-	if r.isCold() {
+func checkRowSet(fsys vfs.FS, dir string, r manifest.Listing) error {
+	if r.IsCold() {
 		return nil // the hashes cover all that is here
 	}
-	base := path.Join(dir, baseName(r.id))
+	base := path.Join(dir, manifest.BaseName(r.ID))
 	if err := rowset.Verify(fsys, base); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
 	source := &fileSource{fs: fsys, dir: dir, cache: &rowset.Cache{}, owner: newDirectory(),
 		otherCopy: func(string) rowset.OtherCopy { return nil }}
 	source.cache.SetLimit(checkCacheBytes)
-	listed := r.summary
-	r.summary = nil
+	listed := r.Summary
+	r.Summary = nil
 	d, err := source.open(r, &schema.Schema{})
 	if err != nil {
 		return err
 	}
 	defer d.release()
-	if listed != nil && !bytes.Equal(appendSummary(nil, listed), appendSummary(nil, d.summary)) {
-		return fmt.Errorf("store: %s: got %+v, want %+v according to the manifest: %w", base, *d.summary, *listed, rowset.ErrCorrupt)
+	if listed != nil && !manifest.SameSummary(listed, d.Summary) {
+		return fmt.Errorf("store: %s: got %+v, want %+v according to the manifest: %w", base, *d.Summary, *listed, rowset.ErrCorrupt)
 	}
 	return d.checkDeletions()
 }
@@ -113,7 +113,7 @@ func (d *diskRowSet) checkDeletions() error {
 			dead++
 			if deleted < inserted || (deleted == inserted && file.Schema().VersionColumn() < 0) {
 				wrong = fmt.Errorf("store: rowset %s: row %d was inserted at %d but deleted at %d: %w",
-					rowSetName(d.id), row, inserted, deleted, rowset.ErrCorrupt)
+					manifest.RowSetName(d.ID), row, inserted, deleted, rowset.ErrCorrupt)
 			}
 		})
 		if err := cmp.Or(err, wrong); err != nil {
@@ -121,32 +121,14 @@ func (d *diskRowSet) checkDeletions() error {
 		}
 	}
 	if dead != d.deadRows() {
-		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w", rowSetName(d.id), dead, d.deadRows(), rowset.ErrCorrupt)
+		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w", manifest.RowSetName(d.ID), dead, d.deadRows(), rowset.ErrCorrupt)
 	}
 	return nil
 }
 
 // DumpManifestFile prints the manifest as of each record of a file, for `nyala dump manifest`.
 func DumpManifestFile(fsys vfs.FS, name string, w io.Writer) error {
-	b, err := vfs.ReadFile(fsys, name)
-	if err != nil {
-		return fmt.Errorf("store: manifest: %w", err)
-	}
-	last, err := readManifests(b)
-	var m *manifest
-	for at := 0; at < last.end; {
-		seq, body, n := parseManifestRecord(b[at:last.end])
-		next, err := m.next(body)
-		if err != nil {
-			return fmt.Errorf("%s: record %d at %d: %w", name, seq, at, err)
-		}
-		if _, err := fmt.Fprintf(w, "record %d at %d of %d bytes\n%s", seq, at, n, next); err != nil {
-			return err
-		}
-		m = next
-		at += n
-	}
-	return err
+	return manifest.DumpFile(fsys, name, w)
 }
 
 // Directories lists the tablets that have a directory in dir, for tools.

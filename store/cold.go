@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"nyala/store/internal/cold"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -49,14 +49,6 @@ func (noColdStorage) Read(context.Context, string, int64, ...[]byte) error { ret
 func (noColdStorage) Check(ID, string) error                               { return errNoColdStorage }
 func (noColdStorage) Lost(ID, string, string)                              {}
 
-// coldCopy is what a manifest records about a cold rowset. It is immutable.
-//
-//	4  length, directory    8  size and 32 hash of the stub
-type coldCopy struct {
-	directory string // the location of its objects, without their names
-	stub      file
-}
-
 // ColdFile is one of the two files of a rowset, as an object in cold storage.
 type ColdFile struct {
 	Object
@@ -65,63 +57,28 @@ type ColdFile struct {
 	Location string `json:"location"`
 }
 
-func stubName(id uint64) string { return baseName(id) + cold.StubSuffix }
-
-// coldFiles returns the objects that a rowset has or would have in a directory.
-func (a added) coldFiles(directory string) (files [2]ColdFile) {
-	for i, name := range a.names() {
-		f := a.files()[i]
-		files[i] = ColdFile{f.object(), fmt.Sprintf("%s/%s-%s%s", directory, baseName(a.id), f.hash, path.Ext(name))}
+// coldFilesOf returns the objects that a rowset has or would have in a directory.
+func coldFilesOf(a manifest.Added, directory string) (files [2]ColdFile) {
+	for i, location := range a.LocationsIn(directory) {
+		files[i] = ColdFile{Object: objectOfFile(a.Files()[i]), Location: location}
 	}
 	return files
 }
 
-// parseObjectName returns the id of the rowset to which an object belongs, or false for any other name.
-func parseObjectName(name string) (id uint64, ok bool) {
-	suffix := path.Ext(name)
-	dash := strings.LastIndexByte(name, '-')
-	if dash < 0 || (suffix != rowset.ParquetSuffix && suffix != rowset.KeysSuffix) {
-		return 0, false
-	}
-	hash := strings.TrimSuffix(name[dash+1:], suffix)
-	id, ok = parseBaseName(name[:dash])
-	return id, ok && len(hash) == 2*len(rowset.Hash{}) && strings.Trim(hash, "0123456789abcdef") == ""
-}
-
-// parseBaseName is the inverse of baseName.
-func parseBaseName(base string) (id uint64, ok bool) {
-	first, second, _ := strings.Cut(base, "-")
-	index, _ := strconv.ParseUint(first, 10, indexBits) // the comparison rejects what cannot be parsed
-	output, _ := strconv.ParseUint(second, 10, 64-indexBits)
-	id = outputID(index, int(output))
-	return id, baseName(id) == base
-}
-
 // IsColdFile reports whether name has the form of an object's name.
 func IsColdFile(name string) bool {
-	_, ok := parseObjectName(name)
+	_, ok := manifest.ParseObjectName(name)
 	return ok
-}
-
-func (s *manifestRowSet) isCold() bool { return s.cold != nil }
-
-// localFiles returns the names and contents of what a replica stores of the rowset, without its deletions.
-func (s *manifestRowSet) localFiles() ([]string, []file) {
-	if s.isCold() {
-		return []string{stubName(s.id)}, []file{s.cold.stub}
-	}
-	names, files := s.names(), s.files()
-	return names[:], files[:]
 }
 
 // warmRowSets returns the rowsets whose files are on the local disk.
 func warmRowSets(disks []*diskRowSet) []*diskRowSet {
-	return slices.DeleteFunc(slices.Clone(disks), (*diskRowSet).isCold)
+	return slices.DeleteFunc(slices.Clone(disks), (*diskRowSet).IsCold)
 }
 
 // firstCold returns a cold rowset, or nil if there is none.
 func firstCold(disks []*diskRowSet) *diskRowSet {
-	if i := slices.IndexFunc(disks, (*diskRowSet).isCold); i >= 0 {
+	if i := slices.IndexFunc(disks, (*diskRowSet).IsCold); i >= 0 {
 		return disks[i]
 	}
 	return nil
@@ -146,9 +103,9 @@ func (c *coldSource) object(f ColdFile) *cold.Object {
 }
 
 // openCold returns the file system of a cold rowset, and completes the options of its Handle.
-func (f *fileSource) openCold(m *manifestRowSet, o *rowset.HandleOptions) *cold.Files {
-	stub := stubName(m.id)
-	objects := m.coldFiles(m.cold.directory)
+func (f *fileSource) openCold(m *manifest.Listing, o *rowset.HandleOptions) *cold.Files {
+	stub := manifest.StubName(m.ID)
+	objects := coldFilesOf(m.Added, m.Cold.Directory)
 	files := &cold.Files{
 		FS: f.fs, Stub: path.Join(f.dir, stub), Objects: [2]*cold.Object{f.cold.object(objects[0]), f.cold.object(objects[1])},
 		Damaged: func(err error) { f.cold.damaged(stub, err) },
@@ -173,7 +130,7 @@ func (t *Tablet) ColdLocation() string {
 	if d == nil {
 		return ""
 	}
-	return d.coldFiles(d.cold.directory)[0].Location
+	return d.Locations()[0]
 }
 
 // checkCold returns an error unless the cold ones among these rowsets can probably be read now.
@@ -182,7 +139,7 @@ func (t *Tablet) checkCold(disks []*diskRowSet) error {
 	if d == nil {
 		return nil
 	}
-	if err := t.manager.options.Cold.Check(t.spec.ID, d.coldFiles(d.cold.directory)[0].Location); err != nil {
+	if err := t.manager.options.Cold.Check(t.spec.ID, d.Locations()[0]); err != nil {
 		return cold.Unavailable(err)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"path"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -49,16 +50,16 @@ func (t *Tablet) ColdContents() (ColdContents, error) {
 
 	out := ColdContents{AsOf: s.last, LocalRows: t.Brief().Rows}
 	for _, d := range disks {
-		if !d.isCold() {
+		if !d.IsCold() {
 			continue
 		}
-		files := d.coldFiles(d.cold.directory)
+		files := coldFilesOf(d.Added, d.Cold.Directory)
 		runs, dead, err := d.deadRuns(s.last)
 		if err != nil {
 			return ColdContents{}, err
 		}
-		out.RowSets = append(out.RowSets, StoredRowSet{files[0].named(), files[1].named(), int64(d.rows), runs})
-		out.LocalRows = max(0, out.LocalRows-(int64(d.rows)-dead))
+		out.RowSets = append(out.RowSets, StoredRowSet{files[0].named(), files[1].named(), int64(d.Rows), runs})
+		out.LocalRows = max(0, out.LocalRows-(int64(d.Rows)-dead))
 	}
 	return out, nil
 }
@@ -72,9 +73,9 @@ func (d *diskRowSet) deadRuns(at Timestamp) (runs []byte, count int64, _ error) 
 	}
 	dead := d.deadAt(at)
 	end := uint64(0)
-	for row := uint64(0); row < d.rows; row++ {
+	for row := uint64(0); row < d.Rows; row++ {
 		first := row
-		for row < d.rows && dead.has(uint32(row)) {
+		for row < d.Rows && dead.has(uint32(row)) {
 			row++
 		}
 		if row > first {
@@ -88,14 +89,14 @@ func (d *diskRowSet) deadRuns(at Timestamp) (runs []byte, count int64, _ error) 
 
 // Mask returns the rowset.ScanOptions.Mask that leaves the dead rows out.
 func (s *StoredRowSet) Mask() (func(first int, selection []uint64), error) {
-	if s.Rows < 0 || s.Rows > rowsMax {
+	if s.Rows < 0 || s.Rows > manifest.RowsMax {
 		return nil, errors.Join(errors.New("store: the number of rows is invalid"), rowset.ErrCorrupt)
 	}
 	bits := make([]uint64, (s.Rows+63)/64)
-	r := &reader{b: s.Dead}
-	for row, rows := uint64(0), uint64(s.Rows); len(r.b) > 0; {
-		live, dead := r.uvarint(), r.uvarint()
-		if r.err != nil || live > rows-row || dead > rows-row-live {
+	r := manifest.NewDecoder(s.Dead)
+	for row, rows := uint64(0), uint64(s.Rows); len(r.Rest()) > 0; {
+		live, dead := r.Uvarint(), r.Uvarint()
+		if r.Err() != nil || live > rows-row || dead > rows-row-live {
 			return nil, errors.Join(errors.New("store: the list of dead rows is invalid"), rowset.ErrCorrupt)
 		}
 		for row += live; dead > 0; dead-- {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"nyala/store/internal/cold"
+	"nyala/store/internal/manifest"
 )
 
 // Inventory describes the rowsets of a replica's durable manifest.
@@ -37,21 +38,21 @@ func (t *Tablet) Inventory() (Inventory, error) {
 		return Inventory{}, s.failed
 	}
 	out := Inventory{Durable: s.durable.Index, Executed: max(s.durable.Index, s.committed)}
-	out.Closed, out.Wakes = s.saved.closed != 0, s.saved.wakes
+	out.Closed, out.Wakes = s.saved.Closed != 0, s.saved.Wakes
 	for _, d := range s.disks {
-		if d.isCold() {
-			files := d.coldFiles(d.cold.directory)
+		if d.IsCold() {
+			files := coldFilesOf(d.Added, d.Cold.Directory)
 			out.Cold = append(out.Cold, files[:]...)
 			continue
 		}
-		for _, f := range d.coldFiles("") {
-			out.Warm = append(out.Warm, path.Base(f.Location))
+		for _, location := range d.LocationsIn("") {
+			out.Warm = append(out.Warm, path.Base(location))
 		}
 	}
 	for _, name := range t.files.usedNames() {
 		base, isStub := strings.CutSuffix(name, cold.StubSuffix)
 		if _, listed := s.files[name]; isStub && !listed {
-			id, _ := parseBaseName(base)
+			id, _ := manifest.ParseBaseName(base)
 			out.InUse = append(out.InUse, id)
 		}
 	}
@@ -61,20 +62,20 @@ func (t *Tablet) Inventory() (Inventory, error) {
 // HasReplaced reports whether an object belongs to a rowset that the replica has had, and no longer needs.
 // It is false for a rowset that the replica has yet to get.
 func (i *Inventory) HasReplaced(name string) bool {
-	id, _ := parseObjectName(name)
+	id, _ := manifest.ParseObjectName(name)
 	return i.HasHad(name) && !slices.Contains(i.InUse, id)
 }
 
 // HasHad is HasReplaced, except that a reader may still use the rowset.
 func (i *Inventory) HasHad(name string) bool {
-	id, ok := parseObjectName(name)
-	return ok && id&indexMask <= i.Durable && !i.Lists(name)
+	id, ok := manifest.ParseObjectName(name)
+	return ok && manifest.LogIndexOf(id) <= i.Durable && !i.Lists(name)
 }
 
 // IsAhead reports whether an object belongs to a rowset from an entry that the replica has not executed.
 func (i *Inventory) IsAhead(name string) bool {
-	id, _ := parseObjectName(name)
-	return id&indexMask > i.Executed
+	id, _ := manifest.ParseObjectName(name)
+	return manifest.LogIndexOf(id) > i.Executed
 }
 
 // Lists reports whether an object belongs to one of the replica's rowsets.

@@ -39,7 +39,7 @@ func (t *Tablet) Prefetch(entry []byte) error {
 	_, err := t.holdAll(&s, 0)
 	defer releaseAll(s.disks)
 	for _, d := range s.disks {
-		if err == nil && d.isCold() {
+		if err == nil && d.IsCold() {
 			err = s.prefetchRows(d, columns)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -194,7 +195,7 @@ func (s coldSingle) wantUndamaged() {
 func TestOffloadLeavesAStubThatOpensWithoutRequests(t *testing.T) {
 	s := newThreeColdRows(t).restart()
 	names, err := s.fs.List(s.dir)
-	if want := []string{stubName(s.mu.disks[0].id), manifestName}; err != nil || !slices.Equal(names, want) {
+	if want := []string{manifest.StubName(s.mu.disks[0].ID), manifest.FileName}; err != nil || !slices.Equal(names, want) {
 		t.Fatalf("got the files %q, %v, want %q", names, err, want)
 	}
 	pruned := ScanOptions{Where: []rowset.Predicate{{Column: 2, Op: rowset.Greater, Values: []schema.Value{{Int: 30}}}}}
@@ -238,7 +239,7 @@ func TestDamagedFileIsNotUploaded(t *testing.T) {
 	s := openColdSingle(t, vfs.NewMem(), pairSchema(), newBucket())
 	s.apply(pairs(batch.Upsert, 1, 10), 100)
 	s.flush(0)
-	flipByte(t, s.fs, path.Join(s.dir, parquetName(s.mu.disks[0].id)), 10)
+	flipByte(t, s.fs, path.Join(s.dir, manifest.ParquetName(s.mu.disks[0].ID)), 10)
 	if _, err := s.Upload(coldDirectory, s.bucket.put); !errors.Is(err, rowset.ErrCorrupt) || len(s.bucket.objects) > 0 {
 		t.Fatalf("got %v and %d objects", err, len(s.bucket.objects))
 	}
@@ -290,7 +291,7 @@ func TestUnreadableObjectIsNotLocalDamage(t *testing.T) {
 
 func TestDamagedStubIsReportedAndReadFromTheObject(t *testing.T) {
 	s := newThreeColdRows(t)
-	stub := stubName(s.mu.disks[0].id)
+	stub := manifest.StubName(s.mu.disks[0].ID)
 	content, _ := vfs.ReadFile(s.fs, path.Join(s.dir, stub))
 	flipByte(t, s.fs, path.Join(s.dir, stub), bytes.LastIndex(content, []byte("PAR1"))-20) // in the footer
 	s.want(0, threeColdRows)
@@ -389,8 +390,8 @@ func TestInventoryProvesOnlyWhatTheReplicaHasReplaced(t *testing.T) {
 		}
 	}
 	want("listed", name, false)
-	want("a later rowset", fmt.Sprint(baseName(100), "-", hash), false)
-	want("a second output of an earlier compaction", fmt.Sprint(baseName(outputID(1, 1)), "-", hash), true)
+	want("a later rowset", fmt.Sprint(manifest.BaseName(100), "-", hash), false)
+	want("a second output of an earlier compaction", fmt.Sprint(manifest.BaseName(manifest.OutputID(1, 1)), "-", hash), true)
 	want("no object of a rowset", "notes.txt", false)
 	scan, err := s.Scan(ScanOptions{})
 	if err != nil {
@@ -455,15 +456,4 @@ func backUp(t *testing.T, tablet *Tablet) (Image, map[string][]byte) {
 		}
 	}
 	return pin.Image, saved
-}
-
-// A name is accepted only in the form that an upload gives it, because a sweep deletes by name.
-func FuzzObjectName(f *testing.F) {
-	f.Add(path.Base(added{id: 7}.coldFiles("")[0].Location))
-	f.Add(path.Base(added{id: outputID(9, 3)}.coldFiles("")[1].Location))
-	f.Fuzz(func(t *testing.T, name string) {
-		if id, ok := parseObjectName(name); ok && len(name) != len(baseName(id))+1+2*len(rowset.Hash{})+len(path.Ext(name)) {
-			t.Fatalf("%q is taken for an object of rowset %d", name, id)
-		}
-	})
 }

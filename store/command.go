@@ -3,13 +3,12 @@ package store
 // Encoding of most commands, and Validate and DumpEntry.
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
-	"strings"
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -32,7 +31,7 @@ type Timestamp = int64
 //	         1 version of the deletion file that each replica writes, only from data format 8 on
 //	Compact  8 horizon: rows dead by then are dropped
 //	         4 rowsets removed   4 rowsets added
-//	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from outputID
+//	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from OutputID
 //	         4 lowest schema version of the added rowsets, or 0; omitted if it is 0 and last
 //	         4 rows at which the output is split, only from data format 8 on
 //	         1 rowset.Format of the output, likewise
@@ -54,53 +53,6 @@ type Timestamp = int64
 //
 // The body of a Write is described in package batch.
 
-// file is the size and hash by which a manifest or a Commit identifies a file.
-type file struct {
-	size int64
-	hash rowset.Hash
-}
-
-// added describes a DiskRowSet in a Commit or a manifest.
-type added struct {
-	id      uint64 // index of the Freeze that created it, or an outputID
-	rows    uint64
-	parquet file
-	keys    file
-}
-
-func (a added) names() [2]string { return [2]string{parquetName(a.id), keysName(a.id)} }
-func (a added) files() [2]file   { return [2]file{a.parquet, a.keys} }
-func (a added) fileBytes() int64 { return a.parquet.size + a.keys.size }
-
-// String formats everything that replicas must agree on, with abbreviated hashes.
-func (a added) String() string {
-	return fmt.Sprintf("%d rows %d parquet %d %.8s keys %d %.8s", a.id, a.rows, a.parquet.size, a.parquet.hash, a.keys.size, a.keys.hash)
-}
-
-// A rowset's id has a log index in its lower indexBits, and the number of the output above them.
-const (
-	indexBits  = 48
-	indexMask  = 1<<indexBits - 1
-	outputsMax = 1 << 14
-)
-
-// outputID returns the id of output i of the Compact at index.
-func outputID(index uint64, i int) uint64 { return index | uint64(i)<<indexBits }
-
-func baseName(id uint64) string {
-	name := fmt.Sprintf("%016d", id&indexMask)
-	if output := id >> indexBits; output > 0 {
-		return fmt.Sprintf("%s-%d", name, output)
-	}
-	return name
-}
-
-// rowSetName formats an id for messages.
-func rowSetName(id uint64) string { return cmp.Or(strings.TrimLeft(baseName(id), "0"), "0") }
-
-func parquetName(id uint64) string { return baseName(id) + rowset.ParquetSuffix }
-func keysName(id uint64) string    { return baseName(id) + rowset.KeysSuffix }
-
 type freezeCommand struct {
 	horizon Timestamp
 	after   uint64
@@ -111,7 +63,7 @@ type commitCommand struct {
 	freeze        uint64
 	sums          sums
 	removed       []uint64
-	added         []added
+	added         []manifest.Added
 	deletionFiles bool // from this Commit on, the tablet keeps its deletions in files
 }
 
@@ -119,9 +71,9 @@ type commitCommand struct {
 type compactCommand struct {
 	horizon  Timestamp // rows that were dead at this time are dropped
 	removed  []uint64
-	added    []added // in key order; none if no rows remain
-	schema   uint32  // the drops and the changes of Bloom filters up to this version take effect
-	fileRows uint32  // as in rowset.Writer.MergeInto; 0 means one output
+	added    []manifest.Added // in key order; none if no rows remain
+	schema   uint32           // the drops and the changes of Bloom filters up to this version take effect
+	fileRows uint32           // as in rowset.Writer.MergeInto; 0 means one output
 	format   rowset.Format
 }
 
@@ -177,7 +129,7 @@ func (c commitCommand) entry() []byte {
 	for _, s := range []uint64{c.sums.entries, c.sums.deletions, c.sums.before} {
 		b = binary.LittleEndian.AppendUint64(b, s)
 	}
-	b = appendReplaced(b, c.removed, c.added)
+	b = manifest.AppendReplaced(b, c.removed, c.added)
 	if c.deletionFiles {
 		b = append(b, deletionsVersion)
 	}
@@ -186,7 +138,7 @@ func (c commitCommand) entry() []byte {
 
 func (c compactCommand) entry() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(c.horizon))
-	b = appendReplaced(b, c.removed, c.added)
+	b = manifest.AppendReplaced(b, c.removed, c.added)
 	if c.schema != 0 || c.fileRows != 0 {
 		b = binary.LittleEndian.AppendUint32(b, c.schema)
 	}
@@ -196,188 +148,58 @@ func (c compactCommand) entry() []byte {
 	return command(batch.KindCompact, appendFormat(b, c.format))
 }
 
-// appendReplaced encodes the removed and added rowsets.
-func appendReplaced(b []byte, removed []uint64, fresh []added) []byte {
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(removed)))
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(fresh)))
-	for _, id := range removed {
-		b = binary.LittleEndian.AppendUint64(b, id)
-	}
-	for _, a := range fresh {
-		b = appendAdded(b, a)
-	}
-	return b
-}
-
-func appendAdded(b []byte, a added) []byte {
-	b = binary.LittleEndian.AppendUint64(b, a.id)
-	b = binary.LittleEndian.AppendUint64(b, a.rows)
-	for _, f := range a.files() {
-		b = appendFile(b, f)
-	}
-	return b
-}
-
-func appendText(b []byte, text string) []byte {
-	return append(binary.LittleEndian.AppendUint32(b, uint32(len(text))), text...)
-}
-
-func appendFile(b []byte, f file) []byte {
-	return append(binary.LittleEndian.AppendUint64(b, uint64(f.size)), f.hash[:]...)
-}
-
-const (
-	encodedFileBytes = 8 + len(rowset.Hash{})
-	addedBytes       = 16 + 2*encodedFileBytes
-)
-
-// reader consumes fields from the front of a byte slice. After the first short read, err is set and
-// all reads return zero.
-type reader struct {
-	b   []byte
-	err error
-}
-
-func (r *reader) take(n int) []byte {
-	if n < 0 || n > len(r.b) || r.err != nil {
-		if r.err == nil {
-			r.err = fmt.Errorf("want %d more bytes, got %d", n, len(r.b))
-		}
-		return make([]byte, max(0, min(n, 64)))
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *reader) u32() uint32 { return binary.LittleEndian.Uint32(r.take(4)) }
-func (r *reader) u64() uint64 { return binary.LittleEndian.Uint64(r.take(8)) }
-
-// count reads the number of items that follow, each of at least size bytes. A count that exceeds
-// the remaining input is an error, so corrupt input cannot cause a large allocation.
-func (r *reader) count(size int) int {
-	n := int64(r.u32())
-	if r.err == nil && n*int64(size) > int64(len(r.b)) {
-		r.err = fmt.Errorf("%d items of %d bytes in %d bytes", n, size, len(r.b))
-	}
-	if r.err != nil {
-		return 0
-	}
-	return int(n)
-}
-
-func (r *reader) bytes() []byte { return r.take(int(r.u32())) }
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		if r.err == nil {
-			r.err = fmt.Errorf("bad varint")
-		}
-		return 0
-	}
-	r.take(n)
-	return v
-}
-
-func (r *reader) file() (f file) {
-	f.size = int64(r.u64())
-	copy(f.hash[:], r.take(len(f.hash)))
-	if r.err == nil && f.size < 0 {
-		r.err = fmt.Errorf("a file of %d bytes", f.size)
-	}
-	return f
-}
-
-func (r *reader) added() (a added) {
-	a.id, a.rows = r.u64(), r.u64()
-	a.parquet, a.keys = r.file(), r.file()
-	if r.err == nil && (a.rows == 0 || a.rows > rowsMax) {
-		r.err = fmt.Errorf("rowset %d: %d rows, files of %d and %d bytes", a.id, a.rows, a.parquet.size, a.keys.size)
-	}
-	return a
-}
-
-func (r *reader) end(what string) error {
-	if r.err == nil && len(r.b) > 0 {
-		r.err = fmt.Errorf("%d trailing bytes", len(r.b))
-	}
-	if r.err != nil {
-		return fmt.Errorf("store: %s: %w: %w", what, r.err, batch.ErrCorrupt)
-	}
-	return nil
-}
-
 func parseFreeze(body []byte) (c freezeCommand, err error) {
-	r := &reader{b: body}
-	c.horizon = int64(r.u64())
-	c.after = r.u64()
-	c.format = r.lastFormat()
-	return c, r.end("freeze command")
+	body, c.format = cutFormat(body)
+	r := manifest.NewDecoder(body)
+	c.horizon = int64(r.Uint64())
+	c.after = r.Uint64()
+	return c, r.End("freeze command")
 }
 
 func parseCommit(body []byte) (c commitCommand, err error) {
-	r := &reader{b: body}
-	c.freeze = r.u64()
-	c.sums = sums{entries: r.u64(), deletions: r.u64(), before: r.u64()}
-	c.removed, c.added = r.replaced()
-	if len(r.b) == 1 && r.b[0] == deletionsVersion {
-		c.deletionFiles = true
-		r.b = nil
-	}
-	return c, r.end("commit command")
+	r := manifest.NewDecoder(body)
+	c.freeze = r.Uint64()
+	c.sums = sums{entries: r.Uint64(), deletions: r.Uint64(), before: r.Uint64()}
+	c.removed, c.added = r.Replaced()
+	c.deletionFiles = r.Flag(deletionsVersion)
+	return c, r.End("commit command")
 }
 
 func parseCompact(body []byte) (c compactCommand, err error) {
-	r := &reader{b: body}
-	c.horizon = int64(r.u64())
-	c.removed, c.added = r.replaced()
-	c.format = r.lastFormat()
-	if len(r.b) == 4 && binary.LittleEndian.Uint32(r.b) != 0 {
-		c.schema = r.u32()
-	} else if len(r.b) == 8 && binary.LittleEndian.Uint32(r.b[4:]) != 0 {
-		c.schema, c.fileRows = r.u32(), r.u32()
-	}
-	return c, r.end("compact command")
-}
+	body, c.format = cutFormat(body)
+	r := manifest.NewDecoder(body)
+	c.horizon = int64(r.Uint64())
+	c.removed, c.added = r.Replaced()
 
-// replaced decodes the output of appendReplaced.
-func (r *reader) replaced() (gone []uint64, fresh []added) {
-	removed := int64(r.u32())
-	n := r.count(addedBytes)
-	if r.err == nil && removed*8 > int64(len(r.b)) {
-		r.err = fmt.Errorf("%d removed rowsets in %d bytes", removed, len(r.b))
+	// A trailing field is written only if it is not 0, so each command has one encoding.
+	switch rest := r.Rest(); {
+	case len(rest) == 4 && binary.LittleEndian.Uint32(rest) != 0:
+		c.schema = r.Uint32()
+	case len(rest) == 8 && binary.LittleEndian.Uint32(rest[4:]) != 0:
+		c.schema = r.Uint32()
+		c.fileRows = r.Uint32()
 	}
-	for i := int64(0); i < removed && r.err == nil; i++ {
-		gone = append(gone, r.u64())
-	}
-	for i := 0; i < n && r.err == nil; i++ {
-		fresh = append(fresh, r.added())
-	}
-	return gone, fresh
+	return c, r.End("compact command")
 }
 
 func parseAdvance(body []byte) (to, until Timestamp, err error) {
-	r := &reader{b: body}
-	to = int64(r.u64())
-	if len(r.b) > 0 {
-		until = int64(r.u64())
+	r := manifest.NewDecoder(body)
+	to = int64(r.Uint64())
+	if len(r.Rest()) > 0 {
+		until = int64(r.Uint64())
 	}
-	return to, until, r.end("advance command")
+	return to, until, r.End("advance command")
 }
 
 func parseFence(body []byte) (f offsets.SettingsFloor, forget bool, err error) {
-	r := &reader{b: body}
-	f.Version = r.u32()
-	f.Connector = string(r.bytes())
-	forget = len(r.b) == 1 && r.b[0] == forgets
-	if forget {
-		r.b = nil
+	r := manifest.NewDecoder(body)
+	f.Version = r.Uint32()
+	f.Connector = string(r.Bytes())
+	forget = r.Flag(forgets)
+	if f.Version == 0 || f.Connector == "" || len(f.Connector) > offsets.MaxConnector {
+		r.Fail("connector name of %d bytes, settings version %d", len(f.Connector), f.Version)
 	}
-	if r.err == nil && (f.Version == 0 || f.Connector == "" || len(f.Connector) > offsets.MaxConnector) {
-		r.err = fmt.Errorf("connector name of %d bytes, settings version %d", len(f.Connector), f.Version)
-	}
-	return f, forget, r.end("fence command")
+	return f, forget, r.End("fence command")
 }
 
 func parseSchema(body []byte) (*schema.Schema, error) {
@@ -502,7 +324,7 @@ func dumpBody(header batch.Header, entry, body []byte) (text string, err error) 
 		return c.String(), err
 	case batch.KindDrop:
 		id, err := parseDrop(body)
-		return " rowset " + rowSetName(id), err
+		return " rowset " + manifest.RowSetName(id), err
 	case batch.KindErase:
 		c, err := parseErase(body)
 		if c.Expired != (Cutoff{}) {
@@ -516,7 +338,7 @@ func dumpBody(header batch.Header, entry, body []byte) (text string, err error) 
 	return text, nil
 }
 
-func dumpReplaced(removed []uint64, fresh []added) string {
+func dumpReplaced(removed []uint64, fresh []manifest.Added) string {
 	text := fmt.Sprintf(" removed %v", removed)
 	for _, a := range fresh {
 		text += " added " + a.String()

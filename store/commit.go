@@ -11,6 +11,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 )
 
 // executeCommit executes the oldest waiting Commit, always in this order: write and sync the files,
@@ -89,9 +90,9 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 
 	// A rowset that was given up before the Freeze leaves the manifest now. Earlier records have
 	// some of its keys, so the manifest's file is closed, which makes the next record replace it.
-	disks := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return state.isDroppedBefore(d.id, frozen.freeze) })
+	disks := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return state.isDroppedBefore(d.ID, frozen.freeze) })
 	if len(disks) < len(state.disks) {
-		if err := t.manifest.close(); err != nil {
+		if err := t.manifest.Close(); err != nil {
 			return false, fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 		}
 	}
@@ -119,9 +120,9 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 	// The manifest describes the tablet as of the Freeze, because a restart replays the log from
 	// there.
 	saved := frozen.manifest
-	saved.committed = commit.index
-	saved.deletionFiles = state.saved.deletionFiles || commit.deletionFiles
-	next, err := t.save(&saved, disks, t.newDeletionJob(commit.index, saved.timestamp))
+	saved.Committed = commit.index
+	saved.DeletionFiles = state.saved.DeletionFiles || commit.deletionFiles
+	next, err := t.save(&saved, disks, t.newDeletionJob(commit.index, saved.Timestamp))
 	if err != nil {
 		return false, err
 	}
@@ -133,17 +134,17 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 
 // replacement is a manifest that is durable, but not yet the tablet's state in memory.
 type replacement struct {
-	saved   *manifest
+	saved   *manifest.Manifest
 	disks   []*diskRowSet // held for the tablet
 	changed []*diskRowSet // those of disks that are new versions
-	files   map[string]file
+	files   map[string]manifest.File
 }
 
 // save finishes the deletion file of a Commit or Compact, and writes the manifest. The caller holds
 // disk.
-func (t *Tablet) save(saved *manifest, disks []*diskRowSet, job *deletionJob) (r replacement, err error) {
+func (t *Tablet) save(saved *manifest.Manifest, disks []*diskRowSet, job *deletionJob) (r replacement, err error) {
 	defer job.close()
-	if saved.deletionFiles {
+	if saved.DeletionFiles {
 		if err := job.store(disks); err != nil {
 			return r, err
 		}
@@ -157,9 +158,9 @@ func (t *Tablet) save(saved *manifest, disks []*diskRowSet, job *deletionJob) (r
 			r.changed = append(r.changed, d)
 		}
 	}
-	m := saved.withRowSets(r.disks)
-	r.files = m.files()
-	err = t.manifest.add(m)
+	m := withRowSets(saved, r.disks)
+	r.files = m.Files()
+	err = t.manifest.Add(m)
 	t.files.list(r.files, err)
 	if err != nil {
 		releaseAll(r.disks)
@@ -176,21 +177,21 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 
 	// The deletions up to the manifest's timestamp are in runs now, so their memory can be freed.
 	for _, d := range r.changed {
-		d.recent = d.recent.After(d.rows, r.saved.timestamp)
+		d.Recent = d.Recent.After(d.Rows, r.saved.Timestamp)
 	}
 
 	// Readers keep copies of the state, so its slices are replaced instead of modified. The
 	// manifest is durable, so the swap happens even if a deletion was lost. The tablet then stops,
 	// because it would otherwise serve a deleted row.
 	state := &t.mu.state
-	index := r.saved.committed
+	index := r.saved.Committed
 	usageBefore := state.usage()
 	oldDisks := state.disks
 	t.mu.Lock()
 	state.frozen = slices.DeleteFunc(slices.Clone(state.frozen), func(o *frozenRowSet) bool { return o == flushed })
 	state.waiting = slices.DeleteFunc(slices.Clone(state.waiting), func(o waitingCommit) bool { return o.index == index })
 	state.committed = index
-	state.durable = r.saved.durable
+	state.durable = r.saved.Durable
 	state.saved = r.saved
 	state.setRowSets(r.disks, r.files)
 	if err != nil {
@@ -221,14 +222,14 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 
 // adopt renames the files to their final names, opens them, and applies the deletions up to the
 // Freeze.
-func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, error) {
-	opened, err := t.nameAndOpen([]added{a}, []string{baseName(a.id) + files.suffix})
+func (t *Tablet) adopt(f *frozenRowSet, a manifest.Added, files obtained) (*diskRowSet, error) {
+	opened, err := t.nameAndOpen([]manifest.Added{a}, []string{manifest.BaseName(a.ID) + files.suffix})
 	if err != nil {
 		return nil, err
 	}
 	d := opened[0]
 	d.ranges.Divide(f.columns())
-	f.deletions.Each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+	f.deletions.Each(f.rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
 		if e := f.markDeleted(d, deletion.Row{Number: row, At: at}, files.rowOf); e != nil {
 			err = e
 		}
@@ -241,7 +242,7 @@ func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, e
 }
 
 // nameAndOpen durably renames DiskRowSets from these temporary base names, and opens them.
-func (t *Tablet) nameAndOpen(fresh []added, temporary []string) (disks []*diskRowSet, _ error) {
+func (t *Tablet) nameAndOpen(fresh []manifest.Added, temporary []string) (disks []*diskRowSet, _ error) {
 	t.manager.reached(Renaming)
 	for i, a := range fresh {
 		if err := t.rename(a, temporary[i]); err != nil {
@@ -254,7 +255,7 @@ func (t *Tablet) nameAndOpen(fresh []added, temporary []string) (disks []*diskRo
 	}
 	t.manager.reached(DirectorySynced)
 	for _, a := range fresh {
-		d, err := t.source.open(newManifestRowSet(a), t.Schema())
+		d, err := t.source.open(manifest.NewListing(a), t.Schema())
 		if err != nil {
 			releaseAll(disks)
 			return nil, err
@@ -264,12 +265,12 @@ func (t *Tablet) nameAndOpen(fresh []added, temporary []string) (disks []*diskRo
 	return disks, nil
 }
 
-func (t *Tablet) rename(a added, temporary string) error {
-	for i, name := range a.names() {
+func (t *Tablet) rename(a manifest.Added, temporary string) error {
+	for i, name := range a.Names() {
 		temp := path.Join(t.dir, temporary+path.Ext(name))
 		final := path.Join(t.dir, name)
 		if _, err := t.fs.Stat(temp); isMissing(err) { // an earlier attempt may have renamed it
-			if err := verifyFile(t.fs, final, a.files()[i]); err != nil {
+			if err := verifyFile(t.fs, final, a.Files()[i]); err != nil {
 				return err
 			}
 			continue
@@ -289,7 +290,7 @@ func (t *Tablet) rename(a added, temporary string) error {
 func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion.Row, rowOf []uint32) error {
 	if rowOf != nil {
 		if row := rowOf[deleted.Number]; row != noRow {
-			d.recent.Set(row, deleted.At)
+			d.Recent.Set(row, deleted.At)
 		}
 		return nil
 	}
@@ -319,7 +320,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion.Row, rowOf []
 	// A marker and a row may share the insert time, so the first that is not marked yet is the one.
 	i := sort.Search(count-1, func(i int) bool { return inserted(i) >= insertTime })
 	for ; i < count && inserted(i) == insertTime; i++ {
-		if marked := d.recent.Set(uint32(first+i), deleted.At); marked {
+		if marked := d.Recent.Set(uint32(first+i), deleted.At); marked {
 			break
 		}
 	}

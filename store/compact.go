@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -88,9 +89,9 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	// are the durable ones, because entries that a restart replays may need what later ones drop.
 	t.mu.RLock()
 	disks = t.mu.holdRowSets(pending.removed)
-	pending.horizon = t.mu.saved.horizon
+	pending.horizon = t.mu.saved.Horizon
 	pending.schema = max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
-	deletionFiles := t.mu.saved.deletionFiles
+	deletionFiles := t.mu.saved.DeletionFiles
 	t.mu.RUnlock()
 	if disks == nil {
 		return nil, nil
@@ -101,8 +102,8 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	// compaction holds versions without them, so that flushes can free their memory meanwhile.
 	if deletionFiles {
 		for i, d := range disks {
-			disks[i] = d.withRuns(d.runs)
-			disks[i].recent = &deletion.Vector{}
+			disks[i] = d.withRuns(d.Runs)
+			disks[i].Recent = &deletion.Vector{}
 			d.release()
 		}
 	}
@@ -143,7 +144,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 
 func rowsOf(disks []*diskRowSet) (n int64) {
 	for _, d := range disks {
-		n += int64(d.rows)
+		n += int64(d.Rows)
 	}
 	return n
 }
@@ -151,7 +152,7 @@ func rowsOf(disks []*diskRowSet) (n int64) {
 // mergeFiles writes and syncs the outputs of c under these base names. It reads the files back to
 // verify them, because they are about to replace all other copies.
 func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compactCommand, w *compactor,
-	name func(output int) string) (outputs []added, _ error) {
+	name func(output int) string) (outputs []manifest.Added, _ error) {
 	if !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return !d.allDeadBy(c.horizon) }) {
 		return nil, nil
 	}

@@ -65,7 +65,7 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 		// Each input's rows ascend, so one chunk of delete times for each input is enough.
 		source := c.inputs[input]
 		output := unfilled[0]
-		if chunk := inputRow / chunkRows; loadedChunk[input] != chunk+1 && len(source.runs) > 0 {
+		if chunk := inputRow / chunkRows; loadedChunk[input] != chunk+1 && len(source.Runs) > 0 {
 			if err := stored[input].load(source, 0, chunk); err != nil {
 				return err
 			}
@@ -76,12 +76,12 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 		// timestamp. A recent truncation is left to finish, which records it once for all rows.
 		if at := stored[input].at(inputRow); at != 0 {
 			c.job.add(outputRow, at)
-		} else if at := source.recent.At(inputRow); at != 0 && at != c.truncation(source) {
-			output.recent.Set(outputRow, at)
+		} else if at := source.Recent.At(inputRow); at != 0 && at != c.truncation(source) {
+			output.Recent.Set(outputRow, at)
 		}
 
 		outputRow++
-		if uint64(outputRow) == output.rows {
+		if uint64(outputRow) == output.Rows {
 			if runs := c.job.endRun(nil); runs != nil {
 				c.job.changed[output] = runs
 			}
@@ -102,7 +102,7 @@ func (c *carry) byPosition(ctx context.Context, horizon Timestamp) error {
 // truncation returns the time at which an input was truncated, if that is after the manifest, and
 // otherwise EndOfTime. All rows of all inputs are older, so it applies to all outputs.
 func (c *carry) truncation(d *diskRowSet) Timestamp {
-	if at := d.recent.TruncatedAt(); at > c.job.upTo {
+	if at := d.Recent.TruncatedAt(); at > c.job.upTo {
 		return at
 	}
 	return deletion.EndOfTime
@@ -125,7 +125,7 @@ func (c *carry) byKey(late []lateDeletion) error {
 			if row, alive, err := d.liveRow(k.key); err != nil {
 				return err
 			} else if alive {
-				d.recent.Set(row, k.at)
+				d.Recent.Set(row, k.at)
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (c *carry) finish() error {
 	}
 	for _, d := range c.outputs {
 		if truncated != deletion.EndOfTime && d.hasLiveRows() { // after the deletions by key, which happened earlier
-			d.recent.Truncate(truncated)
+			d.Recent.Truncate(truncated)
 		}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -40,7 +41,7 @@ func TestLateRowsCombineOnlyTheirOwnFiles(t *testing.T) {
 		}
 		offload := func() {
 			for _, d := range l.disks {
-				d.cold = &coldCopy{}
+				d.Cold = &manifest.ColdCopy{}
 			}
 		}
 		for range bulkFiles {

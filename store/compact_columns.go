@@ -19,19 +19,21 @@ func (t *Tablet) Purged() uint32 {
 // durableSchema returns the schema whose dropped columns a compaction may remove. A later drop must
 // wait, because a partial row that is replayed after a restart may still read the column.
 func (s *state) durableSchema() *schema.Schema {
-	if s.schema.LastDrop() <= s.saved.schema {
+	if s.schema.LastDrop() <= s.saved.SchemaVersion {
 		return s.schema
 	}
-	return s.schema.At(s.saved.schema)
+	return s.schema.At(s.saved.SchemaVersion)
 }
 
 // durableBloomChange returns the version whose Bloom filters a compaction writes, or 0.
-func (s *state) durableBloomChange() uint32 { return s.schema.At(s.saved.schema).LastBloomChange() }
+func (s *state) durableBloomChange() uint32 {
+	return s.schema.At(s.saved.SchemaVersion).LastBloomChange()
+}
 
 // pickOlder selects one rowset that was written before a schema version, or returns nil.
 func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
 	for _, d := range disks {
-		if d.summary.SchemaVersion < version {
+		if d.Summary.SchemaVersion < version {
 			return []*diskRowSet{d}
 		}
 	}
@@ -42,7 +44,7 @@ func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
 func pickDropped(disks []*diskRowSet, s *schema.Schema) []*diskRowSet {
 	for c := range s.AllDropped() {
 		for _, d := range disks {
-			if d.summary.SchemaVersion < c.Until && s.At(d.summary.SchemaVersion).ByID(c.ID) != nil {
+			if d.Summary.SchemaVersion < c.Until && s.At(d.Summary.SchemaVersion).ByID(c.ID) != nil {
 				return []*diskRowSet{d}
 			}
 		}

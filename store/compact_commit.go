@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"nyala/offsets/assert"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -23,13 +24,13 @@ func (t *Tablet) compactLocked(body []byte, result Result) Result {
 	}
 	c, err := parseCompact(body)
 	switch {
-	case err != nil, len(c.removed) == 0, len(c.added) > 1 && c.fileRows == 0, len(c.added) > outputsMax, c.schema > s.schema.Version:
+	case err != nil, len(c.removed) == 0, len(c.added) > 1 && c.fileRows == 0, len(c.added) > manifest.OutputsMax, c.schema > s.schema.Version:
 		result.Outcome = Malformed
 	case !s.haveRowSets(c.removed):
 		result.Outcome = Superseded
 	default:
 		for i := range c.added {
-			c.added[i].id = outputID(result.Index, i)
+			c.added[i].ID = manifest.OutputID(result.Index, i)
 		}
 		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: result.Index, compact: &c})
 	}
@@ -40,7 +41,7 @@ func (t *Tablet) compactLocked(body []byte, result Result) Result {
 func (s *state) haveRowSets(ids []uint64) bool {
 	there := map[uint64]bool{}
 	for _, d := range s.disks {
-		there[d.id] = !s.isDroppedBefore(d.id, math.MaxUint64)
+		there[d.ID] = !s.isDroppedBefore(d.ID, math.MaxUint64)
 	}
 	for _, w := range s.waiting {
 		if w.compact != nil {
@@ -49,7 +50,7 @@ func (s *state) haveRowSets(ids []uint64) bool {
 			}
 		}
 		for _, a := range w.outputs() {
-			there[a.id] = true
+			there[a.ID] = true
 		}
 	}
 	for _, id := range ids {
@@ -114,11 +115,11 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 	// A Compact stores no new rows, so the manifest keeps its durable index and its timestamp.
 	state := t.stateNow()
 	saved := *state.saved
-	saved.committed = commit.index
+	saved.Committed = commit.index
 
 	// Tracking starts before the pass over the keys, or a row that Apply deletes behind that pass
 	// would be alive in the outputs.
-	carrier := &carry{tablet: t, inputs: inputs, outputs: outputs, job: t.newDeletionJob(commit.index, saved.timestamp)}
+	carrier := &carry{tablet: t, inputs: inputs, outputs: outputs, job: t.newDeletionJob(commit.index, saved.Timestamp)}
 	defer carrier.job.close()
 	carrier.track(true)
 	defer carrier.track(false)
@@ -129,7 +130,7 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 	// Earlier records of the manifest may have the keys of dropped rows. Closing its file makes the
 	// next record replace it.
 	if slices.ContainsFunc(inputs, func(d *diskRowSet) bool { return d.anyDeadBy(commit.compact.horizon) }) {
-		if err := t.manifest.close(); err != nil {
+		if err := t.manifest.Close(); err != nil {
 			return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 		}
 	}
@@ -162,7 +163,7 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 // rowSets returns the DiskRowSets with these ids, or nil if one is missing.
 func (s *state) rowSets(ids []uint64) (disks []*diskRowSet) {
 	for _, id := range ids {
-		i := slices.IndexFunc(s.disks, func(d *diskRowSet) bool { return d.id == id })
+		i := slices.IndexFunc(s.disks, func(d *diskRowSet) bool { return d.ID == id })
 		if i < 0 {
 			return nil
 		}
@@ -200,8 +201,8 @@ func (c *compaction) matches(o *compactCommand) bool {
 	return c != nil && slices.Equal(c.removed, o.removed) && sameFiles(c.added, o.added)
 }
 
-func sameFiles(a, b []added) bool {
-	return slices.EqualFunc(a, b, func(a, b added) bool { return a.files() == b.files() })
+func sameFiles(a, b []manifest.Added) bool {
+	return slices.EqualFunc(a, b, func(a, b manifest.Added) bool { return a.Files() == b.Files() })
 }
 
 // obtainCompacted gets the outputs that another node wrote, and returns their temporary base names.
@@ -220,8 +221,8 @@ func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inpu
 	var written, copied []string
 	complete := !alone && !t.checks(commit.index)
 	for _, output := range want {
-		written = append(written, baseName(output.id)+flushSuffix)
-		copied = append(copied, baseName(output.id)+fetchSuffix)
+		written = append(written, manifest.BaseName(output.ID)+flushSuffix)
+		copied = append(copied, manifest.BaseName(output.ID)+fetchSuffix)
 		if complete {
 			complete = t.copyFiles(ctx, commit.index, output, step)
 		}
@@ -238,7 +239,7 @@ func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inpu
 		return nil, err
 	}
 
-	name := func(i int) string { return baseName(outputID(commit.index, i)) + flushSuffix }
+	name := func(i int) string { return manifest.BaseName(manifest.OutputID(commit.index, i)) + flushSuffix }
 	own, err := t.mergeFiles(ctx, inputs, commit.compact, &compactor{step: step}, name)
 	<-t.manager.repeatSlot
 	if err != nil || sameFiles(own, want) {

@@ -14,11 +14,13 @@ import (
 	"fmt"
 	"math"
 	"sync"
+
+	"nyala/store/internal/manifest"
 )
 
 // shape summarizes a tablet's rowsets. It is computed once for each manifest.
 type shape struct {
-	of          *manifest
+	of          *manifest.Manifest
 	policy      policy
 	height      int   // the most files with live rows that cover one key
 	small       int   // the number of local files below smallWeight
@@ -49,7 +51,7 @@ const (
 
 // shapeOf returns the shape of a state. It is cached until the manifest or the policy changes.
 func (t *Tablet) shapeOf(s *state) *shape {
-	p := t.policy(s.saved.horizon)
+	p := t.policy(s.saved.Horizon)
 	sh := t.shape.Load()
 	if sh == nil || sh.of != s.saved || sh.policy != p {
 		sh = p.shapeOf(s.disks)
@@ -65,7 +67,7 @@ func (p policy) shapeOf(disks []*diskRowSet) *shape {
 	for _, d := range disks {
 		sh.reclaimable += d.reclaimable(p.horizon)
 		sh.aged = sh.aged || d.hasAgedRows(p.horizon)
-		if p.weight(d) < smallWeight && !d.isCold() {
+		if p.weight(d) < smallWeight && !d.IsCold() {
 			sh.small++
 		}
 	}
@@ -160,7 +162,7 @@ func (t *Tablet) behind(s *state) string {
 		return fmt.Sprintf(overloaded, what, fmt.Sprintf("slowed to %.1f MiB/s", rate/(1<<20)))
 	}
 
-	if disks := t.pick(s, false); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
+	if disks := t.pick(s, false); disks != nil && !t.hasSpaceFor(disks, s.saved.Horizon) {
 		return what + ": not enough disk space for new files next to the old ones: free some, or add disks"
 	}
 	if sh.height > heightLimit {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
 
@@ -61,7 +62,7 @@ func (t *Tablet) policy(horizon Timestamp) policy {
 
 // weight returns the size of a rowset relative to a full output.
 func (p policy) weight(d *diskRowSet) float64 {
-	return float64(max(d.fileBytes(), rowBytesMin*int64(d.rows))) / float64(p.fileBytes)
+	return float64(max(d.FileBytes(), rowBytesMin*int64(d.Rows))) / float64(p.fileBytes)
 }
 
 // outputRows returns the number of rows in a full output of these inputs.
@@ -70,7 +71,7 @@ func (p policy) outputRows(disks []*diskRowSet) uint32 {
 	for _, d := range disks {
 		weight += p.weight(d)
 	}
-	return uint32(min(math.Ceil(float64(rowsOf(disks))/min(weight, outputsMax)), rowsMax))
+	return uint32(min(math.Ceil(float64(rowsOf(disks))/min(weight, manifest.OutputsMax)), manifest.RowsMax))
 }
 
 // pick selects the next inputs, for the reason with the most debt. It returns nil if no compaction is
@@ -138,7 +139,7 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 	var disks []*diskRowSet
 	weight := 0.0
 	for _, e := range best {
-		if p.weight(e.diskRowSet) > splitWeight && e.rows > 2*splitWeight {
+		if p.weight(e.diskRowSet) > splitWeight && e.Rows > 2*splitWeight {
 			if !p.splits {
 				return nil
 			}
@@ -159,19 +160,19 @@ func withoutColdBulk(stack []*extent) []*extent {
 	var cold []*extent
 	var allowance int64
 	for _, e := range stack {
-		if e.isCold() {
+		if e.IsCold() {
 			cold = append(cold, e)
-			allowance += e.fileBytes() / lateShare
+			allowance += e.FileBytes() / lateShare
 		} else {
-			allowance += e.fileBytes()
+			allowance += e.FileBytes()
 		}
 	}
 	if cold == nil {
 		return stack
 	}
-	slices.SortStableFunc(cold, func(a, b *extent) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
-	for len(cold) > 0 && cold[0].fileBytes() <= allowance {
-		allowance -= cold[0].fileBytes()
+	slices.SortStableFunc(cold, func(a, b *extent) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
+	for len(cold) > 0 && cold[0].FileBytes() <= allowance {
+		allowance -= cold[0].FileBytes()
 		cold = cold[1:]
 	}
 	return slices.DeleteFunc(slices.Clone(stack), func(e *extent) bool { return slices.Contains(cold, e) })
@@ -215,7 +216,7 @@ func mergeCost(group []*extent) float64 {
 	var size, widths float64
 	from, to := math.Inf(1), 0.0
 	for _, e := range group {
-		size = size + float64(e.fileBytes())
+		size = size + float64(e.FileBytes())
 		widths = widths + e.to - e.from
 		from, to = min(from, e.from), max(to, e.to)
 	}
@@ -262,7 +263,7 @@ func (d *diskRowSet) hasAgedRows(horizon Timestamp) bool {
 func (d *diskRowSet) reclaimable(horizon Timestamp) int64 { return d.bytesOfDead(d.deletedBy(horizon)) }
 
 func (d *diskRowSet) reclaimableShare(horizon Timestamp) float64 {
-	return float64(d.reclaimable(horizon)) / float64(d.fileBytes()+d.runBytes())
+	return float64(d.reclaimable(horizon)) / float64(d.FileBytes()+d.runBytes())
 }
 
 func (d *diskRowSet) worthRewriting(horizon Timestamp) bool {
@@ -303,13 +304,13 @@ func (p policy) withWeight(disks []*diskRowSet, from, to float64) (out []*diskRo
 // least two. Tiny rowsets start at a few bytes. Without this rule, a slow stream would
 // rewrite its entire tablet every seven flushes, 50 times a day.
 func withoutLargest(disks []*diskRowSet) []*diskRowSet {
-	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
+	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
 	var sum, most int64
 	for i, d := range bySize {
-		if i < 2 || d.fileBytes() <= sum {
-			most = d.fileBytes()
+		if i < 2 || d.FileBytes() <= sum {
+			most = d.FileBytes()
 		}
-		sum += d.fileBytes()
+		sum += d.FileBytes()
 	}
-	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.fileBytes() > most })
+	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.FileBytes() > most })
 }

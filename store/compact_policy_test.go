@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"nyala/store/internal/keyrange"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -32,11 +33,11 @@ func newTabletHistory(rowBytes int64) *tabletHistory {
 func (l *tabletHistory) add(keys []int64) {
 	slices.Sort(keys)
 	d := &diskRowSet{rowSetFiles: &rowSetFiles{ranges: keyrange.Ranges{{Lo: math.MaxInt64}}}}
-	d.manifestRowSet = newManifestRowSet(added{rows: uint64(len(keys)), parquet: file{size: int64(len(keys)) * l.rowBytes}})
-	d.summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
+	d.Listing = manifest.NewListing(manifest.Added{Rows: uint64(len(keys)), Parquet: manifest.File{Size: int64(len(keys)) * l.rowBytes}})
+	d.Summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
 	for row, k := range keys {
 		if old, ok := l.live[k]; ok && l.keys[old.disk] != nil {
-			old.disk.recent.Set(old.row, 1)
+			old.disk.Recent.Set(old.row, 1)
 		}
 		l.live[k] = storedRow{disk: d, row: uint32(row)}
 		d.ranges[0].Lo, d.ranges[0].Hi = min(d.ranges[0].Lo, k&math.MaxUint32), max(d.ranges[0].Hi, k&math.MaxUint32)
@@ -48,7 +49,7 @@ func (l *tabletHistory) compact(picked []*diskRowSet) {
 	var keys []int64
 	for _, d := range picked {
 		for row, k := range l.keys[d] {
-			if !d.recent.Has(uint32(row)) {
+			if !d.Recent.Has(uint32(row)) {
 				keys = append(keys, k)
 			}
 		}

@@ -54,7 +54,7 @@ func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
 		weight := 0.0
 		for _, e := range byDensity(stack) {
 			if w := p.weight(e.diskRowSet); weight+w <= fanIn && len(group.ids) < inputsMax {
-				group.ids = append(group.ids, e.id)
+				group.ids = append(group.ids, e.ID)
 				group.files = append(group.files, e.rowSetFiles)
 				weight = weight + w
 			}

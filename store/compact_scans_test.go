@@ -60,7 +60,7 @@ func TestCompactionsForScansEnd(t *testing.T) {
 		}
 		for l.written = 0; l.written < 2*flushes*flushRows; {
 			for i, d := range l.disks {
-				d.id = uint64(i)
+				d.ID = uint64(i)
 				d.seeks.Store(1 << 40)
 			}
 			ids := testPolicy.shapeOf(l.disks).pickScanned(l.disks)

@@ -128,9 +128,9 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 	if len(disks) == 0 {
 		disks = s.rowSets(t.shapeOf(s).pickScanned(s.disks))
 	}
-	if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.horizon) {
-		disks = t.policy(s.saved.horizon).pickDead(s.disks) // which frees space
-		if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.horizon) {
+	if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
+		disks = t.policy(s.saved.Horizon).pickDead(s.disks) // which frees space
+		if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
 			return nil
 		}
 	}
@@ -174,13 +174,13 @@ func (t *Tablet) hasSpaceFor(disks []*diskRowSet, horizon Timestamp) bool {
 
 // isFinal reports whether the tablet is closed or has had no writes for finalAfter.
 func (t *Tablet) isFinal(s *state) bool {
-	if s.closed != 0 {
+	if s.Closed != 0 {
 		return true
 	}
 	if len(s.batches) > 0 || len(s.frozen) > 0 || len(s.newestFirst) == 0 {
 		return false
 	}
-	return t.manager.options.Now().UnixMicro()-s.newestFirst[0].summary.LastInsert > finalAfter.Microseconds()
+	return t.manager.options.Now().UnixMicro()-s.newestFirst[0].Summary.LastInsert > finalAfter.Microseconds()
 }
 
 // compactOnce writes the files of one compaction and proposes it. done is false if there was nothing

@@ -11,6 +11,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -265,11 +266,11 @@ func TestLeaderServesFilesAroundACompaction(t *testing.T) {
 	s := withDeadRow(t)
 	serves := func(id uint64) {
 		t.Helper()
-		if _, err := s.OpenFile(parquetName(id), 0); err != nil {
+		if _, err := s.OpenFile(manifest.ParquetName(id), 0); err != nil {
 			t.Error(err)
 		}
 	}
-	input := s.mu.disks[0].id
+	input := s.mu.disks[0].ID
 	s.manager.options.Reached = func(p Point) {
 		if p == Renamed {
 			serves(s.mu.applied)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"nyala/internal/codes"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -28,7 +29,7 @@ const fetchAttempts = 5
 
 // download copies a file of another replica to a temporary name, checks its size and hash, and
 // syncs it.
-func download(ctx context.Context, fsys vfs.FS, fetch Fetcher, name string, want file, temp string) error {
+func download(ctx context.Context, fsys vfs.FS, fetch Fetcher, name string, want manifest.File, temp string) error {
 	f, err := rowset.Create(fsys, temp, name)
 	if err != nil {
 		return fmt.Errorf("store: fetch %s: %w", name, err)
@@ -43,13 +44,13 @@ func download(ctx context.Context, fsys vfs.FS, fetch Fetcher, name string, want
 	return nil
 }
 
-func fetchInto(ctx context.Context, f vfs.File, fetch Fetcher, name string, want file) (err error) {
-	hasher := rowset.NewHasher().Expect(want.size)
+func fetchInto(ctx context.Context, f vfs.File, fetch Fetcher, name string, want manifest.File) (err error) {
+	hasher := rowset.NewHasher().Expect(want.Size)
 	var off int64
 	var errs []error
 	for range fetchAttempts {
 		var n int64
-		if n, err = fetchFrom(ctx, f, fetch, name, off, want.size, hasher); err != nil {
+		if n, err = fetchFrom(ctx, f, fetch, name, off, want.Size, hasher); err != nil {
 			off += n
 			errs = append(errs, err)
 			if ctx.Err() != nil {
@@ -57,11 +58,11 @@ func fetchInto(ctx context.Context, f vfs.File, fetch Fetcher, name string, want
 			}
 			continue
 		}
-		got := file{off + n, hasher.Sum()}
+		got := manifest.File{Size: off + n, Hash: hasher.Sum()}
 		if got == want {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("got %d bytes of hash %s, want %d of %s: %w", got.size, got.hash, want.size, want.hash,
+		errs = append(errs, fmt.Errorf("got %d bytes of hash %s, want %d of %s: %w", got.Size, got.Hash, want.Size, want.Hash,
 			rowset.ErrCorrupt))
 		off = 0
 		hasher.Reset()
@@ -122,7 +123,7 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 	if err != nil {
 		return err
 	}
-	files := m.files()
+	files := m.Files()
 	t.lockDisk()
 	t.discardPreparedLocked(files)
 	t.unlockDisk()
@@ -136,7 +137,7 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 }
 
 // prepareFile fetches a file, unless this replica has it.
-func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch Fetcher) error {
+func (t *Tablet) prepareFile(ctx context.Context, name string, want manifest.File, fetch Fetcher) error {
 	temp := preparedName(name, want)
 	t.lockDisk()
 	verified, adopted := t.prepared[temp]
@@ -149,7 +150,7 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch 
 		return nil
 	}
 	if adopted && t.isComplete(temp, want) {
-		t.manager.reused.Add(want.size)
+		t.manager.reused.Add(want.Size)
 	} else if err := t.fetchPrepared(ctx, name, want, fetch); err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch 
 }
 
 // fetchPrepared downloads a file, and makes its temporary name durable.
-func (t *Tablet) fetchPrepared(ctx context.Context, name string, want file, fetch Fetcher) error {
+func (t *Tablet) fetchPrepared(ctx context.Context, name string, want manifest.File, fetch Fetcher) error {
 	temp := path.Join(t.dir, preparedName(name, want))
 	err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, temp)
 	if errors.Is(err, rowset.ErrCorrupt) && t.manager.options.Fetch != nil { // the sender may not know of its damage
@@ -191,14 +192,14 @@ func (m *Manager) fetcher(id ID) Fetcher {
 }
 
 // hasIntact reports whether the durable manifest lists a file, and no damage is known.
-func (t *Tablet) hasIntact(name string, want file) bool {
+func (t *Tablet) hasIntact(name string, want manifest.File) bool {
 	s := t.stateNow()
 	return s.files[name] == want && !s.isDamaged(name)
 }
 
 // discardPreparedLocked releases the files that Prepare has fetched, except those in keep. The caller
 // holds disk.
-func (t *Tablet) discardPreparedLocked(keep map[string]file) {
+func (t *Tablet) discardPreparedLocked(keep map[string]manifest.File) {
 	unwanted := maps.Clone(t.prepared)
 	for _, name := range slices.Sorted(maps.Keys(keep)) {
 		delete(unwanted, preparedName(name, keep[name]))
@@ -210,18 +211,20 @@ func (t *Tablet) discardPreparedLocked(keep map[string]file) {
 }
 
 // preparedName includes the content hash, so that the files of two manifests never collide.
-func preparedName(name string, f file) string { return name + "." + f.hash.String()[:16] + fetchSuffix }
+func preparedName(name string, f manifest.File) string {
+	return name + "." + f.Hash.String()[:16] + fetchSuffix
+}
 
-func (t *Tablet) parseOwn(body []byte) (*manifest, error) {
-	m, err := parseManifest(body)
-	if err == nil && m.tablet != uint64(t.spec.ID) {
-		err = fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.tablet)
+func (t *Tablet) parseOwn(body []byte) (*manifest.Manifest, error) {
+	m, err := manifest.Parse(body)
+	if err == nil && m.Tablet != uint64(t.spec.ID) {
+		err = fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.Tablet)
 	}
 	return m, err
 }
 
 // durableFiles returns the files that the durable manifest lists. The caller must not modify them.
-func (t *Tablet) durableFiles() map[string]file {
+func (t *Tablet) durableFiles() map[string]manifest.File {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.files
@@ -236,22 +239,22 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if err != nil {
 		return err
 	}
-	if received.durable.Index != d.Index || received.durable.Term != d.Term {
+	if received.Durable.Index != d.Index || received.Durable.Term != d.Term {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d term %d, want index %d term %d",
-			t.spec.ID, received.durable.Index, received.durable.Term, d.Index, d.Term)
+			t.spec.ID, received.Durable.Index, received.Durable.Term, d.Index, d.Term)
 	}
 
 	// The log up to the durable index may be truncated, so an older manifest could not be caught
 	// up. Holding disk keeps a flush from raising that index after the check.
 	t.lockDisk()
 	defer t.unlockDisk()
-	if now := t.Durable().Index; received.durable.Index < now {
+	if now := t.Durable().Index; received.Durable.Index < now {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
-			t.spec.ID, received.durable.Index, now)
+			t.spec.ID, received.Durable.Index, now)
 	}
 
 	// The files must durably have their final names before a manifest lists them.
-	files := received.files()
+	files := received.Files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		want := files[name]
 		if t.hasIntact(name, want) {
@@ -279,7 +282,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if err != nil {
 		return err
 	}
-	err = t.manifest.install(received, body)
+	err = t.manifest.Install(received, body)
 	t.files.list(fresh.files, err)
 	if err != nil {
 		releaseAll(fresh.disks)
@@ -324,16 +327,16 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	if !ok {
 		f, ok = s.waitingFile(name)
 	}
-	if id := idOf(name); !ok && id != 0 && id <= max(s.durable.Index, s.committed) && s.files != nil {
+	if id := manifest.LogIndexOfFile(name); !ok && id != 0 && id <= max(s.durable.Index, s.committed) && s.files != nil {
 		return nil, codes.Errorf(codes.FileCompacted, "store: tablet %d: file %s was compacted into another one", t.spec.ID, name)
 	}
 	if !ok {
 		return nil, fmt.Errorf("store: tablet %d: file %q is not in the manifest", t.spec.ID, name)
 	}
-	if off < 0 || off > f.size {
-		return nil, fmt.Errorf("store: tablet %d: file %s: got offset %d, want at most its size, %d", t.spec.ID, name, off, f.size)
+	if off < 0 || off > f.Size {
+		return nil, fmt.Errorf("store: tablet %d: file %s: got offset %d, want at most its size, %d", t.spec.ID, name, off, f.Size)
 	}
-	in, err := openFrom(t.fs, path.Join(t.dir, name), off, f.size)
+	in, err := openFrom(t.fs, path.Join(t.dir, name), off, f.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -343,24 +346,18 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 
 // waitingFile finds a file of a command that is not executed yet. The file is complete once it has
 // this name, so other replicas need not wait until its deletions are carried over.
-func (s *state) waitingFile(name string) (file, bool) {
+func (s *state) waitingFile(name string) (manifest.File, bool) {
 	for _, w := range s.waiting {
 		for _, a := range w.outputs() {
-			if names := a.names(); slices.Contains(names[:], name) {
-				return a.files()[slices.Index(names[:], name)], true
+			if names := a.Names(); slices.Contains(names[:], name) {
+				return a.Files()[slices.Index(names[:], name)], true
 			}
 		}
 	}
-	return file{}, false
+	return manifest.File{}, false
 }
 
 func isCompacted(err error) bool { return codes.Find(err, codes.FileCompacted) != nil }
-
-// idOf returns the log index after which a file is named, or 0 for any other file.
-func idOf(name string) (id uint64) {
-	fmt.Sscanf(name, "%d.", &id)
-	return id
-}
 
 type fileReader struct {
 	io.Reader

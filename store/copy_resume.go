@@ -7,6 +7,8 @@ import (
 	"path"
 	"regexp"
 	"time"
+
+	"nyala/store/internal/manifest"
 )
 
 // copyAbandoned is how long an open tablet keeps the files of a copy that does not continue.
@@ -20,7 +22,7 @@ var preparedPattern = regexp.MustCompile(`\.[0-9a-f]{16}\.fetch$`)
 func (t *Tablet) adoptPreparedLocked(unused []string) {
 	t.preparedAt = time.Now()
 	for _, full := range unused {
-		if name := path.Base(full); preparedPattern.MatchString(name) && idOf(name) > t.mu.durable.Index {
+		if name := path.Base(full); preparedPattern.MatchString(name) && manifest.LogIndexOfFile(name) > t.mu.durable.Index {
 			t.prepared[name] = false
 			t.files.use(name)
 		}
@@ -29,7 +31,7 @@ func (t *Tablet) adoptPreparedLocked(unused []string) {
 
 // isComplete reports whether an adopted file has the wanted content, durably. A crash may have
 // interrupted its download or its sync.
-func (t *Tablet) isComplete(temp string, want file) bool {
+func (t *Tablet) isComplete(temp string, want manifest.File) bool {
 	full := path.Join(t.dir, temp)
 	if verifyFile(t.fs, full, want) != nil {
 		return false

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -46,10 +47,10 @@ func TestCopyKeepsFinishedFilesOverARestart(t *testing.T) {
 	}{{kept: 2}, {crash: true, kept: 2}, {damage: true, kept: 1}} {
 		from, fetched := withDeadRow(t), 0
 		to := newSingle(t, interruptCopy(t, from, c.crash))
-		name := keysName(from.mu.disks[0].id)
+		name := manifest.KeysName(from.mu.disks[0].ID)
 		if c.damage {
 			f := from.durableFiles()[name]
-			if err := vfs.ReplaceFile(to.fs, to.dir+"/"+preparedName(name, f), make([]byte, f.size)); err != nil {
+			if err := vfs.ReplaceFile(to.fs, to.dir+"/"+preparedName(name, f), make([]byte, f.Size)); err != nil {
 				t.Fatal(err)
 			}
 		}

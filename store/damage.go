@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -114,7 +115,7 @@ func (d *directory) suspect(files []*damagedFile) {
 
 // checkFiles checks that the files of a manifest exist with their sizes. It reads only those that have
 // stopped the tablet before. Other damage is found by reads and by the scrubber.
-func (t *Tablet) checkFiles(files map[string]file) error {
+func (t *Tablet) checkFiles(files map[string]manifest.File) error {
 	t.files.mu.Lock()
 	suspects := t.files.mu.suspects
 	t.files.mu.Unlock()
@@ -124,8 +125,8 @@ func (t *Tablet) checkFiles(files map[string]file) error {
 		switch size, err := t.fs.Stat(full); {
 		case err != nil:
 			return fmt.Errorf("store: %w", err)
-		case size != want.size:
-			return fmt.Errorf("store: %s: got its end at %d, want it at %d: %w", full, size, want.size, rowset.ErrCorrupt)
+		case size != want.Size:
+			return fmt.Errorf("store: %s: got its end at %d, want it at %d: %w", full, size, want.Size, rowset.ErrCorrupt)
 		case slices.Contains(suspects, name):
 			if err := verifyFile(t.fs, full, want); err != nil {
 				return err
@@ -201,7 +202,7 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 
 	// An open rowset would keep reading the damaged file through its old descriptor.
 	for _, d := range t.diskRowSets() {
-		if names, _ := d.localFiles(); slices.Contains(names, name) {
+		if names, _ := d.LocalFiles(); slices.Contains(names, name) {
 			return d.Renew()
 		}
 	}

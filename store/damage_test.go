@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -322,7 +323,7 @@ func TestFlushFileLost(t *testing.T) {
 			}
 			f := s.mu.frozen[0]
 			commit := s.commitOf(f)
-			name := path.Join(s.dir, baseName(f.freeze)+flushSuffix+suffix)
+			name := path.Join(s.dir, manifest.BaseName(f.freeze)+flushSuffix+suffix)
 			if lost {
 				if err := mem.Remove(name); err != nil {
 					t.Fatal(err)
@@ -387,12 +388,12 @@ func TestScrub(t *testing.T) {
 
 func TestNewerKeyFileIsNotDamage(t *testing.T) {
 	w, le := newDamageFixture(t), binary.LittleEndian
-	b := bytes.Clone(w.files[keysName(2)])
+	b := bytes.Clone(w.files[manifest.KeysName(2)])
 	end := uint32(len(b) - 16)
 	footer := end - le.Uint32(b[end:])
 	b[footer] = 3
 	le.PutUint32(b[end+4:], crc32.Checksum(b[footer:end+4], castagnoli))
-	tablet, err := w.manager(t, w.disk(t, keysName(2), b), false).load(w.good.Spec(), w.first)
+	tablet, err := w.manager(t, w.disk(t, manifest.KeysName(2), b), false).load(w.good.Spec(), w.first)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package store
 // What a tablet knows of its deletes, whichever entry has asked for them.
 
 import (
-	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -12,38 +11,6 @@ import (
 	"nyala/store/internal/deletion"
 )
 
-// deleteRecord has the times of a tablet's latest deletes, or 0. Apply raises them for entries of
-// batch.ThirdSemantics, and the manifest stores them.
-//
-// It needs no keys. A deleted row or a delete marker stays in its rowset, with its delete time, until the
-// horizon passes that time. Until then, every replica finds the same trace of the delete by its key.
-type deleteRecord struct {
-	last Timestamp // any delete
-	// traceless is a delete that has left no trace, because its key had no row that a reader could see.
-	traceless Timestamp
-	// unmarked is a delete that has left no marker, so that only its dead row has the version.
-	unmarked Timestamp
-	// truncated is a truncation. The versions of the rows that were dead by then keep nothing out, because
-	// a source table is often truncated in order to load older rows again.
-	truncated Timestamp
-	// unseen is a delete or an expiry of a row that the same entry has written. No file gets that row, so
-	// its earlier versions are Remnants.
-	unseen Timestamp
-}
-
-func (d deleteRecord) appendTo(b []byte) []byte {
-	for _, at := range [...]Timestamp{d.last, d.traceless, d.unmarked, d.truncated, d.unseen} {
-		b = binary.LittleEndian.AppendUint64(b, uint64(at))
-	}
-	return b
-}
-
-func (r *reader) deleteRecord() deleteRecord {
-	return deleteRecord{
-		last: int64(r.u64()), traceless: int64(r.u64()), unmarked: int64(r.u64()), truncated: int64(r.u64()), unseen: int64(r.u64()),
-	}
-}
-
 // keyDelete describes the delete of one key.
 type keyDelete struct {
 	hadRow bool
@@ -51,19 +18,21 @@ type keyDelete struct {
 	marked bool // it leaves a marker
 }
 
-func (d *deleteRecord) note(at Timestamp, k keyDelete) {
-	d.last = at
+// noteDelete records a delete of the current entry.
+func (x *scratch) noteDelete(at Timestamp, k keyDelete) {
+	d := &x.deletes
+	d.Last = at
 	if k.unseen {
-		d.unseen = at
+		d.Unseen = at
 	}
 	if k.marked {
 		return
 	}
 	if k.hadRow {
-		d.unmarked = at
+		d.Unmarked = at
 	}
 	if !k.hadRow || k.unseen {
-		d.traceless = at
+		d.Traceless = at
 	}
 }
 
@@ -74,16 +43,16 @@ func (t *Tablet) recordDeletesLocked(semantics batch.Semantics) {
 	if semantics < batch.ThirdSemantics {
 		return
 	}
-	record.last = max(record.last, noted.last)
-	record.traceless = max(record.traceless, noted.traceless)
-	record.unmarked = max(record.unmarked, noted.unmarked)
-	record.truncated = max(record.truncated, noted.truncated)
-	record.unseen = max(record.unseen, noted.unseen)
+	record.Last = max(record.Last, noted.Last)
+	record.Traceless = max(record.Traceless, noted.Traceless)
+	record.Unmarked = max(record.Unmarked, noted.Unmarked)
+	record.Truncated = max(record.Truncated, noted.Truncated)
+	record.Unseen = max(record.Unseen, noted.Unseen)
 }
 
 // deletesForgotten returns the time up to which a key may have been deleted without a trace, or 0.
 func (s *state) deletesForgotten() Timestamp {
-	return max(s.deletes.traceless, min(s.deletes.last, s.horizon))
+	return max(s.deletes.Traceless, min(s.deletes.Last, s.horizon))
 }
 
 // hasRecords reports whether an entry has records of Kafka, from a connector or from a replay, under the
@@ -132,7 +101,7 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 	defer func() { t.manager.budget.Add(state.usage().Minus(before)) }()
 
 	// Replicas differ in which traces they still have up to the horizon, so those are ignored.
-	out := Deletes{Last: state.deletes.last}
+	out := Deletes{Last: state.deletes.Last}
 	search := traceSearch{Tablet: t, after: state.horizon}
 	for _, key := range keys {
 		until, trace, err := search.deletedUntil(key)
@@ -162,7 +131,7 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
 	search := traceSearch{Tablet: t, after: t.mu.horizon}
 	for i, since := range p.UnlessDeleted {
-		if since == 0 || since > t.mu.deletes.last || t.scratch.isDuplicate(p, i) {
+		if since == 0 || since > t.mu.deletes.Last || t.scratch.isDuplicate(p, i) {
 			continue
 		}
 		var until Timestamp
@@ -207,7 +176,7 @@ func (t *Tablet) rejectOverwrites(p *batch.Parsed, keys *batch.Keys) error {
 // marker.
 func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
 	s := &t.mu.state
-	return s.deletes.unmarked > max(s.horizon, s.deletes.truncated) && s.schema.VersionColumn() >= 0 && hasRecords(p)
+	return s.deletes.Unmarked > max(s.horizon, s.deletes.Truncated) && s.schema.VersionColumn() >= 0 && hasRecords(p)
 }
 
 // deletedVersions returns, for each record of an entry, the version of its key's last row if that has been
@@ -226,7 +195,7 @@ func (t *Tablet) deletedVersions(entry *batch.Parsed, keys *batch.Keys) ([]batch
 	// a truncation keep nothing out.
 	state := &t.mu.state
 	position := state.schema.VersionColumn()
-	search := traceSearch{Tablet: t, after: max(state.horizon, state.deletes.truncated)}
+	search := traceSearch{Tablet: t, after: max(state.horizon, state.deletes.Truncated)}
 	skipsMarked := state.schema.CellVersionsColumn() >= 0 && entry.Header.Semantics >= batch.FourthSemantics
 	var highestOnDisk batch.Version
 	for _, d := range state.searched {

@@ -11,6 +11,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
 
@@ -45,7 +46,7 @@ func (s *traceSearch) deletedUntil(key []byte) (until Timestamp, trace deleteTra
 	if !trace.alive {
 		return max(trace.marked, trace.rowDeleted, s.mu.deletesForgotten()), trace, nil
 	}
-	if s.mu.deletes.last > s.after && s.mu.schema.VersionColumn() < 0 {
+	if s.mu.deletes.Last > s.after && s.mu.schema.VersionColumn() < 0 {
 		until, err = s.lastGap(key)
 	}
 	return until, trace, err
@@ -113,7 +114,7 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 			}
 		})
 		if err := cmp.Or(err, markers.err); err != nil {
-			return batch.NoVersion, fmt.Errorf("rowset %s: find a delete marker: %w", rowSetName(d.id), err)
+			return batch.NoVersion, fmt.Errorf("rowset %s: find a delete marker: %w", manifest.RowSetName(d.ID), err)
 		}
 	}
 	return version, nil
@@ -135,7 +136,7 @@ func (m *memRowSet) markerAt(key []byte, at Timestamp, s *schema.Schema) batch.V
 
 // lowestAdmitted returns the element of Deletes.Versions for a key without a row.
 func (s *traceSearch) lowestAdmitted(trace *deleteTrace) (version batch.Version, err error) {
-	if trace.rowDeleted > s.mu.deletes.truncated {
+	if trace.rowDeleted > s.mu.deletes.Truncated {
 		version, err = trace.version(s.mu.schema)
 	}
 	return max(version, trace.marker), err
@@ -204,7 +205,7 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 			}
 		})
 		if err := cmp.Or(err, markers.err); err != nil {
-			return fmt.Errorf("rowset %s: find a deleted row: %w", rowSetName(d.id), err)
+			return fmt.Errorf("rowset %s: find a deleted row: %w", manifest.RowSetName(d.ID), err)
 		}
 	}
 	return nil
@@ -247,7 +248,7 @@ func (s *traceSearch) deleteTime(d *diskRowSet, row uint32) (Timestamp, error) {
 	if at := s.times.at(row); at != 0 {
 		return at, nil
 	}
-	return d.recent.At(row), nil
+	return d.Recent.At(row), nil
 }
 
 // version returns that of the deleted row, in a table with a version column.

@@ -13,23 +13,13 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
 
-// deletionFile identifies an immutable file of deletionRuns.
-type deletionFile struct {
-	id uint64 // index of the Commit or Compact that wrote it
-	file
-}
-
-const deletionsSuffix = ".deletions"
-
-func (f deletionFile) name() string { return baseName(f.id) + deletionsSuffix }
-
-// deletionRun locates the deletions that one DiskRowSet had in a period. A deletion file is a
-// sequence of runs. The manifest has their positions and the checksums of their indexes, and its
-// version is that of this format.
+// A deletion file is a sequence of runs. The manifest has their positions and the checksums of their
+// indexes, and its version is that of this format. A run is:
 //
 //	for each chunk of 32,768 rows that has deletions:
 //	     rows   ascending uint16 within the chunk, or a bitmap of 4,096 bytes from 2,048 rows on
@@ -39,19 +29,7 @@ func (f deletionFile) name() string { return baseName(f.id) + deletionsSuffix }
 //	  4  CRC32C of the rows        4  CRC32C of the rows and times
 //
 // Lookups and current reads need only the rows.
-type deletionRun struct {
-	in               deletionFile
-	off, size        int64
-	chunks           uint32
-	crc              uint32 // of the index
-	count            uint32
-	earliest, latest Timestamp
-}
-
-const (
-	chunkRows       = 1 << 15
-	chunkEntryBytes = 32
-)
+const chunkRows = 1 << 15
 
 // chunkBitmap has one bit for each row of a chunk.
 type chunkBitmap [chunkRows / 64]uint64
@@ -114,17 +92,15 @@ func (e *chunkEntry) each(data []byte, visit func(row uint32, at Timestamp)) err
 	return nil
 }
 
-func (run *deletionRun) indexBytes() int64 { return int64(run.chunks) * chunkEntryBytes }
-
 // parseIndex decodes the run's index, for a rowset with this many rows.
-func (run *deletionRun) parseIndex(b []byte, rows uint64) ([]chunkEntry, error) {
-	r := &reader{b: b}
-	entries := make([]chunkEntry, len(b)/chunkEntryBytes)
+func parseIndex(run *manifest.Run, b []byte, rows uint64) ([]chunkEntry, error) {
+	r := manifest.NewDecoder(b)
+	entries := make([]chunkEntry, len(b)/manifest.ChunkEntryBytes)
 	off := int64(0)
 	count := uint64(0)
 	for i := range entries {
 		e := chunkEntry{
-			number: r.u32(), count: r.u32(), earliest: int64(r.u64()), latest: int64(r.u64()), rowsCRC: r.u32(), crc: r.u32(), off: off,
+			number: r.Uint32(), count: r.Uint32(), earliest: int64(r.Uint64()), latest: int64(r.Uint64()), rowsCRC: r.Uint32(), crc: r.Uint32(), off: off,
 		}
 		ascending := i == 0 || e.number > entries[i-1].number
 		if !ascending || e.count > chunkRows || uint64(e.number)*chunkRows+uint64(e.count) > rows {
@@ -135,8 +111,8 @@ func (run *deletionRun) parseIndex(b []byte, rows uint64) ([]chunkEntry, error) 
 		off += int64(e.size())
 		count += uint64(e.count)
 	}
-	if size := off + int64(len(b)); size != run.size || count != uint64(run.count) {
-		return nil, fmt.Errorf("got %d deletions in %d bytes, want %d in %d: %w", count, size, run.count, run.size, rowset.ErrCorrupt)
+	if size := off + int64(len(b)); size != run.Size || count != uint64(run.Count) {
+		return nil, fmt.Errorf("got %d deletions in %d bytes, want %d in %d: %w", count, size, run.Count, run.Size, rowset.ErrCorrupt)
 	}
 	return entries, nil
 }
@@ -154,7 +130,7 @@ type deletionWriter struct {
 	buf     []byte // follows the written bytes
 	err     error
 
-	run   deletionRun
+	run   manifest.Run
 	index []byte
 	chunk []deletion.Row
 }
@@ -202,10 +178,10 @@ func (w *deletionWriter) endChunk() {
 	w.index = le.AppendUint64(le.AppendUint64(w.index, uint64(entry.earliest)), uint64(entry.latest))
 	w.index = le.AppendUint32(le.AppendUint32(w.index, entry.rowsCRC), entry.crc)
 
-	w.run.earliest = min(cmp.Or(w.run.earliest, entry.earliest), entry.earliest)
-	w.run.latest = max(w.run.latest, entry.latest)
-	w.run.count += entry.count
-	w.run.chunks++
+	w.run.Earliest = min(cmp.Or(w.run.Earliest, entry.earliest), entry.earliest)
+	w.run.Latest = max(w.run.Latest, entry.latest)
+	w.run.Count += entry.count
+	w.run.Chunks++
 
 	w.chunk = w.chunk[:0]
 	if len(w.buf) >= deletionBufferBytes {
@@ -215,7 +191,7 @@ func (w *deletionWriter) endChunk() {
 
 // endRun returns runs plus the current run, unless that is empty. The new run lacks the file's size
 // and hash, which finish returns.
-func (w *deletionWriter) endRun(runs []deletionRun) []deletionRun {
+func (w *deletionWriter) endRun(runs []manifest.Run) []manifest.Run {
 	if len(w.chunk) == 0 {
 		return runs
 	}
@@ -223,12 +199,12 @@ func (w *deletionWriter) endRun(runs []deletionRun) []deletionRun {
 	w.buf = append(w.buf, w.index...)
 	run := w.run
 	end := w.written + int64(len(w.buf))
-	run.in.id = w.id
-	run.size = end - run.off
-	run.crc = crc32.Checksum(w.index, castagnoli)
-	w.run = deletionRun{off: end}
+	run.In.ID = w.id
+	run.Size = end - run.Offset
+	run.CRC = crc32.Checksum(w.index, castagnoli)
+	w.run = manifest.Run{Offset: end}
 	w.index = w.index[:0]
-	return slices.Concat(runs, []deletionRun{run})
+	return slices.Concat(runs, []manifest.Run{run})
 }
 
 func (w *deletionWriter) flush() {
@@ -245,18 +221,18 @@ func (w *deletionWriter) flush() {
 }
 
 // finish syncs and closes the file. Without runs, there is no file, and the size is 0.
-func (w *deletionWriter) finish() (deletionFile, error) {
+func (w *deletionWriter) finish() (manifest.DeletionFile, error) {
 	if w.written == 0 && len(w.buf) == 0 {
-		return deletionFile{}, nil
+		return manifest.DeletionFile{}, nil
 	}
 	w.flush()
 	if w.err == nil {
 		w.err = w.out.Sync()
 	}
 	if err := cmp.Or(w.err, w.close()); err != nil {
-		return deletionFile{}, fmt.Errorf("store: write %s: %w", w.name, err)
+		return manifest.DeletionFile{}, fmt.Errorf("store: write %s: %w", w.name, err)
 	}
-	return deletionFile{id: w.id, file: file{size: w.written, hash: w.hasher.Sum()}}, nil
+	return manifest.DeletionFile{ID: w.id, File: manifest.File{Size: w.written, Hash: w.hasher.Sum()}}, nil
 }
 
 // close is idempotent.
@@ -268,3 +244,5 @@ func (w *deletionWriter) close() error {
 	w.out = nil
 	return out.Close()
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -18,6 +18,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -155,8 +156,8 @@ func TestMostlyUnusedDeletionFileIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	if run := s.mu.disks[0].runs[0]; run.size != run.in.size {
-		t.Errorf("a run of %d bytes keeps a file of %d", run.size, run.in.size)
+	if run := s.mu.disks[0].Runs[0]; run.Size != run.In.Size {
+		t.Errorf("a run of %d bytes keeps a file of %d", run.Size, run.In.Size)
 	}
 	s.want(0, "1001=0 ")
 }
@@ -197,7 +198,7 @@ func TestUnreadableDeletionsReviveNoRow(t *testing.T) {
 	} {
 		s := withDeadRow(t)
 		s.flush(200) // at this horizon, a compaction must read the deletions to drop the row
-		corrupt(t, s.Tablet, deletionsSuffix)
+		corrupt(t, s.Tablet, manifest.DeletionsSuffix)
 		if err := use(s); !errors.Is(err, rowset.ErrCorrupt) {
 			t.Errorf("%s: got %v, want an error for the deletion file", name, err)
 		}
@@ -226,7 +227,7 @@ func TestUnrepairableFileStopsTheTablet(t *testing.T) {
 		// The next flush merges that file into a new one. One replica is held back, with a damaged
 		// copy, until the others have replaced theirs.
 		g.write(2, 2)
-		corrupt(t, hurt, deletionsSuffix)
+		corrupt(t, hurt, manifest.DeletionsSuffix)
 		hurt.lockDisk()
 		flush()
 		synctest.Wait()
@@ -259,6 +260,7 @@ func TestIdleManifestWaitsForDeletions(t *testing.T) {
 
 // A tablet writes what release 0.4.0 reads until all nodes are upgraded, and then converts itself.
 func TestTabletConvertsItself(t *testing.T) {
+	const versionWithFiles = 7 // of the manifest
 	synctest.Test(t, func(t *testing.T) {
 		var upgraded atomic.Bool
 		g := newGroup(t, ManagerOptions{FlushAge: time.Second, FileBytes: 64, FlushBytes: 1 << 20, DeletionFiles: upgraded.Load,
@@ -275,7 +277,7 @@ func TestTabletConvertsItself(t *testing.T) {
 			// A converted tablet has the new manifest, a deletion file beside the rowset's two, and
 			// compactions with several outputs.
 			s := &single{g.tablets[2], t}
-			if _, body, _ := s.Manifest(); (body[0] == manifestVersionFiles) != converted || (len(s.durableFiles()) == 3) != converted {
+			if _, body, _ := s.Manifest(); (body[0] == versionWithFiles) != converted || (len(s.durableFiles()) == 3) != converted {
 				t.Errorf("upgraded %t: got version %d with %v", converted, body[0], s.durableFiles())
 			}
 			if c, err := s.compact(t.Context(), s.diskRowSets(), &compactor{}); err != nil || (len(c.added) > 1) != converted {
@@ -321,14 +323,14 @@ func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
 	s.flush(0)
 
 	hasKey := func() bool {
-		data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifestName))
+		data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifest.FileName))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return bytes.Contains(data, key)
 	}
-	newest := func() *manifest {
-		_, m, err := readManifest(s.fs, s.dir)
+	newest := func() *manifest.Manifest {
+		m, err := manifest.Read(s.fs, s.dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -345,7 +347,7 @@ func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
 
 	// A compaction of release 0.5.0 only appended its record.
 	after := newest()
-	if err := errors.Join(s.manifest.close(), s.manifest.add(before), s.manifest.add(after)); err != nil || !hasKey() {
+	if err := errors.Join(s.manifest.Close(), s.manifest.Add(before), s.manifest.Add(after)); err != nil || !hasKey() {
 		t.Fatalf("got %v, want an earlier record with the key", err)
 	}
 	if err := s.Sweep(t.Context(), 0); err != nil || hasKey() {
@@ -388,11 +390,11 @@ func FuzzDeletionRun(f *testing.F) {
 			w.add(row, 1+int64(row%100))
 		}
 		run := w.endRun(nil)[0]
-		f.Add(w.buf, run.chunks, run.count)
+		f.Add(w.buf, run.Chunks, run.Count)
 	}
 	f.Fuzz(func(t *testing.T, b []byte, chunks, count uint32) {
-		run := deletionRun{size: int64(len(b)), chunks: chunks, count: count}
-		entries, err := run.parseIndex(b[max(0, run.size-run.indexBytes()):], 50_000)
+		run := manifest.Run{Size: int64(len(b)), Chunks: chunks, Count: count}
+		entries, err := parseIndex(&run, b[max(0, run.Size-run.IndexBytes()):], 50_000)
 		got := uint32(0)
 		for _, e := range entries {
 			err = cmp.Or(err, e.each(b[e.off:][:e.size()], func(uint32, Timestamp) { got++ }))

@@ -11,10 +11,11 @@ import (
 
 	"nyala/store/internal/cache"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
-// runIndex is the decoded index of a deletionRun.
+// runIndex is the decoded index of a Run.
 type runIndex struct {
 	entries []chunkEntry
 	data    []byte // all chunks of a small run, or nil
@@ -36,21 +37,21 @@ var noRows chunkBitmap
 
 // readRun returns n bytes of a run, whose checksum from position checked on must be crc. It falls
 // back to another replica.
-func (d *diskRowSet) readRun(run *deletionRun, off int64, n, checked int, crc uint32) ([]byte, error) {
+func (d *diskRowSet) readRun(run *manifest.Run, off int64, n, checked int, crc uint32) ([]byte, error) {
 	b := make([]byte, n)
-	name := run.in.name()
+	name := run.In.Name()
 	check := func(err error) error {
 		if got := crc32.Checksum(b[checked:], castagnoli); err == nil && got != crc {
 			err = fmt.Errorf("got crc %08x, want %08x: %w", got, crc, rowset.ErrCorrupt)
 		}
 		if err != nil {
-			return fmt.Errorf("store: %s at %d: %w", path.Join(d.source.dir, name), run.off+off, err)
+			return fmt.Errorf("store: %s at %d: %w", path.Join(d.source.dir, name), run.Offset+off, err)
 		}
 		return nil
 	}
-	err := check(d.source.readAt(name, b, run.off+off))
+	err := check(d.source.readAt(name, b, run.Offset+off))
 	if other := d.source.otherCopy(name); err != nil && other != nil {
-		if otherErr := check(other(b, run.off+off, err)); otherErr == nil {
+		if otherErr := check(other(b, run.Offset+off, err)); otherErr == nil {
 			return b, nil
 		}
 	}
@@ -62,13 +63,13 @@ func (d *diskRowSet) indexOf(i int) (*runIndex, error) {
 	if x := d.indexes[i].Get(); x != nil {
 		return x, nil
 	}
-	run := &d.runs[i]
-	n := run.indexBytes()
-	if run.size <= smallRunBytes {
-		n = run.size
+	run := &d.Runs[i]
+	n := run.IndexBytes()
+	if run.Size <= smallRunBytes {
+		n = run.Size
 	}
-	start := int(n - run.indexBytes())
-	b, err := d.readRun(run, run.size-n, int(n), start, run.crc)
+	start := int(n - run.IndexBytes())
+	b, err := d.readRun(run, run.Size-n, int(n), start, run.CRC)
 	if err != nil {
 		return nil, err
 	}
@@ -76,10 +77,10 @@ func (d *diskRowSet) indexOf(i int) (*runIndex, error) {
 	if start > 0 {
 		x.data = b
 	}
-	if x.entries, err = run.parseIndex(b[start:], d.rows); err != nil {
-		return nil, fmt.Errorf("store: %s: run at %d: %w", path.Join(d.source.dir, run.in.name()), run.off, err)
+	if x.entries, err = parseIndex(run, b[start:], d.Rows); err != nil {
+		return nil, fmt.Errorf("store: %s: run at %d: %w", path.Join(d.source.dir, run.In.Name()), run.Offset, err)
 	}
-	d.indexes[i].Put(d.source.cache.Shared(), x, n+2*run.indexBytes(), cache.Index)
+	d.indexes[i].Put(d.source.cache.Shared(), x, n+2*run.IndexBytes(), cache.Index)
 	return x, nil
 }
 
@@ -97,7 +98,7 @@ func (d *diskRowSet) readChunk(i int, x *runIndex, e *chunkEntry, n int, crc uin
 	if x.data != nil && crc32.Checksum(x.data[e.off:][:n], castagnoli) == crc {
 		return x.data[e.off:][:n], nil
 	}
-	return d.readRun(&d.runs[i], e.off, n, 0, crc)
+	return d.readRun(&d.Runs[i], e.off, n, 0, crc)
 }
 
 // eachStored visits the deletions that run i has in a chunk, in row order.
@@ -119,7 +120,7 @@ func (d *diskRowSet) eachStored(i int, chunk uint32, visit func(row uint32, at T
 
 // cachedDead is like storedDead, but returns nil instead of reading a file.
 func (d *diskRowSet) cachedDead(chunk uint32, at Timestamp) *chunkBitmap {
-	if len(d.runs) == 0 || at < d.runs[0].earliest {
+	if len(d.Runs) == 0 || at < d.Runs[0].Earliest {
 		return &noRows
 	}
 	if known := d.chunk(chunk).dead.Get(); known != nil && known.at == min(at, d.storedUpTo()) {
@@ -143,8 +144,8 @@ func (d *diskRowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error
 		base = *cached
 	}
 	rows := new(*base.rows)
-	for i := range d.runs {
-		if run := &d.runs[i]; run.latest <= base.at || run.earliest > at {
+	for i := range d.Runs {
+		if run := &d.Runs[i]; run.Latest <= base.at || run.Earliest > at {
 			continue
 		}
 		if err := d.addDead(i, chunk, at, rows); err != nil {
@@ -215,7 +216,7 @@ func (c *deadCursor) has(row uint32) bool {
 	if c.stored(row / chunkRows).has(row) {
 		return true
 	}
-	recent := c.disk.recent
+	recent := c.disk.Recent
 	if !recent.AnyBy(c.at) || !recent.Has(row) {
 		return false
 	}
@@ -224,8 +225,8 @@ func (c *deadCursor) has(row uint32) bool {
 
 // mask clears the bits of the dead rows; bit i of selection is row first+i.
 func (c *deadCursor) mask(first int, selection []uint64) {
-	c.disk.recent.Mask(first, selection, c.at)
-	end := min(first+64*len(selection), int(c.disk.rows))
+	c.disk.Recent.Mask(first, selection, c.at)
+	end := min(first+64*len(selection), int(c.disk.Rows))
 	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
 		if rows := c.stored(uint32(chunk)); rows != &noRows {
 			deletion.ClearBits(selection, rows[:], chunk*chunkRows-first)
@@ -242,10 +243,10 @@ type chunkTimes struct {
 // load replaces the content with the deletions that d's runs from this one on have in a chunk.
 func (c *chunkTimes) load(d *diskRowSet, from int, chunk uint32) error {
 	clear(c.rows[:])
-	if n := int(min(d.rows, chunkRows)); len(c.times) < n {
+	if n := int(min(d.Rows, chunkRows)); len(c.times) < n {
 		c.times = make([]Timestamp, n)
 	}
-	for i := from; i < len(d.runs); i++ {
+	for i := from; i < len(d.Runs); i++ {
 		if err := d.eachStored(i, chunk, c.add); err != nil {
 			return err
 		}
@@ -277,7 +278,7 @@ func (d *diskRowSet) eachDeletion(chunk uint32, upTo Timestamp, visit func(row u
 		return err
 	}
 	first, end := d.chunkBounds(chunk)
-	d.recent.Span(first, end, upTo, dead.add)
+	d.Recent.Span(first, end, upTo, dead.add)
 	if dead.rows == noRows {
 		return nil
 	}

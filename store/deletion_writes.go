@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 )
 
 // deletionJob writes the deletion file of one Commit or Compact. Each replica writes it itself. Its
@@ -21,8 +22,8 @@ import (
 // the log after later flushes, and every replica must then know which rows were dead at its horizon.
 type deletionJob struct {
 	deletionWriter
-	upTo    Timestamp                     // the timestamp of the new manifest
-	changed map[*diskRowSet][]deletionRun // the new runs of the rowsets that need a new version
+	upTo    Timestamp                      // the timestamp of the new manifest
+	changed map[*diskRowSet][]manifest.Run // the new runs of the rowsets that need a new version
 	times   chunkTimes
 }
 
@@ -38,9 +39,9 @@ const (
 )
 
 func (t *Tablet) newDeletionJob(index uint64, upTo Timestamp) *deletionJob {
-	name := path.Join(t.dir, baseName(index)+flushSuffix+deletionsSuffix)
+	name := path.Join(t.dir, manifest.BaseName(index)+flushSuffix+manifest.DeletionsSuffix)
 	return &deletionJob{deletionWriter: deletionWriter{fs: t.fs, name: name, id: index}, upTo: upTo,
-		changed: map[*diskRowSet][]deletionRun{}}
+		changed: map[*diskRowSet][]manifest.Run{}}
 }
 
 // store writes the recent deletions of disks up to j.upTo, and moves runs out of the files that are
@@ -48,22 +49,22 @@ func (t *Tablet) newDeletionJob(index uint64, upTo Timestamp) *deletionJob {
 func (j *deletionJob) store(disks []*diskRowSet) error {
 	used := map[uint64]int64{}
 	for _, d := range disks {
-		for _, run := range d.runs {
-			used[run.in.id] += run.size
+		for _, run := range d.Runs {
+			used[run.In.ID] += run.Size
 		}
 	}
 	allowance := int64(rewritesMin)
-	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return len(b.runs) - len(a.runs) }) {
+	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return len(b.Runs) - len(a.Runs) }) {
 		fresh := d.recentBy(j.upTo)
-		kept := len(d.runs)
+		kept := len(d.Runs)
 		allowance += rewritesPerDeletion * fresh
 		if allowance > 0 {
-			kept = keptRuns(d.runs, fresh, used)
+			kept = keptRuns(d.Runs, fresh, used)
 		}
-		if kept == len(d.runs) && !d.recent.AnyBy(j.upTo) {
+		if kept == len(d.Runs) && !d.Recent.AnyBy(j.upTo) {
 			continue
 		}
-		allowance -= countOf(d.runs[kept:])
+		allowance -= manifest.CountOf(d.Runs[kept:])
 		if err := j.writeRun(d, kept); err != nil {
 			return err
 		}
@@ -73,22 +74,15 @@ func (j *deletionJob) store(disks []*diskRowSet) error {
 
 // keptRuns returns how many of a rowset's runs stay when it gets fresh deletions. used has the
 // bytes that are in use in each file.
-func keptRuns(runs []deletionRun, fresh int64, used map[uint64]int64) int {
-	kept := slices.IndexFunc(runs, func(run deletionRun) bool { return 2*used[run.in.id] < run.in.size })
+func keptRuns(runs []manifest.Run, fresh int64, used map[uint64]int64) int {
+	kept := slices.IndexFunc(runs, func(run manifest.Run) bool { return 2*used[run.In.ID] < run.In.Size })
 	if kept < 0 {
 		kept = len(runs)
 	}
-	for kept > 0 && int64(runs[kept-1].count) <= runGrowth*(fresh+countOf(runs[kept:])) {
+	for kept > 0 && int64(runs[kept-1].Count) <= runGrowth*(fresh+manifest.CountOf(runs[kept:])) {
 		kept--
 	}
 	return kept
-}
-
-func countOf(runs []deletionRun) (n int64) {
-	for i := range runs {
-		n += int64(runs[i].count)
-	}
-	return n
 }
 
 // writeRun writes one run with the recent deletions of d, and those of the runs after the kept ones.
@@ -98,39 +92,39 @@ func (j *deletionJob) writeRun(d *diskRowSet, kept int) (err error) {
 			return err
 		}
 		stored := &noRows
-		if d.recent.TruncatedAt() != 0 { // which also covers rows that were dead already
+		if d.Recent.TruncatedAt() != 0 { // which also covers rows that were dead already
 			if stored, err = d.storedDead(chunk, deletion.EndOfTime); err != nil {
 				return err
 			}
 		}
 		first, end := d.chunkBounds(chunk)
-		d.recent.Span(first, end, j.upTo, func(row uint32, at Timestamp) {
+		d.Recent.Span(first, end, j.upTo, func(row uint32, at Timestamp) {
 			if !stored.has(row) {
 				j.times.add(row, at)
 			}
 		})
 		j.times.rows.each(uint32(first), func(row uint32) { j.add(row, j.times.at(row)) })
 	}
-	j.changed[d] = j.endRun(d.runs[:kept])
+	j.changed[d] = j.endRun(d.Runs[:kept])
 	return nil
 }
 
 // commit gives the file its final name, durably.
 func (j *deletionJob) commit() error {
 	written, err := j.finish()
-	if err != nil || written.size == 0 {
+	if err != nil || written.Size == 0 {
 		return err
 	}
 	dir := path.Dir(j.name)
-	if err = j.fs.Rename(j.name, path.Join(dir, written.name())); err == nil {
+	if err = j.fs.Rename(j.name, path.Join(dir, written.Name())); err == nil {
 		err = j.fs.SyncDir(dir)
 	}
 	if err != nil {
 		return fmt.Errorf("store: rename deletions: %w", err)
 	}
 	for _, runs := range j.changed {
-		if last := len(runs) - 1; last >= 0 && runs[last].in.id == j.id {
-			runs[last].in = written
+		if last := len(runs) - 1; last >= 0 && runs[last].In.ID == j.id {
+			runs[last].In = written
 		}
 	}
 	return nil

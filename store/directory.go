@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -25,9 +26,9 @@ type directory struct {
 	mu    struct {
 		sync.Mutex
 		path   string
-		open   bool            // a Tablet is open, or being opened
-		listed map[string]file // by the manifests that may be durable; nil if unknown; copy-on-write
-		users  map[string]int  // by name
+		open   bool                     // a Tablet is open, or being opened
+		listed map[string]manifest.File // by the manifests that may be durable; nil if unknown; copy-on-write
+		users  map[string]int           // by name
 		pins   int
 		leases []*lease
 		// suspects are the damaged files that stopped the tablet. The next open verifies them.
@@ -75,7 +76,7 @@ func (d *directory) usedNames() []string {
 
 // list records the files of a manifest after an attempt to write it. If that failed, either it or an
 // earlier one may be durable. The caller holds disk.
-func (d *directory) list(files map[string]file, failure error) {
+func (d *directory) list(files map[string]manifest.File, failure error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if failure != nil {
@@ -97,7 +98,7 @@ func (d *directory) unlisted(fsys vfs.FS, writing func(index uint64) bool) (unus
 	names, err := fsys.List(dir)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		_, ok := listed[name]
-		return ok || name == manifestName || (writing != nil && writing(idOf(name)))
+		return ok || name == manifest.FileName || (writing != nil && writing(manifest.LogIndexOfFile(name)))
 	})
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"nyala/store/internal/cold"
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/keyrange"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -23,7 +24,7 @@ import (
 // ones in memory. A flush that moves deletions to a run creates a new version, so a reader keeps a
 // consistent pair without a lock.
 type diskRowSet struct {
-	manifestRowSet
+	manifest.Listing
 	*rowSetFiles
 	indexes []cache.Slot[runIndex] // by run
 	stored  int64                  // number of deletions in runs
@@ -65,25 +66,25 @@ type fileSource struct {
 
 // open opens a rowset, which the caller must release. It reads nothing, unless the rowset has no
 // summary yet. s is any version of the table's schema.
-func (f *fileSource) open(m manifestRowSet, s *schema.Schema) (*diskRowSet, error) {
-	base := path.Join(f.dir, baseName(m.id))
-	if m.summary == nil {
+func (f *fileSource) open(m manifest.Listing, s *schema.Schema) (*diskRowSet, error) {
+	base := path.Join(f.dir, manifest.BaseName(m.ID))
+	if m.Summary == nil {
 		summary, rows, err := rowset.Summarize(f.fs, base)
 		if err != nil {
-			return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(m.id), err)
+			return nil, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(m.ID), err)
 		}
-		if uint64(rows) != m.rows {
-			return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", base+rowset.ParquetSuffix, rows, m.rows, rowset.ErrCorrupt)
+		if uint64(rows) != m.Rows {
+			return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", base+rowset.ParquetSuffix, rows, m.Rows, rowset.ErrCorrupt)
 		}
-		m.summary = &summary
+		m.Summary = &summary
 	}
-	files := &rowSetFiles{source: f, ranges: keyrange.OfFile(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
+	files := &rowSetFiles{source: f, ranges: keyrange.OfFile(s, m.Summary), versionMax: versionMaxOf(s, m.Summary)}
 	fsys := f.fs
 	options := rowset.HandleOptions{
-		Rows: int(m.rows), ParquetSize: m.parquet.size, KeysSize: m.keys.size, Checksum: m.summary.Checksum, Cache: f.cache,
-		OtherParquet: f.otherCopy(parquetName(m.id)), OtherKeys: f.otherCopy(keysName(m.id)),
+		Rows: int(m.Rows), ParquetSize: m.Parquet.Size, KeysSize: m.Keys.Size, Checksum: m.Summary.Checksum, Cache: f.cache,
+		OtherParquet: f.otherCopy(manifest.ParquetName(m.ID)), OtherKeys: f.otherCopy(manifest.KeysName(m.ID)),
 	}
-	if m.isCold() {
+	if m.IsCold() {
 		files.remote = f.openCold(&m, &options)
 		fsys = files.remote
 	}
@@ -108,17 +109,17 @@ func (f *fileSource) readAt(name string, b []byte, off int64) error {
 	}
 }
 
-func (f *rowSetFiles) newVersion(m manifestRowSet) *diskRowSet {
-	d := &diskRowSet{manifestRowSet: m, rowSetFiles: f, indexes: make([]cache.Slot[runIndex], len(m.runs)), stored: countOf(m.runs)}
+func (f *rowSetFiles) newVersion(m manifest.Listing) *diskRowSet {
+	d := &diskRowSet{Listing: m, rowSetFiles: f, indexes: make([]cache.Slot[runIndex], len(m.Runs)), stored: manifest.CountOf(m.Runs)}
 	f.versions.Add(1)
-	f.source.owner.use(d.allNames()...)
+	f.source.owner.use(d.AllNames()...)
 	return d.hold()
 }
 
 // withRuns returns a new version of d, which the caller must release.
-func (d *diskRowSet) withRuns(runs []deletionRun) *diskRowSet {
-	m := d.manifestRowSet
-	m.runs = runs
+func (d *diskRowSet) withRuns(runs []manifest.Run) *diskRowSet {
+	m := d.Listing
+	m.Runs = runs
 	return d.newVersion(m)
 }
 
@@ -138,7 +139,7 @@ func (d *diskRowSet) release() {
 	if d.versions.Add(-1) == 0 {
 		d.close()
 	}
-	d.source.owner.release(d.allNames()...)
+	d.source.owner.release(d.AllNames()...)
 }
 
 func (f *rowSetFiles) close() {
@@ -163,16 +164,16 @@ func releaseAll(disks []*diskRowSet) {
 
 func idsOf(disks []*diskRowSet) (ids []uint64) {
 	for _, d := range disks {
-		ids = append(ids, d.id)
+		ids = append(ids, d.ID)
 	}
 	return ids
 }
 
-func (d *diskRowSet) chunks() uint32 { return uint32((d.rows + chunkRows - 1) / chunkRows) }
+func (d *diskRowSet) chunks() uint32 { return uint32((d.Rows + chunkRows - 1) / chunkRows) }
 
 func (d *diskRowSet) chunkBounds(chunk uint32) (first, end uint64) {
 	first = uint64(chunk) * chunkRows
-	return first, min(first+chunkRows, d.rows)
+	return first, min(first+chunkRows, d.Rows)
 }
 
 func (d *diskRowSet) chunk(i uint32) *chunkSlots {
@@ -184,7 +185,7 @@ func (d *diskRowSet) chunk(i uint32) *chunkSlots {
 
 // covers reports whether a key is within the rowset's bounds.
 func (d *diskRowSet) covers(key []byte) bool {
-	return bytes.Compare(d.summary.Least, key) <= 0 && bytes.Compare(key, d.summary.Greatest) <= 0
+	return bytes.Compare(d.Summary.Least, key) <= 0 && bytes.Compare(key, d.Summary.Greatest) <= 0
 }
 
 // liveRow returns the live row of a key, if there is one.
@@ -213,46 +214,46 @@ func (c *deadCursor) liveAmong(first, count uint32) (row uint32, ok bool) {
 
 // storedUpTo returns the latest delete time in the runs, or 0.
 func (d *diskRowSet) storedUpTo() Timestamp {
-	if len(d.runs) == 0 {
+	if len(d.Runs) == 0 {
 		return 0
 	}
-	return d.runs[len(d.runs)-1].latest
+	return d.Runs[len(d.Runs)-1].Latest
 }
 
 // deadRows returns the number of dead rows.
 func (d *diskRowSet) deadRows() int64 {
-	if d.recent.TruncatedAt() != 0 {
-		return int64(d.rows)
+	if d.Recent.TruncatedAt() != 0 {
+		return int64(d.Rows)
 	}
-	return d.stored + d.recent.Count()
+	return d.stored + d.Recent.Count()
 }
 
-func (d *diskRowSet) hasLiveRows() bool { return d.deadRows() < int64(d.rows) }
+func (d *diskRowSet) hasLiveRows() bool { return d.deadRows() < int64(d.Rows) }
 
 // firstDeletion returns the earliest delete time, or 0 if no row is dead.
 func (d *diskRowSet) firstDeletion() Timestamp {
-	if len(d.runs) > 0 {
-		return d.runs[0].earliest
+	if len(d.Runs) > 0 {
+		return d.Runs[0].Earliest
 	}
-	return d.recent.Earliest()
+	return d.Recent.Earliest()
 }
 
 // anyDeadBy reports whether a row was dead at a time.
 func (d *diskRowSet) anyDeadBy(at Timestamp) bool {
-	return (len(d.runs) > 0 && d.runs[0].earliest <= at) || d.recent.AnyBy(at)
+	return (len(d.Runs) > 0 && d.Runs[0].Earliest <= at) || d.Recent.AnyBy(at)
 }
 
 // allDeadBy reports whether all rows were dead at a time.
 func (d *diskRowSet) allDeadBy(at Timestamp) bool {
-	return !d.hasLiveRows() && d.deletedBy(at) == int64(d.rows)
+	return !d.hasLiveRows() && d.deletedBy(at) == int64(d.Rows)
 }
 
 // recentBy counts the deletions up to a time that are not in runs.
 func (d *diskRowSet) recentBy(at Timestamp) (n int64) {
-	if truncated := d.recent.TruncatedAt(); truncated != 0 && truncated <= at {
-		return int64(d.rows) - d.stored
+	if truncated := d.Recent.TruncatedAt(); truncated != 0 && truncated <= at {
+		return int64(d.Rows) - d.stored
 	}
-	d.recent.Each(uint32(d.rows), at, func(uint32, Timestamp) { n++ })
+	d.Recent.Each(uint32(d.Rows), at, func(uint32, Timestamp) { n++ })
 	return n
 }
 
@@ -260,11 +261,11 @@ func (d *diskRowSet) recentBy(at Timestamp) (n int64) {
 // and returns d.rows only if all were dead.
 func (d *diskRowSet) deletedBy(at Timestamp) int64 {
 	n := d.recentBy(at)
-	for i := range d.runs {
-		if run := &d.runs[i]; run.latest <= at {
-			n += int64(run.count)
-		} else if run.earliest <= at {
-			n += int64(float64(run.count-1) * float64(at-run.earliest) / float64(run.latest-run.earliest))
+	for i := range d.Runs {
+		if run := &d.Runs[i]; run.Latest <= at {
+			n += int64(run.Count)
+		} else if run.Earliest <= at {
+			n += int64(float64(run.Count-1) * float64(at-run.Earliest) / float64(run.Latest-run.Earliest))
 		}
 	}
 	return n
@@ -272,15 +273,15 @@ func (d *diskRowSet) deletedBy(at Timestamp) int64 {
 
 // runBytes returns the space that the rowset takes in deletion files.
 func (d *diskRowSet) runBytes() (n int64) {
-	for i := range d.runs {
-		n += d.runs[i].size
+	for i := range d.Runs {
+		n += d.Runs[i].Size
 	}
 	return n
 }
 
 // bytesOfDead estimates the disk space of this many dead rows, including their deletions.
 func (d *diskRowSet) bytesOfDead(dead int64) int64 {
-	rows := float64(d.fileBytes()) * float64(dead) / float64(d.rows)
+	rows := float64(d.FileBytes()) * float64(dead) / float64(d.Rows)
 	return int64(rows + float64(d.runBytes())*float64(min(dead, d.stored))/float64(max(d.stored, 1)))
 }
 
@@ -293,12 +294,12 @@ const coldMemory = 4 << 10
 
 // residentBytes returns the memory of d outside the cache, without its recent deletions.
 func (d *diskRowSet) residentBytes() int64 {
-	n := rowSetMemory + len(d.summary.Least) + len(d.summary.Greatest)
-	if d.isCold() {
+	n := rowSetMemory + len(d.Summary.Least) + len(d.Summary.Greatest)
+	if d.IsCold() {
 		n += coldMemory
 	}
-	if len(d.runs) > 0 {
-		n += runMemory*len(d.runs) + chunkMemory*int(d.chunks())
+	if len(d.Runs) > 0 {
+		n += runMemory*len(d.Runs) + chunkMemory*int(d.chunks())
 	}
 	return int64(n)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -173,7 +174,7 @@ func TestDivergentFlushAdoptsLeaderFiles(t *testing.T) {
 	both(pairs(batch.Delete, 3, 0))
 	other := b.mu.frozen[0] // encode as if the deletions after the Freeze had preceded it
 	saved := other.manifest
-	other.manifest.timestamp, other.manifest.horizon = math.MaxInt64, math.MaxInt64
+	other.manifest.Timestamp, other.manifest.Horizon = math.MaxInt64, math.MaxInt64
 	if err := errors.Join(a.work(), b.work()); err != nil {
 		t.Fatal(err)
 	}
@@ -273,7 +274,7 @@ func TestCheck(t *testing.T) {
 		!strings.Contains(dump.String(), "rows 2 dead 1") {
 		t.Fatalf("%v\n%s", err, dump.String())
 	}
-	for _, name := range []string{parquetName(2), keysName(2), manifestName} {
+	for _, name := range []string{manifest.ParquetName(2), manifest.KeysName(2), manifest.FileName} {
 		f, err := mem.OpenFile(path.Join("d/3", name))
 		if err != nil {
 			t.Fatal(err)
@@ -294,51 +295,11 @@ func TestCheck(t *testing.T) {
 		}
 		flip(was[0])
 	}
-	if err := mem.Remove(path.Join("d/3", keysName(2))); err != nil {
+	if err := mem.Remove(path.Join("d/3", manifest.KeysName(2))); err != nil {
 		t.Fatal(err)
 	}
 	if p := Check(mem, "d"); len(p) != 1 {
 		t.Errorf("a missing file: %v", p)
-	}
-}
-
-// A long manifest file is rewritten as one record. A torn tail is ignored and replaced.
-func TestManifestFileGrows(t *testing.T) {
-	mem := vfs.NewMem()
-	if err := mem.MkdirAll("d"); err != nil {
-		t.Fatal(err)
-	}
-	f := &manifestFile{fs: mem, name: "d/manifest", reached: func(Point) {}, changes: func() bool { return true }}
-	m := emptyManifest(Spec{ID: 3, Schema: pairSchema()})
-	most := int64(0)
-	for i := range 3000 {
-		m.durable.Index, m.freeze = uint64(i), uint64(i)
-		if err := f.add(m); err != nil {
-			t.Fatal(err)
-		}
-		most = max(most, f.size)
-	}
-	if most > 2*manifestGrowth || most < manifestGrowth/2 {
-		t.Errorf("the file grew to %d bytes", most)
-	}
-	h, err := mem.OpenFile("d/manifest")
-	if err != nil {
-		t.Fatal(err)
-	}
-	torn := manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil))
-	if _, err := h.WriteAt(torn[:len(torn)-20], f.size); err != nil {
-		t.Fatal(err)
-	}
-	g, got, err := openManifest(mem, "d")
-	if err != nil || got.durable.Index != 2999 {
-		t.Fatal(got, err)
-	}
-	m.durable.Index = 5000
-	if err := g.add(m); err != nil {
-		t.Fatal(err)
-	}
-	if _, got, err = openManifest(mem, "d"); err != nil || got.durable.Index != 5000 {
-		t.Fatal(got, err)
 	}
 }
 
@@ -351,8 +312,8 @@ func TestOpenSyncsWhatItFinds(t *testing.T) {
 		t.Helper()
 		s := newSingle(t, mem)
 		use(s)
-		_, m, err := readManifest(mem.Crash(rand.New(rand.NewPCG(1, 1)), 0), "d/3")
-		if err != nil || m.durable.Index != s.Durable().Index {
+		m, err := manifest.Read(mem.Crash(rand.New(rand.NewPCG(1, 1)), 0), "d/3")
+		if err != nil || m.Durable.Index != s.Durable().Index {
 			t.Fatalf("after a power loss: got %+v, %v, want a manifest up to index %d", m, err, s.Durable().Index)
 		}
 	}
@@ -372,9 +333,8 @@ func TestOpenSyncsWhatItFinds(t *testing.T) {
 	})
 	t.Run("record", func(t *testing.T) {
 		mem := vfs.NewMem()
-		s := newSingle(t, mem)
+		s := newSingle(t, unsyncedAppends{mem})
 		s.apply(AdvanceEntry(100), 0)
-		s.manifest.file = neverSynced{s.manifest.file}
 		s.flush(0)
 		reopen(t, mem, func(*single) {})
 	})
@@ -422,7 +382,18 @@ func TestBulkTabletSyncsNothingBeforeItsFlush(t *testing.T) {
 	s := &single{tablet, t}
 	s.apply(pairs(batch.Upsert, 1, 1), 100)
 	s.flush(0)
-	if _, got, err := readManifest(mem.Crash(rand.New(rand.NewPCG(1, 1)), 0), "d/4"); err != nil || len(got.rowsets) != 1 {
+	if got, err := manifest.Read(mem.Crash(rand.New(rand.NewPCG(1, 1)), 0), "d/4"); err != nil || len(got.RowSets) != 1 {
 		t.Fatalf("after a power loss: got %+v, %v, want a manifest with one rowset", got, err)
 	}
+}
+
+// unsyncedAppends ignores the syncs of the files that are opened for appending, as a manifest is.
+type unsyncedAppends struct{ vfs.FS }
+
+func (u unsyncedAppends) OpenFile(name string) (vfs.File, error) {
+	f, err := u.FS.OpenFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return neverSynced{f}, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"nyala/internal/wait"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -106,11 +107,11 @@ func (t *Tablet) obtain(ctx context.Context, frozen *frozenRowSet, commit *waiti
 
 // sameRows reports whether the locally encoded files contain the same rows as the copied ones.
 // During an upgrade, the leader may run another release whose compression produces different bytes.
-func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
+func (t *Tablet) sameRows(f *frozenRowSet, a manifest.Added) bool {
 	if len(f.encoded.added) != 1 {
 		return false
 	}
-	same, err := rowset.SameRows(t.fs, path.Join(t.dir, baseName(f.freeze)+flushSuffix), path.Join(t.dir, baseName(a.id)+fetchSuffix))
+	same, err := rowset.SameRows(t.fs, path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix), path.Join(t.dir, manifest.BaseName(a.ID)+fetchSuffix))
 	if err != nil {
 		t.log.Warn("files of a flush could not be compared with the leader's", "job", f.freeze, "error", err)
 	} else if same {
@@ -125,7 +126,7 @@ func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 // After one timeout, it does not try to copy for the jobs that are already queued. Their leader may
 // have been lost with its files, and all replicas would then wait for each other for copyLimit per
 // job.
-func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func()) bool {
+func (t *Tablet) copyFiles(ctx context.Context, index uint64, a manifest.Added, step func()) bool {
 	if index <= t.noCopiesTo {
 		return false
 	}
@@ -133,7 +134,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 	// The timeout includes the wait for a slot, because the flush is delayed either way.
 	begin := time.Now()
 	t.manager.reached(Copying)
-	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.fileBytes())*time.Second/copyBytesMin)
+	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.FileBytes())*time.Second/copyBytesMin)
 	defer cancel()
 	if acquire(ctx, t.manager.copies) != nil {
 		t.manager.reached(CopyFailed)
@@ -163,7 +164,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 			break
 		}
 		if ctx.Err() != nil || isCompacted(err) {
-			t.log.Warn("files not copied, encoding them locally", "job", a.id&indexMask, "took", time.Since(begin), "error", err)
+			t.log.Warn("files not copied, encoding them locally", "job", manifest.LogIndexOf(a.ID), "took", time.Since(begin), "error", err)
 			t.manager.reached(CopyFailed)
 			if ctx.Err() != nil {
 				t.noCopiesTo = t.stateNow().applied
@@ -173,24 +174,24 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		wait.Sleep(ctx, pauses.NextBackOff()) // also back off if the local disk fails
 	}
 
-	t.log.Info("files copied", "job", a.id&indexMask, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
+	t.log.Info("files copied", "job", manifest.LogIndexOf(a.ID), "rows", a.Rows, "bytes", a.FileBytes(), "took", time.Since(begin))
 	t.manager.reached(Copied)
 	return true
 }
 
 type tabletFetcher = func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error)
 
-func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a added) error {
+func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a manifest.Added) error {
 	if from == nil {
 		return fmt.Errorf("store: tablet %d: the files of flush %d are not on this node, and there is no other replica to copy them from",
-			t.spec.ID, a.id)
+			t.spec.ID, a.ID)
 	}
 	fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
 		return from(ctx, t.spec.ID, name, off)
 	}
-	for i, name := range a.names() {
-		temp := path.Join(t.dir, baseName(a.id)+fetchSuffix+path.Ext(name))
-		if err := download(ctx, t.outputFS(), fetch, name, a.files()[i], temp); err != nil {
+	for i, name := range a.Names() {
+		temp := path.Join(t.dir, manifest.BaseName(a.ID)+fetchSuffix+path.Ext(name))
+		if err := download(ctx, t.outputFS(), fetch, name, a.Files()[i], temp); err != nil {
 			return err
 		}
 		t.manager.reached(FlushFileCopied)
@@ -205,7 +206,7 @@ const lookupsPerSort = 16
 // rowsOf maps each row of f to its row in a copied file. Sorting the rows locally yields the same
 // numbers as encoding, but is worthwhile only if many rows are dead. Otherwise it returns nil, and
 // rows are looked up by key.
-func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32, error) {
+func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a manifest.Added) ([]uint32, error) {
 	if !f.same || f.deletions.Count()*lookupsPerSort < int64(f.rows) {
 		return nil, nil
 	}
@@ -216,7 +217,7 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32
 	defer t.manager.returnWorker(w)
 	t.needKeys(f.memRowSet)
 	rows, rowOf := w.gather(f.schema, f)
-	if uint64(len(rows.Refs)) != a.rows {
+	if uint64(len(rows.Refs)) != a.Rows {
 		return nil, nil
 	}
 	return rowOf, nil
@@ -247,7 +248,7 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	}
 	s := sums{entries: h.Sum64()}
 	h.Reset()
-	f.deletions.Each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
+	f.deletions.Each(f.rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
 		le.PutUint32(buf[:], row)
 		le.PutUint64(buf[4:], uint64(at))
 		h.Write(buf[:12])
@@ -295,7 +296,7 @@ const frozenMark = 0x5a46_6e41
 // frozenSum returns a checksum of the ledger, timestamp, horizon, membership and schema as of the
 // Freeze.
 func frozenSum(f *frozenRowSet) uint64 {
-	return frozenMark<<32 | xxhash.Sum64(f.manifest.appendTo(nil))>>32
+	return frozenMark<<32 | xxhash.Sum64(f.manifest.AppendTo(nil))>>32
 }
 
 // commitOf returns the Commit for the files that this replica has encoded. f must be the next flush

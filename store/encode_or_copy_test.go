@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -290,13 +291,13 @@ func TestUnusedTemporaryFilesAreDeleted(t *testing.T) {
 					t.Fatalf("got the files %v, %v, want %v", got, err, names)
 				}
 			}
-			want(baseName(2)+".flush.keys", baseName(2)+".flush.parquet", manifestName)
+			want(manifest.BaseName(2)+".flush.keys", manifest.BaseName(2)+".flush.parquet", manifest.FileName)
 			commit := leader.commitOf(leader.mu.frozen[0]).entry()
 			leader.apply(bytes.Clone(commit), 0)
 			work(leader)
 			finish(t, leader, follower, commit)
 			work(follower)
-			want(keysName(2), parquetName(2), manifestName)
+			want(manifest.KeysName(2), manifest.ParquetName(2), manifest.FileName)
 			follower.want(0, "1=0 ")
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
 
@@ -40,7 +41,7 @@ func (c Erase) Entry() []byte {
 	}
 	extended := c.Expired != Cutoff{} || c.Forgotten != 0
 	if len(c.Exempt.RowSets) > 0 || extended {
-		b = appendFingerprints(le.AppendUint64(b, c.Exempt.Basis), c.Exempt.RowSets)
+		b = manifest.AppendFingerprints(le.AppendUint64(b, c.Exempt.Basis), c.Exempt.RowSets)
 	}
 	if extended {
 		b = le.AppendUint32(b, uint32(c.Expired.Column))
@@ -50,19 +51,19 @@ func (c Erase) Entry() []byte {
 }
 
 func parseErase(body []byte) (c Erase, err error) {
-	r := &reader{b: body}
-	c.AsOf, c.Purge = int64(r.u64()), int64(r.u64())
-	for range r.count(4) {
-		c.Keys = append(c.Keys, r.bytes())
+	r := manifest.NewDecoder(body)
+	c.AsOf, c.Purge = int64(r.Uint64()), int64(r.Uint64())
+	for range r.Count(4) {
+		c.Keys = append(c.Keys, r.Bytes())
 	}
-	if len(r.b) > 0 {
-		c.Exempt = Exemption{Basis: r.u64(), RowSets: r.fingerprints()}
+	if len(r.Rest()) > 0 {
+		c.Exempt = Exemption{Basis: r.Uint64(), RowSets: r.Fingerprints()}
 	}
-	if len(r.b) > 0 {
-		c.Expired = Cutoff{Column: schema.ColumnID(r.u32()), Bound: int64(r.u64())}
-		c.Forgotten = int64(r.u64())
+	if len(r.Rest()) > 0 {
+		c.Expired = Cutoff{Column: schema.ColumnID(r.Uint32()), Bound: int64(r.Uint64())}
+		c.Forgotten = int64(r.Uint64())
 	}
-	return c, r.end("erase command")
+	return c, r.End("erase command")
 }
 
 // applyErase applies an Erase. Like a Write, it looks keys up without holding mu.
@@ -74,9 +75,9 @@ func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, resul
 	switch {
 	case err != nil, !haveWidth(erase.Keys, state.mem.keys.Width):
 		result.Outcome = Malformed
-	case state.closed != 0:
+	case state.Closed != 0:
 		result.Outcome = Closed
-		result.Next = int64(state.wakes)
+		result.Next = int64(state.Wakes)
 	default:
 		result.Rows, err = t.eraseKeys(erase, result.Timestamp, header.Semantics)
 		if err = cmp.Or(state.spillFiles().err(), err); err != nil {
@@ -90,13 +91,13 @@ func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, resul
 	if result.Outcome == Applied {
 		state.writes++
 		t.recordDeletesLocked(header.Semantics)
-		state.deletes.last = max(state.deletes.last, erase.Forgotten)
-		state.deletes.traceless = max(state.deletes.traceless, erase.Forgotten)
+		state.deletes.Last = max(state.deletes.Last, erase.Forgotten)
+		state.deletes.Traceless = max(state.deletes.Traceless, erase.Forgotten)
 		state.batches = state.mem.batches
 		t.quiet = time.Now()
 		t.expects = false
 		if at := min(erase.Purge, result.Timestamp); at > 0 {
-			state.purge = state.purge.with(at, erase.Exempt)
+			state.purge = state.purge.With(at, erase.Exempt)
 			state.purgeSeen = time.Now()
 		}
 	}
@@ -132,7 +133,7 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (de
 		default:
 			t.deleteRow(row.older, at, row.key)
 		}
-		t.scratch.deletes.note(at, keyDelete{hadRow: true})
+		t.scratch.noteDelete(at, keyDelete{hadRow: true})
 	}
 
 	mem.bytes.Add(mem.footprint() - before)
@@ -258,7 +259,7 @@ func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 	}
 	for _, d := range s.searched {
 		if row, ok, err := d.liveSince(key, asOf); err != nil {
-			return liveRow{}, fmt.Errorf("rowset %d: %w", d.id, err)
+			return liveRow{}, fmt.Errorf("rowset %d: %w", d.ID, err)
 		} else if ok {
 			return liveRow{older: storedRow{disk: d, row: row}}, nil
 		}
@@ -277,11 +278,11 @@ func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint
 }
 
 func (d *diskRowSet) liveSince(key []byte, asOf Timestamp) (row uint32, ok bool, err error) {
-	if d.summary.FirstInsert > asOf {
+	if d.Summary.FirstInsert > asOf {
 		return 0, false, nil
 	}
 	row, ok, err = d.liveRow(key)
-	if err != nil || !ok || d.summary.LastInsert <= asOf {
+	if err != nil || !ok || d.Summary.LastInsert <= asOf {
 		return row, ok, err
 	}
 	inserted, err := d.AppendInsertTimes(nil, int(row), int(row)+1)

@@ -2,7 +2,10 @@ package store
 
 // The failpoints at which tests simulate a power loss.
 
-import "nyala/internal/failpoint"
+import (
+	"nyala/internal/failpoint"
+	"nyala/store/internal/manifest"
+)
 
 // Point is a failpoint in a flush, compaction or copy, at which tests simulate a power loss
 // (ManagerOptions.Reached). Each has a test.
@@ -52,3 +55,12 @@ func (p Point) String() string { return pointNames[p] }
 func Points() []Point { return pointNames.All() }
 
 func (m *Manager) reached(p Point) { failpoint.Reach(m.options.Reached, p) }
+
+// manifestHooks lets the writer of a manifest reach its failpoints.
+func (m *Manager) manifestHooks() manifest.Hooks {
+	points := [...]Point{manifest.Appending: ManifestAppending, manifest.Appended: ManifestAppended, manifest.Synced: ManifestSynced}
+	return manifest.Hooks{
+		Deltas:  func() bool { return m.options.Changes() },
+		Reached: func(step manifest.Step) { m.reached(points[step]) },
+	}
+}

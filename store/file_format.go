@@ -51,16 +51,15 @@ func appendFormat(b []byte, f rowset.Format) []byte {
 	return append(b, byte(f))
 }
 
-// lastFormat removes the output of appendFormat from the end. The other remaining fields have
+// cutFormat removes the output of appendFormat from the end of a command. All other fields have
 // multiples of 4 bytes.
-func (r *reader) lastFormat() rowset.Format {
-	if last := len(r.b) - 1; last%4 == 0 {
-		if f := rowset.Format(r.b[last]); f != rowset.FirstFormat && f.Valid() {
-			r.b = r.b[:last]
-			return f
+func cutFormat(body []byte) (rest []byte, _ rowset.Format) {
+	if last := len(body) - 1; last%4 == 0 {
+		if format := rowset.Format(body[last]); format != rowset.FirstFormat && format.Valid() {
+			return body[:last], format
 		}
 	}
-	return rowset.FirstFormat
+	return body, rowset.FirstFormat
 }
 
 func dumpFormat(f rowset.Format) string {

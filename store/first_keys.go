@@ -51,12 +51,12 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 	// is so narrow that later files can be skipped without a read.
 	slices.SortFunc(scan.disks, func(a, b *diskRowSet) int {
 		if f.descending {
-			return bytes.Compare(b.summary.Greatest, a.summary.Greatest)
+			return bytes.Compare(b.Summary.Greatest, a.Summary.Greatest)
 		}
-		return bytes.Compare(a.summary.Least, b.summary.Least)
+		return bytes.Compare(a.Summary.Least, b.Summary.Least)
 	})
 	for _, disk := range scan.disks {
-		if scan.seesNothingOf(disk) || !f.set.Overlaps(disk.summary.Least, disk.summary.Greatest) {
+		if scan.seesNothingOf(disk) || !f.set.Overlaps(disk.Summary.Least, disk.Summary.Greatest) {
 			continue
 		}
 		if err := f.addFile(disk, scan.at); err != nil {

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
 // encoded is the DiskRowSet written from a frozen MemRowSet, under temporary names.
 type encoded struct {
-	added []added  // one, or none if no rows remain
-	rowOf []uint32 // maps MemRowSet rows to file rows or noRow
+	added []manifest.Added // one, or none if no rows remain
+	rowOf []uint32         // maps MemRowSet rows to file rows or noRow
 }
 
 const noRow = ^uint32(0)
@@ -49,7 +50,7 @@ const (
 )
 
 func newWorker(o *ManagerOptions) *worker {
-	return &worker{keptRows: uint32(min(o.MemoryBytes/sortShareKept/int64(o.Workers)/sortRowBytes, rowsMax))}
+	return &worker{keptRows: uint32(min(o.MemoryBytes/sortShareKept/int64(o.Workers)/sortRowBytes, manifest.RowsMax))}
 }
 
 func (w *worker) writerFor(s *schema.Schema, written func(suffix string)) (*rowset.Writer, error) {
@@ -102,7 +103,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 		return err
 	}
 	writer.SetFormat(f.format)
-	written, err := writer.Write(t.outputFS(), path.Join(t.dir, baseName(f.freeze)+flushSuffix), rows)
+	written, err := writer.Write(t.outputFS(), path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix), rows)
 	if err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}
@@ -118,14 +119,14 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	t.manager.reached(FilesSynced)
 
 	rowSet := addedOf(f.freeze, written)
-	f.encoded = &encoded{added: []added{rowSet}, rowOf: rowOf}
-	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", rowSet.fileBytes(),
+	f.encoded = &encoded{added: []manifest.Added{rowSet}, rowOf: rowOf}
+	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", rowSet.FileBytes(),
 		"took", time.Since(begin))
 	return nil
 }
 
-func addedOf(id uint64, w *rowset.Written) added {
-	return added{id: id, rows: uint64(w.Rows), parquet: file{w.Parquet.Size, w.Parquet.Hash}, keys: file{w.Keys.Size, w.Keys.Hash}}
+func addedOf(id uint64, w *rowset.Written) manifest.Added {
+	return manifest.Added{ID: id, Rows: uint64(w.Rows), Parquet: manifest.File{Size: w.Parquet.Size, Hash: w.Parquet.Hash}, Keys: manifest.File{Size: w.Keys.Size, Hash: w.Keys.Hash}}
 }
 
 // gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping
@@ -176,7 +177,7 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
 	deleted := f.deletions.At(row)
 	return deleted != 0 &&
-		((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp
+		((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp
 }
 
 // part returns a view of the n keys starting at base.

@@ -10,6 +10,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/manifest"
 )
 
 // The decision comes from outside the log (ManagerOptions.GivenUp), because Apply may be waiting for the
@@ -47,9 +48,9 @@ func dropEntry(id uint64) []byte {
 }
 
 func parseDrop(body []byte) (id uint64, err error) {
-	r := &reader{b: body}
-	id = r.u64()
-	return id, r.end("drop command")
+	r := manifest.NewDecoder(body)
+	id = r.Uint64()
+	return id, r.End("drop command")
 }
 
 // applyDrop applies a Drop.
@@ -60,8 +61,8 @@ func (t *Tablet) applyDrop(e Entry, h batch.Header, body []byte, r Result) Resul
 	switch {
 	case err != nil:
 		r.Outcome = Malformed
-	case s.closed != 0:
-		r.Outcome, r.Next = Closed, int64(s.wakes)
+	case s.Closed != 0:
+		r.Outcome, r.Next = Closed, int64(s.Wakes)
 	case !s.haveRowSets([]uint64{id}):
 		r.Outcome = Superseded
 	case s.rowSets([]uint64{id}) == nil: // this replica lags so far that the rows are still in other rowsets
@@ -89,8 +90,8 @@ func (t *Tablet) givenUpAmong(disks []*diskRowSet) (list []givenUpRowSet) {
 		return nil
 	}
 	for _, d := range disks {
-		if d.isCold() && slices.Contains(locations, d.coldFiles(d.cold.directory)[0].Location) {
-			list = append(list, givenUpRowSet{id: d.id})
+		if d.IsCold() && slices.Contains(locations, d.Locations()[0]) {
+			list = append(list, givenUpRowSet{id: d.ID})
 		}
 	}
 	return list
@@ -118,7 +119,7 @@ func (t *Tablet) nextDropStep(s *state) []byte {
 	case s.awaitsDropFlush():
 		return t.freezeEntry(s)
 	}
-	if list := t.givenUpAmong(s.disks); list != nil && s.closed == 0 {
+	if list := t.givenUpAmong(s.disks); list != nil && s.Closed == 0 {
 		return dropEntry(list[0].id)
 	}
 	return nil
@@ -132,7 +133,7 @@ func (t *Tablet) checkNotGivingUp(s *state) error {
 		list = t.givenUpAmong(s.disks)
 	}
 	if len(list) > 0 {
-		return cold.Unavailable(fmt.Errorf("the lost rowset %s is being dropped", rowSetName(list[0].id)))
+		return cold.Unavailable(fmt.Errorf("the lost rowset %s is being dropped", manifest.RowSetName(list[0].id)))
 	}
 	return nil
 }
@@ -170,11 +171,11 @@ func (t *Tablet) ColdRowSetOf(location string) *ColdRowSet {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, d := range t.mu.disks {
-		if !d.isCold() {
+		if !d.IsCold() {
 			continue
 		}
-		if files := d.coldFiles(d.cold.directory); files[0].Location == location || files[1].Location == location {
-			return &ColdRowSet{Files: files, LiveRows: int64(d.rows) - d.deadRows(), Least: d.summary.Least, Greatest: d.summary.Greatest}
+		if files := coldFilesOf(d.Added, d.Cold.Directory); files[0].Location == location || files[1].Location == location {
+			return &ColdRowSet{Files: files, LiveRows: int64(d.Rows) - d.deadRows(), Least: d.Summary.Least, Greatest: d.Summary.Greatest}
 		}
 	}
 	return nil

@@ -12,8 +12,8 @@ import (
 func TestRowSetThatWasGivenUpAfterOpeningIsNotRead(t *testing.T) {
 	first := newThreeColdRows(t)
 	lost := first.mu.disks[0]
-	decision := func(ID) []string { return []string{lost.coldFiles(lost.cold.directory)[0].Location} }
-	first.mu.givenUp = []givenUpRowSet{{id: lost.id}}
+	decision := func(ID) []string { return []string{lost.Locations()[0]} }
+	first.mu.givenUp = []givenUpRowSet{{id: lost.ID}}
 	first.mu.setSearched()
 	first.apply(pairs(batch.Upsert, 1, 11), 200)
 	first.flush(0)

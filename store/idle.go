@@ -62,8 +62,8 @@ func (t *Tablet) SaveIfIdle() bool {
 // are many or old, the leader also advances the horizon so that a compaction can drop them.
 func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) error {
 	last := s.applied
-	if s.closed > s.durable.Index {
-		last = s.closed // entries from reads must not keep a closed tablet awake
+	if s.Closed > s.durable.Index {
+		last = s.Closed // entries from reads must not keep a closed tablet awake
 	}
 	isDue := t.idle.due(last, t.quietFor(s), now)
 	isWanted := t.savesSoon.Swap(false)
@@ -84,7 +84,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 // advances the horizon past its deletions.
 func (t *Tablet) hasExpiredDeletions(s *state) bool {
 	horizon := t.horizonNow()
-	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.worthRewriting(horizon) && !d.worthRewriting(s.saved.horizon) })
+	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.worthRewriting(horizon) && !d.worthRewriting(s.saved.Horizon) })
 }
 
 // saveIdle makes the tablet durable up to its last entry, including any later entries that tablets
@@ -115,10 +115,10 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	next := t.manifestOf(&s, s.last)
 	t.unlockTurn()
 
-	next.durable.Index, next.durable.Term = last, term
-	next.committed = s.committed
-	next.deletionFiles = s.saved.deletionFiles
-	if err := t.manifest.add(next.withRowSets(s.disks)); err != nil {
+	next.Durable.Index, next.Durable.Term = last, term
+	next.Committed = s.committed
+	next.DeletionFiles = s.saved.DeletionFiles
+	if err := t.manifest.Add(withRowSets(&next, s.disks)); err != nil {
 		return false, err
 	}
 
@@ -129,7 +129,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	defer t.unlockTurn()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.durable = next.durable
+	t.mu.durable = next.Durable
 	t.mu.saved = &next
 	if t.mu.lastFreeze == s.lastFreeze {
 		t.mu.writes -= s.writes
@@ -141,7 +141,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 // onDisk reports whether a manifest can describe s without a flush, and none is in progress. s may be
 // a copy, so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {
-	if s.saved.deletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.recent.AnyBy(deletion.EndOfTime) }) {
+	if s.saved.DeletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.Recent.AnyBy(deletion.EndOfTime) }) {
 		return false
 	}
 	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0 && !s.awaitsDropFlush()

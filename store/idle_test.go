@@ -3,11 +3,15 @@ package store
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"path"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -37,7 +41,7 @@ func TestIdleTabletBecomesDurable(t *testing.T) {
 		written := func() uint64 {
 			g.tablets[0].lockDisk()
 			defer g.tablets[0].unlockDisk()
-			return g.tablets[0].manifest.seq
+			return manifestRecords(t, g.tablets[0])
 		}
 		g.write(1, 1)
 		time.Sleep(5 * time.Minute)
@@ -151,4 +155,17 @@ func TestLaggingCatalogIsNotDivergence(t *testing.T) {
 			t.Errorf("idle %t: got\n%+v\n%+v", idle, x, y)
 		}
 	}
+}
+
+// manifestRecords returns the sequence number of the newest record in a tablet's manifest file.
+func manifestRecords(t *testing.T, of *Tablet) (seq uint64) {
+	t.Helper()
+	var dump strings.Builder
+	if err := DumpManifestFile(of.fs, path.Join(of.dir, manifest.FileName), &dump); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(dump.String()) {
+		fmt.Sscanf(line, "record %d", &seq)
+	}
+	return seq
 }

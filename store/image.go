@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"nyala/offsets"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -23,9 +24,11 @@ type Object struct {
 	Size int64  `json:"size"`
 }
 
-func (f file) object() Object { return Object{f.hash.String(), f.size} }
+func objectOfFile(f manifest.File) Object { return Object{f.Hash.String(), f.Size} }
 
-func objectOf(data []byte) Object { return file{int64(len(data)), rowset.HashOf(data)}.object() }
+func objectOf(data []byte) Object {
+	return objectOfFile(manifest.File{Size: int64(len(data)), Hash: rowset.HashOf(data)})
+}
 
 // Image describes the durable state of a tablet. Its manifest is split in two, because the head
 // changes with every log entry, and the list of an unchanged tablet's rowsets may be long.
@@ -73,16 +76,16 @@ func (t *Tablet) Pin() (*Pin, error) {
 
 	// The local files come first, because Open finds them by their position in names.
 	for _, name := range pin.names {
-		pin.Files = append(pin.Files, s.files[name].object())
-		pin.Bytes += s.files[name].size
+		pin.Files = append(pin.Files, objectOfFile(s.files[name]))
+		pin.Bytes += s.files[name].Size
 	}
 	for _, disk := range s.disks { // a backup must not depend on cold storage
-		if disk.isCold() {
-			files := disk.coldFiles(disk.cold.directory)
+		if disk.IsCold() {
+			files := coldFilesOf(disk.Added, disk.Cold.Directory)
 			pin.cold = append(pin.cold, files[:]...)
 			pin.Files = append(pin.Files, files[0].Object, files[1].Object)
-			pin.Bytes += disk.fileBytes()
-			pin.ColdBytes += disk.fileBytes()
+			pin.Bytes += disk.FileBytes()
+			pin.ColdBytes += disk.FileBytes()
 		}
 	}
 
@@ -90,18 +93,18 @@ func (t *Tablet) Pin() (*Pin, error) {
 	// hash therefore stays the same while the rows do. Deletions after the durable state do not
 	// count.
 	saved := s.saved
-	rest := manifest{ledger: &offsets.Ledger{}, deletionFiles: saved.deletionFiles}
+	rest := manifest.Manifest{Ledger: &offsets.Ledger{}, DeletionFiles: saved.DeletionFiles}
 	for _, disk := range s.disks {
-		pin.Rows += int64(disk.rows) - disk.deletedBy(saved.timestamp)
-		disk.recent.Each(uint32(disk.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
+		pin.Rows += int64(disk.Rows) - disk.deletedBy(saved.Timestamp)
+		disk.Recent.Each(uint32(disk.Rows), saved.Timestamp, func(_ uint32, at Timestamp) { rest.Timestamp = max(rest.Timestamp, at) })
 	}
 
-	head := saved.appendTo(nil)
-	rowsets := rest.withRowSets(s.disks).appendTo(nil)
+	head := saved.AppendTo(nil)
+	rowsets := withRowSets(&rest, s.disks).AppendTo(nil)
 	pin.Head, pin.RowSets = objectOf(head), objectOf(rowsets)
-	pin.Last = saved.timestamp
-	pin.Closed = saved.closed
-	pin.Ledger = saved.ledger
+	pin.Last = saved.Timestamp
+	pin.Closed = saved.Closed
+	pin.Ledger = saved.Ledger
 	pin.parts = map[string][]byte{pin.Head.Hash: head, pin.RowSets.Hash: rowsets}
 	return pin, nil
 }

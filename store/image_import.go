@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"nyala/offsets"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -39,8 +40,7 @@ type ImportOptions struct {
 func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 	dir := m.dirOf(o.ID)
 	fsys := m.options.FS
-	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName)}
-	if _, err := fsys.Stat(f.name); err == nil {
+	if _, err := fsys.Stat(path.Join(dir, manifest.FileName)); err == nil {
 		o.Copied(o.Image.Bytes)
 		return fsys.SyncDir(dir)
 	} else if !isMissing(err) {
@@ -57,14 +57,11 @@ func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 	if err := o.copyFiles(ctx, fsys, dir, from); err != nil {
 		return err
 	}
-	if err := f.install(from, from.appendTo(nil)); err != nil {
-		return err
-	}
-	return f.close()
+	return manifest.Install(fsys, dir, from, from.AppendTo(nil))
 }
 
 // manifest returns the new tablet's first manifest, which is the same on all replicas.
-func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
+func (o *ImportOptions) manifest(ctx context.Context) (*manifest.Manifest, error) {
 	m, err := o.read(ctx, o.Image.Head)
 	if err != nil {
 		return nil, err
@@ -73,16 +70,16 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.deletionFiles != rest.deletionFiles {
+	if m.DeletionFiles != rest.DeletionFiles {
 		return nil, fmt.Errorf("store: objects %s and %s are from different manifests: %w", o.Image.Head.Hash, o.Image.RowSets.Hash,
 			rowset.ErrCorrupt)
 	}
 
 	// The ledger is rebuilt, because its sources may get new names. It has only the given fences.
 	ledger := &offsets.Ledger{}
-	for s, next := range m.ledger.All() {
+	for s, next := range m.Ledger.All() {
 		ledger.Advance(offsets.Segment{Source: o.Rename(s), Start: next, Range: offsets.Range{First: next, Next: next}})
-		for _, r := range m.ledger.Rejections(s, offsets.Range{Next: next}) {
+		for _, r := range m.Ledger.Rejections(s, offsets.Range{Next: next}) {
 			ledger.Reject(o.Rename(s), r)
 		}
 	}
@@ -90,17 +87,17 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 		ledger.RaiseFloor(f)
 	}
 
-	m.tablet = uint64(o.ID)
-	m.rowsets = rest.rowsets
-	m.ledger = ledger
-	m.wakes = 0
+	m.Tablet = uint64(o.ID)
+	m.RowSets = rest.RowSets
+	m.Ledger = ledger
+	m.Wakes = 0
 
 	// Rowsets are named after log indexes, and Commits up to m.committed count as executed.
-	m.durable, err = o.Seed(max(m.durable.Index, m.committed))
+	m.Durable, err = o.Seed(max(m.Durable.Index, m.Committed))
 	return m, err
 }
 
-func (o *ImportOptions) read(ctx context.Context, part Object) (*manifest, error) {
+func (o *ImportOptions) read(ctx context.Context, part Object) (*manifest.Manifest, error) {
 	in, err := o.Open(ctx, part, 0)
 	if err != nil {
 		return nil, err
@@ -113,24 +110,24 @@ func (o *ImportOptions) read(ctx context.Context, part Object) (*manifest, error
 	if objectOf(data) != part {
 		return nil, fmt.Errorf("store: object %s has another hash: %w", part.Hash, rowset.ErrCorrupt)
 	}
-	return parseManifest(data)
+	return manifest.Parse(data)
 }
 
 // placeCold moves the cold rowsets of m to the new directory, or makes them local. They never keep their
 // objects, which the original tablet may delete.
-func (o *ImportOptions) placeCold(ctx context.Context, m *manifest) error {
-	for i := range m.rowsets {
-		r := &m.rowsets[i]
-		if !r.isCold() {
+func (o *ImportOptions) placeCold(ctx context.Context, m *manifest.Manifest) error {
+	for i := range m.RowSets {
+		r := &m.RowSets[i]
+		if !r.IsCold() {
 			continue
 		}
 		if o.ColdDirectory == "" {
-			o.Copied(r.cold.stub.size)
-			r.cold = nil
+			o.Copied(r.Cold.Stub.Size)
+			r.Cold = nil
 			continue
 		}
-		r.cold = &coldCopy{directory: o.ColdDirectory, stub: r.cold.stub}
-		for _, f := range r.coldFiles(o.ColdDirectory) {
+		r.Cold = &manifest.ColdCopy{Directory: o.ColdDirectory, Stub: r.Cold.Stub}
+		for _, f := range coldFilesOf(r.Added, o.ColdDirectory) {
 			if o.PutCold != nil {
 				if err := o.PutCold(ctx, f); err != nil {
 					return err
@@ -144,17 +141,17 @@ func (o *ImportOptions) placeCold(ctx context.Context, m *manifest) error {
 
 // copyFiles durably copies the files that dir lacks. A file gets its name once it is verified and
 // synced.
-func (o *ImportOptions) copyFiles(ctx context.Context, fsys vfs.FS, dir string, of *manifest) error {
+func (o *ImportOptions) copyFiles(ctx context.Context, fsys vfs.FS, dir string, of *manifest.Manifest) error {
 	if err := vfs.MakeDir(fsys, dir); err != nil {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(importsAtOnce)
-	for name, want := range of.files() {
+	for name, want := range of.Files() {
 		g.Go(func() error {
 			final := path.Join(dir, name)
 			fetch := func(ctx context.Context, _ string, off int64) (io.ReadCloser, error) {
-				return o.Open(ctx, want.object(), off)
+				return o.Open(ctx, objectOfFile(want), off)
 			}
 			_, err := fsys.Stat(final)
 			if isMissing(err) {
@@ -163,7 +160,7 @@ func (o *ImportOptions) copyFiles(ctx context.Context, fsys vfs.FS, dir string, 
 				}
 			}
 			if err == nil {
-				o.Copied(want.size)
+				o.Copied(want.Size)
 			}
 			return err
 		})

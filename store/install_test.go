@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -81,18 +82,18 @@ func TestInstallRepairsFailedReplica(t *testing.T) {
 func TestInstallRejectsWrongManifest(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(Spec{ID: 4, Schema: pairSchema()})
-	if err := s.Restore(Durable{}, m.appendTo(nil)); err == nil {
+	if err := s.Restore(Durable{}, m.AppendTo(nil)); err == nil {
 		t.Error("another tablet's manifest")
 	}
 	m = emptyManifest(s.Spec())
-	m.durable = Durable{Index: 9, Term: 1}
-	if err := s.Restore(Durable{Index: 8, Term: 1}, m.appendTo(nil)); err == nil {
+	m.Durable = Durable{Index: 9, Term: 1}
+	if err := s.Restore(Durable{Index: 8, Term: 1}, m.AppendTo(nil)); err == nil {
 		t.Error("a manifest of another index")
 	}
-	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil)[:20]); err == nil {
+	if err := s.Restore(Durable{Index: 9, Term: 1}, m.AppendTo(nil)[:20]); err == nil {
 		t.Error("a cut manifest")
 	}
-	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil)); err != nil || s.Durable().Index != 9 {
+	if err := s.Restore(Durable{Index: 9, Term: 1}, m.AppendTo(nil)); err != nil || s.Durable().Index != 9 {
 		t.Error(err)
 	}
 	if _, err := s.OpenFile("manifest", 0); err == nil {
@@ -156,7 +157,7 @@ func TestInstallUndoesCompaction(t *testing.T) {
 
 func TestCopyPassesTheSendersDamagedFile(t *testing.T) {
 	sender, other, to := withDeadRow(t), withDeadRow(t), newSingle(t, vfs.NewMem())
-	corrupt(t, sender.Tablet, deletionsSuffix)
+	corrupt(t, sender.Tablet, manifest.DeletionsSuffix)
 	to.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
 		return other.OpenFile(name, off)
 	}
@@ -174,7 +175,7 @@ func TestCopyPassesTheSendersDamagedFile(t *testing.T) {
 func TestAbandonedCopiesKeepFewFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := withDeadRow(t), newSingle(t, vfs.NewMem())
-		lasting := parquetName(from.mu.disks[0].id)
+		lasting := manifest.ParquetName(from.mu.disks[0].ID)
 		fetch := func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
 			return from.OpenFile(name, off)
 		}

@@ -74,7 +74,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 		t.mu.mem.release()
 		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, &t.manager.pool), nil
 		for _, d := range t.mu.disks {
-			d.recent = &deletion.Vector{} // undelete the rows
+			d.Recent = &deletion.Vector{} // undelete the rows
 		}
 		for k := range entries {
 			entries[k].Index = t.mu.applied + 1 + uint64(k)
@@ -82,7 +82,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 		b.StartTimer()
 		t.Apply(entries)
 		n += len(entries) * per
-		if got := t.mu.disks[0].recent.Count(); got == 0 {
+		if got := t.mu.disks[0].Recent.Count(); got == 0 {
 			b.Fatal("nothing was found")
 		}
 	}

@@ -36,7 +36,7 @@ func newKeySpace(disks []*diskRowSet) *keySpace {
 	// Axis 0 then has integers, like the others.
 	var bounds [][]byte
 	for _, disk := range disks {
-		bounds = append(bounds, disk.summary.Least, disk.summary.Greatest)
+		bounds = append(bounds, disk.Summary.Least, disk.Summary.Greatest)
 	}
 	slices.SortFunc(bounds, bytes.Compare)
 	rank := func(key []byte) []int64 {
@@ -44,7 +44,7 @@ func newKeySpace(disks []*diskRowSet) *keySpace {
 		return []int64{int64(i)}
 	}
 	for _, disk := range disks {
-		box := &extent{diskRowSet: disk, lo: rank(disk.summary.Least), hi: rank(disk.summary.Greatest)}
+		box := &extent{diskRowSet: disk, lo: rank(disk.Summary.Least), hi: rank(disk.Summary.Greatest)}
 		for _, column := range disk.ranges {
 			box.lo, box.hi = append(box.lo, column.Lo), append(box.hi, column.Hi)
 		}
@@ -111,7 +111,7 @@ func (s *keySpace) measure() {
 	below := make([]float64, len(points)+1)
 	for _, e := range s.extents {
 		first, end := covered(e)
-		share := float64(e.fileBytes()) / float64(end-first)
+		share := float64(e.FileBytes()) / float64(end-first)
 		steps[first] += share
 		steps[end] -= share
 	}
@@ -123,7 +123,7 @@ func (s *keySpace) measure() {
 	for _, e := range s.extents {
 		first, end := covered(e)
 		e.from, e.to = below[first], below[end]
-		e.density = float64(e.fileBytes()) / (e.to - e.from)
+		e.density = float64(e.FileBytes()) / (e.to - e.from)
 	}
 }
 

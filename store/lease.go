@@ -8,15 +8,16 @@ import (
 	"time"
 
 	"nyala/store/internal/budget"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
 // lease is a user of files until a deadline. A restart ends it, and so does a purge.
 type lease struct {
-	until   time.Time       // guarded by directory.mu
-	disk    *diskRowSet     // a replaced rowset that an engine may read, or nil
-	files   map[string]file // those that another replica may copy, or nil
-	opened  map[string]int  // the number of requests for each of files; guarded by directory.mu
+	until   time.Time                // guarded by directory.mu
+	disk    *diskRowSet              // a replaced rowset that an engine may read, or nil
+	files   map[string]manifest.File // those that another replica may copy, or nil
+	opened  map[string]int           // the number of requests for each of files; guarded by directory.mu
 	release func()
 }
 
@@ -54,7 +55,7 @@ func (m *Manager) KeepFiles(table string, d time.Duration) {
 // have to write them itself, and would fall further behind.
 func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 	if served := t.served.Load(); served != nil && time.Since(*served) < copyLease {
-		t.files.leaseCopy(new(manifest).withRowSets(disks).files())
+		t.files.leaseCopy(withRowSets(new(manifest.Manifest), disks).Files())
 	}
 	t.manager.mu.Lock()
 	until := t.manager.mu.keepUntil[t.spec.Table]
@@ -63,7 +64,7 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 		return
 	}
 	for _, d := range disks {
-		memory := d.residentBytes() + d.recent.Bytes()
+		memory := d.residentBytes() + d.Recent.Bytes()
 		t.manager.budget.Add(budget.Share{Resident: memory})
 		t.files.addLease(&lease{until: until, disk: d.hold(), release: func() {
 			d.release()
@@ -73,7 +74,7 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 }
 
 // leaseCopy keeps files for other replicas. They must have a user during the call.
-func (d *directory) leaseCopy(files map[string]file) {
+func (d *directory) leaseCopy(files map[string]manifest.File) {
 	names := slices.Collect(maps.Keys(files))
 	d.use(names...)
 	d.addLease(&lease{until: time.Now().Add(copyLease), files: files, opened: map[string]int{},
@@ -89,7 +90,7 @@ func (d *directory) addLease(l *lease) {
 // openLeased returns a file if a lease has it, and a function that extends the leases whose copy this
 // request advances. A copy that fails at one file starts over with a new manifest, so repeated
 // requests must not extend the old ones forever, unless they resume.
-func (d *directory) openLeased(name string, resumes bool) (f file, ok bool, extend func()) {
+func (d *directory) openLeased(name string, resumes bool) (f manifest.File, ok bool, extend func()) {
 	var advanced []*lease
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -69,7 +69,7 @@ func (q *floorSearch) candidates(d *diskRowSet, blocks []rowset.Floor) (rows row
 	n := 0
 	for i, f := range blocks {
 		if q.mayMatch(f) {
-			rows = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.rows)))
+			rows = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.Rows)))
 			n++
 		}
 	}

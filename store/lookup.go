@@ -20,7 +20,7 @@ func (p *storedRow) alive(t Timestamp) bool {
 	case p.frozen != nil:
 		return p.frozen.alive(p.row, t)
 	case p.disk != nil:
-		d := p.disk.recent.At(p.row) // a lookup returns no row that is dead in a run
+		d := p.disk.Recent.At(p.row) // a lookup returns no row that is dead in a run
 		return d == 0 || d > t
 	}
 	return false
@@ -41,12 +41,12 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 		}
 		return
 	}
-	before := p.disk.recent.Bytes()
-	p.disk.recent.Set(p.row, ts)
+	before := p.disk.Recent.Bytes()
+	p.disk.Recent.Set(p.row, ts)
 	if p.disk.compacting {
 		p.disk.late = append(p.disk.late, lateDeletion{bytes.Clone(key), ts})
 	}
-	if grown := p.disk.recent.Bytes() - before; grown > 0 {
+	if grown := p.disk.Recent.Bytes() - before; grown > 0 {
 		t.mu.mem.bytes.Add(grown) // its flush frees them
 	}
 }
@@ -113,7 +113,7 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 func (x *scratch) prefetchDeletions(first int) {
 	for _, older := range x.older[first:min(first+probeGroup, len(x.older))] {
 		if older.disk != nil {
-			x.prefetcher.Add(older.disk.recent, older.row)
+			x.prefetcher.Add(older.disk.Recent, older.row)
 		}
 	}
 	x.prefetcher.Load()
@@ -145,7 +145,7 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 			scratch.findActive(t.mu.mem, keys)
 			scratch.wanted = slices.DeleteFunc(scratch.wanted, func(i uint32) bool { return scratch.found[i] })
 		}
-		if assert.Invariants && !disk.isCold() { // tests count the requests
+		if assert.Invariants && !disk.IsCold() { // tests count the requests
 			t.checkSkipped(disk, keys)
 		}
 		if len(scratch.wanted) == 0 {
@@ -220,8 +220,8 @@ func (x *scratch) within(d *diskRowSet, keys *batch.Keys) []uint32 {
 		x.sort(keys)
 	}
 	at := x.order
-	at = at[sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.summary.Least) >= 0 }):]
-	return at[:sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.summary.Greatest) > 0 })]
+	at = at[sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.Summary.Least) >= 0 }):]
+	return at[:sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.Summary.Greatest) > 0 })]
 }
 
 // sort fills order. Most senders have sorted their entries.
@@ -247,7 +247,7 @@ func (t *Tablet) checkSkipped(d *diskRowSet, keys *batch.Keys) {
 		if !known {
 			row, alive, err := d.liveRow(keys.At(i))
 			assert.That(!alive || err != nil, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges",
-				t.spec.ID, d.id, row)
+				t.spec.ID, d.ID, row)
 		}
 	}
 }

@@ -148,12 +148,12 @@ func (t *Tablet) freezeIfDue(ctx context.Context, s *state, now time.Time) error
 
 // needsConversion reports whether a flush should give the tablet a manifest of data format 8.
 func (t *Tablet) needsConversion(s *state) bool {
-	return !s.saved.deletionFiles && len(s.disks) > 0 && t.manager.options.DeletionFiles()
+	return !s.saved.DeletionFiles && len(s.disks) > 0 && t.manager.options.DeletionFiles()
 }
 
 // full reports whether the MemRowSet is large or old enough to flush.
 func (t *Tablet) full(s *state, age time.Duration) bool {
-	return age >= t.manager.options.FlushAge || s.mem.full() || s.closed != 0
+	return age >= t.manager.options.FlushAge || s.mem.full() || s.Closed != 0
 }
 
 // nextFlush returns the flush threshold of the MemRowSet that follows m. Tablets that start filling

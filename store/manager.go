@@ -22,6 +22,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -62,7 +63,7 @@ type ManagerOptions struct {
 	Failed  func(id ID)              // called when a tablet stops applying entries; must not block
 	Merged  func(took time.Duration) // called when this node has written a compaction; must not block
 	Merges  func() bool              // reports whether all nodes support compaction and idle manifests; nil means true
-	Changes func() bool              // reports whether all nodes support manifest deltas (manifest_changes.go); nil means true
+	Changes func() bool              // reports whether all nodes support manifest deltas; nil means true
 	Held    func() Timestamp         // returns the earliest time that a long read needs, or 0; may be nil
 	History func(Spec) time.Duration // returns a tablet's current history; nil means that of its Spec
 	Logger  *slog.Logger
@@ -308,25 +309,23 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 
 	// A missing manifest means a new tablet only if the log is complete. Otherwise the tablet would
 	// start without the rows of the truncated entries.
-	records, from, err := openManifest(fsys, dir)
+	records, from, err := manifest.Open(fsys, dir, m.manifestHooks())
 	switch {
 	case err == nil:
-		records.reached = m.reached
-		records.changes = m.options.Changes
-		if err := records.stabilize(from, first); err != nil {
+		if err := records.Stabilize(from, first); err != nil {
 			return nil, err
 		}
 	case isMissing(err) && first > 1:
 		return nil, damaged(fmt.Errorf("store: %s is missing and cannot be rebuilt: the log starts at %d, want 1",
-			path.Join(dir, manifestName), first))
+			path.Join(dir, manifest.FileName), first))
 	case isMissing(err):
 		if err := fsys.MkdirAll(dir); err != nil {
 			return nil, fmt.Errorf("store: %w", err)
 		}
 		from = emptyManifest(spec)
-		records = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes, newDir: true}
+		records = manifest.Create(fsys, dir, m.manifestHooks())
 		if !spec.Bulk {
-			if err := records.add(from); err != nil {
+			if err := records.Add(from); err != nil {
 				return nil, err
 			}
 		}
@@ -335,11 +334,11 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 	}
 
 	if err := checkManifest(from, spec.ID, first); err != nil {
-		return nil, damaged(errors.Join(fmt.Errorf("%s at 0: %w", records.name, err), records.close()))
+		return nil, damaged(errors.Join(fmt.Errorf("%s at 0: %w", path.Join(dir, manifest.FileName), err), records.Close()))
 	}
 	t, err := newTablet(m, spec, files, records, from)
 	if err != nil {
-		return nil, damaged(errors.Join(err, records.close()))
+		return nil, damaged(errors.Join(err, records.Close()))
 	}
 
 	// The sweep deletes what the manifest does not list, so it must follow all checks. If the
@@ -348,7 +347,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 		t.stopWaiting()
 		t.discardPreparedLocked(nil)
 		releaseAll(t.mu.disks)
-		return nil, errors.Join(err, records.close())
+		return nil, errors.Join(err, records.Close())
 	}
 	m.budget.Add(t.mu.usage())
 	return t, nil
@@ -442,7 +441,7 @@ func (t *Tablet) close() error {
 	releaseAll(s.disks)
 	s.spillFiles().release()
 	t.manager.budget.Add(budget.Share{}.Minus(s.usage()))
-	return t.manifest.close()
+	return t.manifest.Close()
 }
 
 // Drop stops a tablet and deletes its files.
@@ -460,7 +459,7 @@ func RemoveDirectory(fsys vfs.FS, dir string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if i := slices.Index(names, manifestName); i > 0 {
+	if i := slices.Index(names, manifest.FileName); i > 0 {
 		names[0], names[i] = names[i], names[0]
 	}
 	for _, name := range names {

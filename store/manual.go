@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/manifest"
 )
 
 // Files summarizes a tablet's files on disk.
@@ -86,7 +87,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (change FileChange, err
 	}
 	eligible := map[uint64]bool{}
 	for _, disk := range t.diskRowSets() {
-		eligible[disk.id&indexMask] = true
+		eligible[manifest.LogIndexOf(disk.ID)] = true
 	}
 
 	// The outputs of each round become eligible, because they may still be small. The files of
@@ -139,8 +140,8 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 
 	// Small files and dead rows come first. Their outputs have the current columns, filters and
 	// format, so fewer files remain to be rewritten for those reasons alone.
-	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(disk *diskRowSet) bool { return !eligible[disk.id&indexMask] })
-	inputs := t.policy(s.saved.horizon).pickAll(candidates)
+	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(disk *diskRowSet) bool { return !eligible[manifest.LogIndexOf(disk.ID)] })
+	inputs := t.policy(s.saved.Horizon).pickAll(candidates)
 	if len(inputs) == 0 {
 		inputs = pickDropped(candidates, s.durableSchema())
 	}
@@ -185,7 +186,7 @@ func (p policy) pickAll(disks []*diskRowSet) []*diskRowSet {
 
 // awaitCapacity waits for enough disk space to compact disks.
 func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
-	for begin := time.Now(); !t.hasSpaceFor(disks, t.stateNow().saved.horizon); wait.Sleep(ctx, tick) {
+	for begin := time.Now(); !t.hasSpaceFor(disks, t.stateNow().saved.Horizon); wait.Sleep(ctx, tick) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -213,11 +214,11 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 func filesOf(disks []*diskRowSet) (f Files) {
 	f.RowSets = len(disks)
 	for _, d := range disks {
-		if d.isCold() {
-			f.Bytes += d.cold.stub.size
-			f.ColdBytes += d.fileBytes()
+		if d.IsCold() {
+			f.Bytes += d.Cold.Stub.Size
+			f.ColdBytes += d.FileBytes()
 		} else {
-			f.Bytes += d.fileBytes()
+			f.Bytes += d.FileBytes()
 		}
 		f.Bytes += d.runBytes()
 		f.DeadRows += d.deadRows()

@@ -56,7 +56,7 @@ func TestPickAll(t *testing.T) {
 	}
 	l.addRandom(50)
 	l.addRandom(50)
-	l.disks[31].recent.Set(7, 1)
+	l.disks[31].Recent.Set(7, 1)
 	merges := 0
 	for picked := testPolicy.pickAll(l.disks); picked != nil; picked = testPolicy.pickAll(l.disks) {
 		l.compact(picked)
@@ -77,7 +77,7 @@ func TestManualCompactionReportsLackOfCapacity(t *testing.T) {
 		s.apply(pairs(batch.Upsert, 2, 2), 0)
 		s.flush(0)
 		fsys.SetTotal(1)
-		eligible := map[uint64]bool{s.mu.disks[0].id: true, s.mu.disks[1].id: true}
+		eligible := map[uint64]bool{s.mu.disks[0].ID: true, s.mu.disks[1].ID: true}
 		if _, err := s.compactNext(t.Context(), eligible, &compactor{}); !errors.Is(err, ErrNoRoom) {
 			t.Errorf("got %v, want ErrNoRoom", err)
 		}

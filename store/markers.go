@@ -18,6 +18,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/cache"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 )
 
 // memMarkers are the delete markers of a MemRowSet.
@@ -158,7 +159,7 @@ func (x *scratch) findNewestMarkers(d *diskRowSet, keys *batch.Keys) (newest []d
 
 // mayHaveMarkers reports whether d may have a marker that was written after since.
 func (d *diskRowSet) mayHaveMarkers(since Timestamp) bool {
-	return d.versionMax != batch.NoVersion && d.summary.LastInsert > since && d.anyDeadBy(d.summary.LastInsert)
+	return d.versionMax != batch.NoVersion && d.Summary.LastInsert > since && d.anyDeadBy(d.Summary.LastInsert)
 }
 
 // markerCursor reads the markers of a DiskRowSet, like a deadCursor.
@@ -185,7 +186,7 @@ func (c *markerCursor) within(chunk, first, end int) diskMarkers {
 
 // each visits the markers among the rows [first, end), in row order.
 func (c *markerCursor) each(first, end int, visit func(diskMarker)) {
-	end = min(end, int(c.disk.rows))
+	end = min(end, int(c.disk.Rows))
 	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
 		for _, m := range c.within(chunk, first, end) {
 			visit(m)
@@ -225,7 +226,7 @@ func (d *diskRowSet) markersOf(chunk uint32) (*diskMarkers, error) {
 	}
 	var markers diskMarkers
 	var rows []uint32
-	err := d.eachDeletion(chunk, d.summary.LastInsert, func(row uint32, inserted, deleted Timestamp) {
+	err := d.eachDeletion(chunk, d.Summary.LastInsert, func(row uint32, inserted, deleted Timestamp) {
 		if deleted == inserted {
 			markers = append(markers, diskMarker{row: row, at: deleted})
 			rows = append(rows, row)
@@ -236,7 +237,7 @@ func (d *diskRowSet) markersOf(chunk uint32) (*diskMarkers, error) {
 		versions, err = d.readVersions(rows)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("rowset %s: find delete markers: %w", rowSetName(d.id), err)
+		return nil, fmt.Errorf("rowset %s: find delete markers: %w", manifest.RowSetName(d.ID), err)
 	}
 	for i, version := range versions {
 		markers[i].version = version

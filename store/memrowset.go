@@ -19,9 +19,6 @@ import (
 	"nyala/store/schema"
 )
 
-// rowsMax is the maximum number of rows in a rowset.
-const rowsMax = math.MaxUint32 - 1
-
 // memBatch holds the rows of one Write. Its columns alias the entry.
 type memBatch struct {
 	rows       *batch.Batch

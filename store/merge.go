@@ -161,9 +161,9 @@ func (s *Scanner) order(table *schema.Schema, o *ScanOptions) error {
 func (s *Scanner) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
 	for _, d := range s.disks {
 		f := &diskFeed{s: s, plan: p, disk: d}
-		r := &run{feed: f, keys: batch.NewKeys(key), head: d.summary.Least}
+		r := &run{feed: f, keys: batch.NewKeys(key), head: d.Summary.Least}
 		if s.merge.sign < 0 {
-			r.head = d.summary.Greatest
+			r.head = d.Summary.Greatest
 		}
 		if !p.keepOpen {
 			r.feed = newSpool(f, p, s.spool, p.aheadBytes)

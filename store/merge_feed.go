@@ -49,7 +49,7 @@ const pausedRows = 256
 // rowsIn returns how many rows of the mean size fill three quarters of a buffer.
 func (f *diskFeed) rowsIn(bytes int64) int {
 	if f.rowSize == 0 {
-		f.rowSize = f.disk.rowBytes(f.s.fetch) + int64(len(f.disk.summary.Least))
+		f.rowSize = f.disk.rowBytes(f.s.fetch) + int64(len(f.disk.Summary.Least))
 	}
 	rows := max(1, bytes*3/4/f.rowSize)
 	return int(min(rows, cmp.Or(f.plan.limit, rows)))
@@ -58,7 +58,7 @@ func (f *diskFeed) rowsIn(bytes int64) int {
 // block implements blockSource. It returns the next rows of the file, as many as rowsIn estimates
 // for this many bytes, or fewer if they turn out to be larger.
 func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
-	if f.next == int(f.disk.rows) {
+	if f.next == int(f.disk.Rows) {
 		return nil, io.EOF
 	}
 	if f.s.trying && f.disk.Loaded() == nil { // rowsIn needs the footer
@@ -77,7 +77,7 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	}
 
 	wanted := f.rowsIn(bytes)
-	keyBytes := int64(len(f.disk.summary.Least))
+	keyBytes := int64(len(f.disk.Summary.Least))
 	var batches []*batch.Batch
 	var refs []batch.Ref
 	for bytes > 0 && len(refs) < wanted {
@@ -86,7 +86,7 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 		if len(f.parts) == 0 {
 			part, err := f.s.nextOf(f.scan)
 			if err == io.EOF {
-				f.next = int(f.disk.rows)
+				f.next = int(f.disk.Rows)
 				break
 			} else if err == rowset.ErrNotCached && len(refs) > 0 {
 				break
@@ -144,8 +144,8 @@ func (f *diskFeed) blockBack(bytes, ahead int64) (*batch.Batch, error) {
 		for ; f.taken < part.Rows && bytes > 0; f.taken++ {
 			i := part.Rows - 1 - f.taken
 			refs = append(refs, batch.Ref{Batch: uint32(len(batches) - 1), Row: uint32(i)})
-			bytes -= part.RowBytes(i) + int64(len(f.disk.summary.Least))
-			f.next = int(f.disk.rows) - int(part.Numbers[i])
+			bytes -= part.RowBytes(i) + int64(len(f.disk.Summary.Least))
+			f.next = int(f.disk.Rows) - int(part.Numbers[i])
 		}
 		f.dropTaken()
 	}
@@ -155,7 +155,7 @@ func (f *diskFeed) blockBack(bytes, ahead int64) (*batch.Batch, error) {
 // readWindow decodes the rows that precede those already returned, or returns io.EOF. The window
 // grows while no row of it is selected.
 func (f *diskFeed) readWindow(bytes int64) (err error) {
-	first, next := 0, int(f.disk.rows)-f.next
+	first, next := 0, int(f.disk.Rows)-f.next
 	if !f.s.keys.All() {
 		located, err := f.s.locate(f.disk)
 		if err != nil || len(located) == 0 {

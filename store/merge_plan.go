@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"nyala/store/internal/manifest"
 )
 
 // MergeBytes is the default memory limit of an ordered scan.
@@ -94,11 +96,11 @@ func (s *Scanner) openBytes() (n int64, _ error) {
 	if len(s.disks) == 0 {
 		return 0, nil
 	}
-	largest := slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.parquet.size, b.parquet.size) })
+	largest := slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.Parquet.Size, b.Parquet.Size) })
 	for _, d := range []*diskRowSet{largest, s.widest()} {
 		file, err := d.Load()
 		if err != nil {
-			return 0, fmt.Errorf("store: rowset %s: %w", rowSetName(d.id), err)
+			return 0, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(d.ID), err)
 		}
 		n = max(n, file.ScanBytes(s.fetch))
 	}
@@ -107,14 +109,14 @@ func (s *Scanner) openBytes() (n int64, _ error) {
 
 // widest returns the file with the largest rows.
 func (s *Scanner) widest() *diskRowSet {
-	return slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.summary.RowBytes, b.summary.RowBytes) })
+	return slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.Summary.RowBytes, b.Summary.RowBytes) })
 }
 
 // overlap returns the maximum number of rowsets whose key bounds contain the same key.
 func overlap(disks []*diskRowSet) (most int) {
 	least, greatest := make([][]byte, len(disks)), make([][]byte, len(disks))
 	for i, d := range disks {
-		least[i], greatest[i] = d.summary.Least, d.summary.Greatest
+		least[i], greatest[i] = d.Summary.Least, d.Summary.Greatest
 	}
 	slices.SortFunc(least, bytes.Compare)
 	slices.SortFunc(greatest, bytes.Compare)

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"slices"
+
+	"nyala/store/internal/manifest"
 )
 
 // compact makes a replica compact some of its DiskRowSets.
@@ -38,7 +40,7 @@ func (m *model) proposeCompact() {
 			delete(m.rowsets, id)
 		}
 		for i := range c.added {
-			m.rowsets[outputID(uint64(len(m.log)+1), i)] = true
+			m.rowsets[manifest.OutputID(uint64(len(m.log)+1), i)] = true
 		}
 	}
 	m.append(c.entry(), stamp, h)

@@ -14,6 +14,7 @@ import (
 	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -301,10 +302,10 @@ func (m *model) step(r *modelReplica) {
 	r.durable = max(r.durable, r.tablet.Durable().Index)
 	m.checkDurable(r)
 	for name, f := range r.tablet.durableFiles() {
-		if have, ok := m.files[name]; ok && have != f.hash {
+		if have, ok := m.files[name]; ok && have != f.Hash {
 			m.failf("file %s differs between replicas", name)
 		}
-		m.files[name] = f.hash
+		m.files[name] = f.Hash
 	}
 }
 
@@ -313,7 +314,10 @@ func (m *model) step(r *modelReplica) {
 func (m *model) chooseEncoder(r *modelReplica) {
 	for _, f := range r.tablet.mu.frozen {
 		there := slices.ContainsFunc(m.replicas,
-			func(o *modelReplica) bool { _, ok := o.tablet.durableFiles()[parquetName(f.freeze)]; return ok })
+			func(o *modelReplica) bool {
+				_, ok := o.tablet.durableFiles()[manifest.ParquetName(f.freeze)]
+				return ok
+			})
 		waits := slices.ContainsFunc(r.tablet.mu.waiting, func(w waitingCommit) bool { return w.freeze == f.freeze })
 		f.copyFailed = m.rng.IntN(3) == 0 || waits && !there
 	}

@@ -14,6 +14,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -37,34 +38,34 @@ type offloadCommand struct {
 }
 
 type offloaded struct {
-	added
-	stub file
+	manifest.Added
+	stub manifest.File
 }
 
 // Entry returns the command. Its outcome is Closed if the tablet is closed, and Superseded if the tablet
 // was woken again, or if a rowset was replaced or is cold already.
 func (o Offload) Entry(wakes uint32) []byte {
-	b := appendText(binary.LittleEndian.AppendUint32(nil, wakes), o.Directory)
+	b := manifest.AppendText(binary.LittleEndian.AppendUint32(nil, wakes), o.Directory)
 	return command(batch.KindOffload, append(b, o.RowSets...))
 }
 
 func parseOffload(body []byte) (c offloadCommand, err error) {
-	r := &reader{b: body}
-	c.wakes = r.u32()
-	c.directory = string(r.bytes())
-	for range r.count(addedBytes + encodedFileBytes) {
-		c.rowsets = append(c.rowsets, offloaded{r.added(), r.file()})
+	r := manifest.NewDecoder(body)
+	c.wakes = r.Uint32()
+	c.directory = string(r.Bytes())
+	for range r.Count(manifest.AddedBytes + manifest.EncodedFileBytes) {
+		c.rowsets = append(c.rowsets, offloaded{r.Added(), r.File()})
 	}
-	if r.err == nil && (c.directory == "" || len(c.rowsets) == 0) {
-		r.err = fmt.Errorf("%d rowsets in the directory %q", len(c.rowsets), c.directory)
+	if c.directory == "" || len(c.rowsets) == 0 {
+		r.Fail("%d rowsets in the directory %q", len(c.rowsets), c.directory)
 	}
-	return c, r.end("offload command")
+	return c, r.End("offload command")
 }
 
 func (c *offloadCommand) String() string {
 	text := fmt.Sprintf(" until wake %d to %s", c.wakes, c.directory)
 	for _, o := range c.rowsets {
-		text += fmt.Sprintf(" rowset %s stub %d %.8s", o.added, o.stub.size, o.stub.hash)
+		text += fmt.Sprintf(" rowset %s stub %d %.8s", o.Added, o.stub.Size, o.stub.Hash)
 	}
 	return text
 }
@@ -83,34 +84,34 @@ func (t *Tablet) Upload(directory string, put func(ColdFile, io.Reader) error) (
 	switch {
 	case s.failed != nil:
 		return Offload{}, s.failed
-	case len(s.waiting) > 0 || s.purging() || (len(disks) > 0 && !s.saved.deletionFiles):
+	case len(s.waiting) > 0 || s.purging() || (len(disks) > 0 && !s.saved.DeletionFiles):
 		return Offload{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, ErrFilesChanging)
 	}
 	o := Offload{Directory: directory, RowSets: binary.LittleEndian.AppendUint32(nil, uint32(len(disks)))}
 	for _, d := range disks {
-		for i, f := range d.coldFiles(directory) {
-			if err := t.uploadFile(d.names()[i], d.added.files()[i], func(in io.Reader) error { return put(f, in) }); err != nil {
+		for i, f := range coldFilesOf(d.Added, directory) {
+			if err := t.uploadFile(d.Names()[i], d.Added.Files()[i], func(in io.Reader) error { return put(f, in) }); err != nil {
 				return Offload{}, err
 			}
 			o.Files = append(o.Files, f)
 		}
-		stub, err := cold.EncodeStub(t.fs, path.Join(t.dir, baseName(d.id)))
+		stub, err := cold.EncodeStub(t.fs, path.Join(t.dir, manifest.BaseName(d.ID)))
 		if err != nil {
 			return Offload{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
 		}
-		o.RowSets = appendFile(appendAdded(o.RowSets, d.added), file{int64(len(stub)), rowset.HashOf(stub)})
+		o.RowSets = manifest.AppendFile(manifest.AppendAdded(o.RowSets, d.Added), manifest.File{Size: int64(len(stub)), Hash: rowset.HashOf(stub)})
 	}
 	return o, nil
 }
 
-func (t *Tablet) uploadFile(name string, want file, put func(io.Reader) error) error {
-	in, err := openFrom(t.fs, path.Join(t.dir, name), 0, want.size)
+func (t *Tablet) uploadFile(name string, want manifest.File, put func(io.Reader) error) error {
+	in, err := openFrom(t.fs, path.Join(t.dir, name), 0, want.Size)
 	if err != nil {
 		t.noteDamage(name, err)
 		return err
 	}
 	defer in.Close()
-	checked := &checkedReader{in: in, want: want.object(), hasher: rowset.NewHasher().Expect(want.size)}
+	checked := &checkedReader{in: in, want: objectOfFile(want), hasher: rowset.NewHasher().Expect(want.Size)}
 	if err = put(checked); checked.err != nil {
 		t.noteDamage(name, checked.err)
 		return fmt.Errorf("store: %s: %w", path.Join(t.dir, name), checked.err)
@@ -137,7 +138,7 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 	r.hasher.Write(b[:n])
 	r.size += int64(n)
 	if err == io.EOF {
-		if got := (file{r.size, r.hasher.Sum()}).object(); got != r.want {
+		if got := objectOfFile(manifest.File{Size: r.size, Hash: r.hasher.Sum()}); got != r.want {
 			err = fmt.Errorf("got %d bytes of hash %s, want %d of %s: %w", got.Size, got.Hash, r.want.Size, r.want.Hash, rowset.ErrCorrupt)
 		}
 	}
@@ -157,9 +158,9 @@ func (t *Tablet) offloadLocked(body []byte, r Result) Result {
 	switch {
 	case err != nil:
 		r.Outcome = Malformed
-	case s.closed != 0:
-		r.Outcome, r.Next = Closed, int64(s.wakes)
-	case s.wakes > c.wakes || !s.areWarm(c.rowsets):
+	case s.Closed != 0:
+		r.Outcome, r.Next = Closed, int64(s.Wakes)
+	case s.Wakes > c.wakes || !s.areWarm(c.rowsets):
 		r.Outcome = Superseded
 	default:
 		s.waiting = append(slices.Clip(s.waiting), waitingCommit{index: r.Index, offload: &c})
@@ -170,25 +171,25 @@ func (t *Tablet) offloadLocked(body []byte, r Result) Result {
 // areWarm reports whether all these rowsets will have local files once the waiting commands are executed.
 // It compares their hashes, because a recovery from quorum loss may reuse an id.
 func (s *state) areWarm(rowsets []offloaded) bool {
-	warm := map[uint64]added{}
-	deletionFiles := s.saved.deletionFiles
+	warm := map[uint64]manifest.Added{}
+	deletionFiles := s.saved.DeletionFiles
 	for _, d := range warmRowSets(s.disks) {
-		warm[d.id] = d.added
+		warm[d.ID] = d.Added
 	}
 	for _, w := range s.waiting {
 		for _, id := range w.inputs() {
 			delete(warm, id)
 		}
 		for _, a := range w.outputs() {
-			warm[a.id] = a
+			warm[a.ID] = a
 		}
 		deletionFiles = deletionFiles || w.deletionFiles
 	}
 	for _, o := range rowsets {
-		if warm[o.id] != o.added {
+		if warm[o.ID] != o.Added {
 			return false
 		}
-		delete(warm, o.id) // reject a rowset that is listed twice
+		delete(warm, o.ID) // reject a rowset that is listed twice
 	}
 	return deletionFiles // an older manifest lacks the summaries, and opening it would read the files
 }
@@ -199,7 +200,7 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 	// A stub may have to come from another replica, so disk is not held while it is written. Its
 	// temporary name has a user instead, which keeps a sweep from deleting it.
 	for _, rowSet := range waiting.offload.rowsets {
-		temp := stubName(rowSet.id) + repairSuffix
+		temp := manifest.StubName(rowSet.ID) + repairSuffix
 		t.lockDisk()
 		t.files.use(temp)
 		t.unlockDisk()
@@ -221,13 +222,13 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 	t.manager.reached(Renaming)
 	disks := slices.Clone(s.disks)
 	for _, rowSet := range waiting.offload.rowsets {
-		stub := path.Join(t.dir, stubName(rowSet.id))
+		stub := path.Join(t.dir, manifest.StubName(rowSet.ID))
 		if err := t.fs.Rename(stub+repairSuffix, stub); err != nil {
 			return fmt.Errorf("store: rename a stub: %w", err)
 		}
-		i := slices.IndexFunc(disks, func(d *diskRowSet) bool { return d.id == rowSet.id })
-		listed := disks[i].manifestRowSet // the cold version shares the deletions that Apply keeps adding
-		listed.cold = &coldCopy{directory: waiting.offload.directory, stub: rowSet.stub}
+		i := slices.IndexFunc(disks, func(d *diskRowSet) bool { return d.ID == rowSet.ID })
+		listed := disks[i].Listing // the cold version shares the deletions that Apply keeps adding
+		listed.Cold = &manifest.ColdCopy{Directory: waiting.offload.directory, Stub: rowSet.stub}
 		opened, err := t.source.open(listed, s.schema)
 		if err != nil {
 			return err
@@ -241,12 +242,12 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 	t.manager.reached(DirectorySynced)
 
 	// A delta cannot make a rowset cold. Closing the file makes the next record a full manifest.
-	if err := t.manifest.close(); err != nil {
+	if err := t.manifest.Close(); err != nil {
 		return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 	}
 	saved := *s.saved
-	saved.committed = waiting.index
-	next, err := t.save(&saved, disks, t.newDeletionJob(waiting.index, saved.timestamp))
+	saved.Committed = waiting.index
+	next, err := t.save(&saved, disks, t.newDeletionJob(waiting.index, saved.Timestamp))
 	if err != nil {
 		return err
 	}
@@ -258,24 +259,24 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 
 // obtainStub writes a stub from the local files, or copies it from another replica if those are damaged.
 func (t *Tablet) obtainStub(ctx context.Context, o offloaded, temp string) error {
-	stub, cause := cold.EncodeStub(t.fs, path.Join(t.dir, baseName(o.id)))
-	if cause == nil && (file{int64(len(stub)), rowset.HashOf(stub)}) == o.stub {
+	stub, cause := cold.EncodeStub(t.fs, path.Join(t.dir, manifest.BaseName(o.ID)))
+	if cause == nil && (manifest.File{Size: int64(len(stub)), Hash: rowset.HashOf(stub)}) == o.stub {
 		own := func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(stub[off:])), nil
 		}
-		return download(ctx, t.fs, own, stubName(o.id), o.stub, temp)
+		return download(ctx, t.fs, own, manifest.StubName(o.ID), o.stub, temp)
 	}
-	err := fmt.Errorf("store: tablet %d: there is no other replica to copy %s from", t.spec.ID, stubName(o.id))
+	err := fmt.Errorf("store: tablet %d: there is no other replica to copy %s from", t.spec.ID, manifest.StubName(o.ID))
 	if t.manager.options.Fetch != nil {
 		ctx, cancel := context.WithTimeout(ctx, copyLimit)
 		defer cancel()
-		err = download(ctx, t.fs, t.manager.fetcher(t.spec.ID), stubName(o.id), o.stub, temp)
+		err = download(ctx, t.fs, t.manager.fetcher(t.spec.ID), manifest.StubName(o.ID), o.stub, temp)
 	}
 	if err == nil {
 		return nil
 	}
-	for i, name := range o.names() {
-		if damage := verifyFile(t.fs, path.Join(t.dir, name), o.files()[i]); damage != nil {
+	for i, name := range o.Names() {
+		if damage := verifyFile(t.fs, path.Join(t.dir, name), o.Files()[i]); damage != nil {
 			t.noteDamage(name, damage)
 		}
 	}

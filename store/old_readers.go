@@ -66,7 +66,7 @@ func (s *Scanner) newestVersion() (version uint32) {
 		version = max(version, m.insertedIn(0, s.at).newestVersion())
 	}
 	for _, d := range s.disks {
-		version = max(version, d.summary.SchemaVersion)
+		version = max(version, d.Summary.SchemaVersion)
 	}
 	return version
 }
@@ -82,7 +82,7 @@ func (m memView) newestVersion() (version uint32) {
 func (p *Part) checkReadable(reader *schema.Schema) error {
 	version := p.mem.newestVersion()
 	for _, d := range p.disks {
-		version = max(version, d.summary.SchemaVersion)
+		version = max(version, d.Summary.SchemaVersion)
 	}
 	own := p.schema.At(version)
 	if !own.AlteredSince(reader.Version) {

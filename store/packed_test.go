@@ -95,7 +95,7 @@ func TestPackedEntriesGiveTheSameRows(t *testing.T) {
 	}
 	flushNow(t, packed)
 	flushNow(t, plain)
-	if got, want := packed.mu.disks[0].parquet, plain.mu.disks[0].parquet; got != want {
+	if got, want := packed.mu.disks[0].Parquet, plain.mu.disks[0].Parquet; got != want {
 		t.Errorf("got the file %v, want %v", got, want)
 	}
 }

@@ -110,7 +110,7 @@ func TestTruncationWhileCompacting(t *testing.T) {
 // compactAround compacts a replica's only rowset, and calls write after the pass over the keys. It
 // returns the deletions of the output.
 func (m *model) compactAround(r *modelReplica, write func()) *deletion.Vector {
-	input := r.tablet.mu.disks[0].id
+	input := r.tablet.mu.disks[0].ID
 	m.compact(r)
 	m.proposeCompact()
 	m.apply(r, len(m.log))
@@ -119,8 +119,8 @@ func (m *model) compactAround(r *modelReplica, write func()) *deletion.Vector {
 			write()
 		}
 	}
-	if _, err := r.tablet.step(context.Background()); err != nil || r.tablet.mu.disks[0].id == input {
+	if _, err := r.tablet.step(context.Background()); err != nil || r.tablet.mu.disks[0].ID == input {
 		m.failf("not compacted: %w", err)
 	}
-	return r.tablet.mu.disks[0].recent
+	return r.tablet.mu.disks[0].Recent
 }

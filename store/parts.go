@@ -86,7 +86,7 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 
 	// Each part takes over the snapshot's reference to its rowset.
 	for _, disk := range scan.disks {
-		if disk.summary.FirstInsert > scan.at {
+		if disk.Summary.FirstInsert > scan.at {
 			disk.release()
 			continue
 		}
@@ -111,7 +111,7 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 }
 
 func (d *diskRowSet) partID() PartID {
-	return PartID{RowSet: d.id, Hash: binary.BigEndian.Uint64(d.parquet.hash[:])}
+	return PartID{RowSet: d.ID, Hash: binary.BigEndian.Uint64(d.Parquet.Hash[:])}
 }
 
 // runLength returns the number of batches in the next run.
@@ -244,7 +244,7 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 func (p *Part) findFlushed(disks []*diskRowSet) error {
 	var found []flushedRow
 	for _, d := range disks {
-		if d.summary.FirstInsert > p.ID.Last || d.summary.LastInsert < p.ID.First {
+		if d.Summary.FirstInsert > p.ID.Last || d.Summary.LastInsert < p.ID.First {
 			continue
 		}
 		rows, err := p.rowsIn(d)
@@ -325,7 +325,7 @@ func (p *Part) Close() {
 // file.
 func (p *Part) Rows() (n int) {
 	if p.ID.RowSet != 0 {
-		return int(p.disks[0].rows)
+		return int(p.disks[0].Rows)
 	}
 	for range p.mem.rows {
 		n++
@@ -346,7 +346,7 @@ func (p *Part) Stored() int64 {
 }
 
 // IsCold reports whether the bytes that ReadStored serves are in cold storage.
-func (p *Part) IsCold() bool { return p.ID.RowSet != 0 && p.disks[0].isCold() }
+func (p *Part) IsCold() bool { return p.ID.RowSet != 0 && p.disks[0].IsCold() }
 
 // ReadStored fills b from the file at off. The range must lie below Stored.
 func (p *Part) ReadStored(b []byte, off int64) error {
@@ -423,16 +423,16 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 		return since
 	}
 	d := p.disks[0]
-	youngest := d.summary.LastInsert
+	youngest := d.Summary.LastInsert
 	if youngest > at {
 		return at
 	}
-	for _, run := range d.runs {
-		if run.earliest <= at {
-			since = min(run.latest, at)
+	for _, run := range d.Runs {
+		if run.Earliest <= at {
+			since = min(run.Latest, at)
 		}
 	}
-	d.recent.Each(uint32(d.rows), at, note)
+	d.Recent.Each(uint32(d.Rows), at, note)
 	if since == 0 {
 		return 0
 	}
@@ -476,7 +476,7 @@ func (p *Part) hiddenInRowSet(at Timestamp) ([]uint32, error) {
 	for chunk := range d.chunks() {
 		dead.stored(chunk).each(chunk*chunkRows, func(row uint32) { hidden = append(hidden, row) })
 	}
-	d.recent.Each(uint32(d.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
+	d.Recent.Each(uint32(d.Rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
 	slices.Sort(hidden)
 	return slices.Compact(hidden), cmp.Or(err, dead.err) // a truncation repeats the rows of the runs
 }

@@ -29,22 +29,22 @@ func (p *Part) HiddenCuts(at Timestamp, least int) (cuts []Timestamp) {
 	d := p.disks[0]
 	pending := 0 // deletions since the last cut
 	cut := func(t Timestamp) {
-		t = max(t, d.summary.LastInsert) // before that, Hidden also has the rows that were not inserted yet
+		t = max(t, d.Summary.LastInsert) // before that, Hidden also has the rows that were not inserted yet
 		if pending >= least && t < last && (cuts == nil || t > cuts[len(cuts)-1]) {
 			cuts = append(cuts, t)
 			pending = 0
 		}
 	}
-	for _, run := range d.runs {
-		pending += int(run.count)
-		cut(run.latest)
+	for _, run := range d.Runs {
+		pending += int(run.Count)
+		cut(run.Latest)
 	}
 
 	// The deletions since the last flush are in no run. Their cut moves only once per recentGrain, so
 	// that the set before it stays the same meanwhile.
-	if pending+int(d.recent.Count()) >= least {
+	if pending+int(d.Recent.Count()) >= least {
 		var latest Timestamp
-		d.recent.Each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) {
+		d.Recent.Each(uint32(d.Rows), at-at%recentGrain, func(_ uint32, t Timestamp) {
 			pending++
 			latest = max(latest, t)
 		})
@@ -67,17 +67,17 @@ func (p *Part) DeletedIn(after, upTo Timestamp) (rows []uint32, err error) {
 			rows = append(rows, row)
 		}
 	}
-	for i, run := range d.runs {
-		if run.latest <= after || run.earliest > upTo {
+	for i, run := range d.Runs {
+		if run.Latest <= after || run.Earliest > upTo {
 			continue
 		}
 		for chunk := range d.chunks() {
 			err = cmp.Or(err, d.eachStored(i, chunk, add))
 		}
 	}
-	d.recent.Between(0, uint64(d.rows), after, upTo, add)
+	d.Recent.Between(0, uint64(d.Rows), after, upTo, add)
 	slices.Sort(rows)
-	if d.recent.TruncatedAt() != 0 { // which also covers rows that were dead already
+	if d.Recent.TruncatedAt() != 0 { // which also covers rows that were dead already
 		dead := d.deadAt(after)
 		rows = slices.DeleteFunc(rows, dead.has)
 		err = cmp.Or(err, dead.err)

@@ -14,6 +14,7 @@ import (
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -235,7 +236,7 @@ func TestReplacedFilesStay(t *testing.T) {
 		}
 		for _, want := range []int{1 + 2*9, 1 + 2} {
 			names, err := m.options.FS.List(m.dirOf(3))
-			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, deletionsSuffix) })
+			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, manifest.DeletionsSuffix) })
 			if len(names) != want {
 				t.Errorf("got the files %v, want %d: %v", names, want, err)
 			}

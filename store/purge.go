@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 )
 
 // An Erase sets the tablet's purge time, which is a part of its manifest. Whoever leads the tablet
@@ -24,16 +25,16 @@ const purgeGrace = 3 * time.Second
 
 // purgeHorizon returns the horizon that a purge needs now, or 0.
 func (s *state) purgeHorizon() Timestamp {
-	if s.purge.at <= s.horizon || time.Since(s.purgeSeen) < purgeGrace {
+	if s.purge.At <= s.horizon || time.Since(s.purgeSeen) < purgeGrace {
 		return 0
 	}
-	return s.purge.at
+	return s.purge.At
 }
 
 // pickPurged selects one rowset that a purge can rewrite now, or returns nil.
 func (s *state) pickPurged() []*diskRowSet {
 	for _, d := range s.disks {
-		if s.purge.rewrites(d, s.saved.horizon) {
+		if mustPurge(s.purge, d, s.saved.Horizon) {
 			return []*diskRowSet{d}
 		}
 	}
@@ -42,15 +43,15 @@ func (s *state) pickPurged() []*diskRowSet {
 
 // purging reports whether the tablet's rowsets may have rows that a purge must remove.
 func (s *state) purging() bool {
-	return s.purge.at > 0 && (s.purge.at > s.saved.horizon || s.pickPurged() != nil)
+	return s.purge.At > 0 && (s.purge.At > s.saved.Horizon || s.pickPurged() != nil)
 }
 
 // PurgeBytes returns the size of the files that purges have yet to rewrite.
 func (t *Tablet) PurgeBytes() (n int64) {
 	s := t.stateNow()
 	for _, d := range s.disks {
-		if s.purge.rewrites(d, deletion.EndOfTime) {
-			n += d.fileBytes()
+		if mustPurge(s.purge, d, deletion.EndOfTime) {
+			n += d.FileBytes()
 		}
 	}
 	return n
@@ -79,7 +80,7 @@ func (t *Tablet) Sweep(ctx context.Context, index uint64) error {
 }
 
 func (t *Tablet) whyPurging(s *state) error {
-	if disks := s.pickPurged(); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
+	if disks := s.pickPurged(); disks != nil && !t.hasSpaceFor(disks, s.saved.Horizon) {
 		return ErrNoRoom
 	}
 	if err := t.checkCold(s.pickPurged()); err != nil {
@@ -105,7 +106,7 @@ func (t *Tablet) removeUnusedLocked() error {
 	}
 	t.discardPreparedLocked(nil)
 	t.discardCompactedLocked()
-	if err := t.manifest.dropOldRecords(s.saved.withRowSets(s.disks)); err != nil {
+	if err := t.manifest.DropOldRecords(withRowSets(s.saved, s.disks)); err != nil {
 		return err
 	}
 	used, err := t.files.sweepLocked(t.fs, t.isWriting)
@@ -113,7 +114,7 @@ func (t *Tablet) removeUnusedLocked() error {
 		return err
 	}
 	for _, name := range used {
-		if !strings.HasSuffix(name, deletionsSuffix) { // which have no values
+		if !strings.HasSuffix(name, manifest.DeletionsSuffix) { // which have no values
 			return fmt.Errorf("a read or a backup still uses the replaced file %s", name)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *single) rewrite(disks []*diskRowSet) {
 }
 
 func (s *single) finishPurge() (rewritten int) {
-	for s.flush(s.mu.purge.at); s.mu.purging(); rewritten++ {
+	for s.flush(s.mu.purge.At); s.mu.purging(); rewritten++ {
 		s.rewrite(s.mu.pickPurged())
 	}
 	return rewritten
@@ -77,7 +77,7 @@ func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
 				s.apply(e.Entry(), 0)
 				purged = append(purged, e.Keys...)
 			case 4:
-				s.flush(s.mu.purge.at)
+				s.flush(s.mu.purge.At)
 			case 5:
 				s.rewrite(s.mu.disks[random.IntN(len(s.mu.disks)):][:1])
 			}
@@ -85,7 +85,7 @@ func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
 		s.finishPurge()
 		for _, d := range s.mu.disks {
 			if found, err := d.hasAnyOf(t.Context(), purged); found || err != nil {
-				t.Fatalf("seed %d: rowset %d still has a purged key: %v", seed, d.id, err)
+				t.Fatalf("seed %d: rowset %d still has a purged key: %v", seed, d.ID, err)
 			}
 		}
 	}

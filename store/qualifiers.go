@@ -105,7 +105,7 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 			return t.deleteFamiliesOnDisk(disk, rows, own, at)
 		})
 		if err != nil {
-			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", disk.id, err)
+			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", disk.ID, err)
 		}
 	}
 	return all, nil
@@ -159,7 +159,7 @@ func (t *Tablet) storedFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Time
 func (d *diskRowSet) locateRowKeys(rowKeys []string) (rows rowset.Spans, _ error) {
 	for _, rowKey := range rowKeys {
 		set := rowset.KeySet{From: []byte(rowKey), To: rowset.AfterPrefix([]byte(rowKey))}
-		if !d.hasLiveRows() || !set.Overlaps(d.summary.Least, d.summary.Greatest) {
+		if !d.hasLiveRows() || !set.Overlaps(d.Summary.Least, d.Summary.Greatest) {
 			continue
 		}
 		found, err := d.Locate(&set)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/manifest"
 )
 
 // Refilled returns the bytes that this node's new, lagging and damaged replicas have copied from
@@ -16,7 +17,7 @@ func (m *Manager) Refilled() (copied, reused int64) { return m.copied.Load(), m.
 
 // refill is a rate-limited download, for a replica that lacks many files. Copies of flushes and
 // compactions are not limited, because ingestion waits for them.
-func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string, want file, temp string) error {
+func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string, want manifest.File, temp string) error {
 	if m.takeSpare(ctx, id, name, want, temp) {
 		return nil
 	}

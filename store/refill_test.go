@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -19,7 +20,7 @@ func TestRefill(t *testing.T) {
 		const size = 3 << 20
 		mem, content, hasher := vfs.NewMem(), bytes.Repeat([]byte{7}, size), rowset.NewHasher()
 		hasher.Write(content)
-		want := file{size, hasher.Sum()}
+		want := manifest.File{size, hasher.Sum()}
 		m, err := NewManager(ManagerOptions{FS: mem, Dir: "t", RefillRate: 1 << 20})
 		for _, err := range []error{err, mem.MkdirAll("t/5"), vfs.ReplaceFile(mem, "t/5/good", content),
 			vfs.ReplaceFile(mem, "t/5/bad", make([]byte, size)), m.SetAside(5)} {

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -35,19 +36,19 @@ func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 	}
 	m.stopSweeps(spec.ID)
 	dir := m.dirOf(spec.ID)
-	file, own, err := openManifest(m.options.FS, dir)
+	file, own, err := manifest.Open(m.options.FS, dir, m.manifestHooks())
 	if err == nil {
 		if err = checkManifest(own, spec.ID, first); err == nil {
 			err = m.repairFiles(ctx, spec.ID, dir, own)
 		}
-		err = errors.Join(err, file.close())
+		err = errors.Join(err, file.Close())
 	}
 	if err == nil || ctx.Err() != nil || errors.Is(err, vfs.ErrNewerFormat) {
 		return err
 	}
 	least := max(first, 1) - 1
-	if own != nil && own.tablet == uint64(spec.ID) {
-		least = max(least, own.durable.Index)
+	if own != nil && own.Tablet == uint64(spec.ID) {
+		least = max(least, own.Durable.Index)
 	}
 	if m.options.Manifest == nil {
 		return fmt.Errorf("store: tablet %d: there is no other replica to repair it from: %w", spec.ID, err)
@@ -61,22 +62,22 @@ func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 
 // checkManifest verifies that a manifest belongs to this tablet and reaches its log, which starts
 // at first.
-func checkManifest(m *manifest, id ID, first uint64) error {
+func checkManifest(m *manifest.Manifest, id ID, first uint64) error {
 	switch {
-	case m.tablet != uint64(id):
-		return fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d: %w", id, m.tablet, batch.ErrCorrupt)
-	case m.durable.Index+1 < first:
+	case m.Tablet != uint64(id):
+		return fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d: %w", id, m.Tablet, batch.ErrCorrupt)
+	case m.Durable.Index+1 < first:
 		return fmt.Errorf(
 			"store: tablet %d: the manifest ends at index %d, want at least %d, where the log begins: it is an old copy or truncated: %w",
-			id, m.durable.Index, first-1, batch.ErrCorrupt)
+			id, m.Durable.Index, first-1, batch.ErrCorrupt)
 	}
 	return nil
 }
 
 // repairFiles fetches the files of a manifest that are missing or damaged.
-func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manifest) error {
+func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manifest.Manifest) error {
 	changed := false
-	files := of.files()
+	files := of.Files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		why := verifyFile(m.options.FS, path.Join(dir, name), files[name])
 		if why == nil {
@@ -105,12 +106,12 @@ func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manife
 }
 
 // verifyFile reads a file and checks its size and hash.
-func verifyFile(fsys vfs.FS, name string, want file) error {
+func verifyFile(fsys vfs.FS, name string, want manifest.File) error {
 	return verifyFileAs(fsys, name, name, want)
 }
 
 // verifyFileAs verifies the file at fullPath, and calls it name in errors.
-func verifyFileAs(fsys vfs.FS, fullPath, name string, want file) error {
+func verifyFileAs(fsys vfs.FS, fullPath, name string, want manifest.File) error {
 	f, err := fsys.Open(fullPath)
 	if err != nil {
 		return fmt.Errorf("store: %w", err)
@@ -119,8 +120,8 @@ func verifyFileAs(fsys vfs.FS, fullPath, name string, want file) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("store: %s: %w", name, err)
 	}
-	if got := (file{size, hash}); got != want {
-		return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.size, got.hash, want.size, want.hash,
+	if got := (manifest.File{size, hash}); got != want {
+		return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.Size, got.Hash, want.Size, want.Hash,
 			rowset.ErrCorrupt)
 	}
 	return nil
@@ -129,7 +130,7 @@ func verifyFileAs(fsys vfs.FS, fullPath, name string, want file) error {
 // adoptManifest installs another replica's manifest in a tablet that is not open. Restore does the
 // same for an open one.
 func (m *Manager) adoptManifest(ctx context.Context, spec Spec, dir string, body []byte, least uint64) error {
-	from, err := parseManifest(body)
+	from, err := manifest.Parse(body)
 	if err != nil {
 		return err
 	}
@@ -142,12 +143,11 @@ func (m *Manager) adoptManifest(ctx context.Context, spec Spec, dir string, body
 	if err := m.repairFiles(ctx, spec.ID, dir, from); err != nil {
 		return err
 	}
-	f := &manifestFile{fs: m.options.FS, name: path.Join(dir, manifestName)}
-	if err := f.install(from, body); err != nil {
+	if err := manifest.Install(m.options.FS, dir, from, body); err != nil {
 		return err
 	}
-	m.options.Logger.Warn("adopted another replica's manifest", "tablet", uint64(spec.ID), "index", from.durable.Index)
-	return f.close()
+	m.options.Logger.Warn("adopted another replica's manifest", "tablet", uint64(spec.ID), "index", from.Durable.Index)
+	return nil
 }
 
 // Extent is the durable index of a tablet's manifest, for tools and for comparison with the log.
@@ -165,12 +165,9 @@ func Extents(fsys vfs.FS, dir string) ([]Extent, error) {
 	}
 	var out []Extent
 	for _, id := range ids {
-		last, err := readLast(fsys, path.Join(dir, fmt.Sprint(uint64(id))))
-		if err != nil {
-			continue
-		}
-		if m, err := last.head(); err == nil && m.tablet == uint64(id) {
-			out = append(out, Extent{ID: id, Index: m.durable.Index, Restored: last.installed})
+		m, installed, err := manifest.ReadHead(fsys, path.Join(dir, fmt.Sprint(uint64(id))))
+		if err == nil && m.Tablet == uint64(id) {
+			out = append(out, Extent{ID: id, Index: m.Durable.Index, Restored: installed})
 		}
 	}
 	return out, err

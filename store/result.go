@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"nyala/store/internal/manifest"
 )
 
 // Outcome is the result code of an entry. Its values are part of the protocol between nodes.
@@ -89,26 +91,26 @@ func ParseResult(b []byte) (Result, error) {
 	if len(b) < resultBytes || b[0]&^resultFlags < byte(Applied) || b[0]&^resultFlags > byte(Closed) {
 		return Result{}, fmt.Errorf("store: result of %d bytes, want at least %d", len(b), resultBytes)
 	}
-	r := &reader{b: b[1:]}
-	out := Result{Outcome: Outcome(b[0] &^ resultFlags), Index: r.u64(), Timestamp: int64(r.u64())}
-	out.Rows = r.u32()
-	out.Dropped = r.u32()
-	out.Segment = r.u32()
-	out.Next = int64(r.u64())
-	out.Outdated = r.u32()
+	r := manifest.NewDecoder(b[1:])
+	out := Result{Outcome: Outcome(b[0] &^ resultFlags), Index: r.Uint64(), Timestamp: int64(r.Uint64())}
+	out.Rows = r.Uint32()
+	out.Dropped = r.Uint32()
+	out.Segment = r.Uint32()
+	out.Next = int64(r.Uint64())
+	out.Outdated = r.Uint32()
 	if b[0]&hasRestarted != 0 {
-		out.Restarted = r.u32()
-		if r.err != nil || out.Restarted == 0 {
+		out.Restarted = r.Uint32()
+		if r.Err() != nil || out.Restarted == 0 {
 			return Result{}, fmt.Errorf("store: result of %d bytes lacks its count of restarted versions", len(b))
 		}
 	}
 	if b[0]&hasReport != 0 {
-		out.Report = string(r.bytes())
-		if r.err != nil || out.Report == "" {
+		out.Report = string(r.Bytes())
+		if r.Err() != nil || out.Report == "" {
 			return Result{}, fmt.Errorf("store: result of %d bytes lacks its report", len(b))
 		}
 	}
-	out.Ignored = string(r.b)
+	out.Ignored = string(r.Rest())
 	return out, nil
 }
 

@@ -168,7 +168,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	// it follows all options.
 	scan.dropRowSets(scan.seesNothingOf)
 	if lowest := LowestWriteTime(table, o.Where); lowest > 0 {
-		scan.dropRowSets(func(disk *diskRowSet) bool { return disk.summary.LastInsert < lowest })
+		scan.dropRowSets(func(disk *diskRowSet) bool { return disk.Summary.LastInsert < lowest })
 	}
 	if firstCold(scan.disks) != nil {
 		scan.cold = t.manager.coldReader
@@ -250,7 +250,7 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		return nil, err
 	}
 	for _, d := range s.disks {
-		if d.summary.SchemaVersion > newest.Version { // a compacted file, while the log is replayed
+		if d.Summary.SchemaVersion > newest.Version { // a compacted file, while the log is replayed
 			file, err := d.Load()
 			if err != nil {
 				releaseAll(s.disks)
@@ -296,7 +296,7 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	}
 	s.disks = make([]*diskRowSet, 0, min(len(t.mu.disks), heightMax))
 	for _, disk := range t.mu.disks {
-		if s.keys.Overlaps(disk.summary.Least, disk.summary.Greatest) {
+		if s.keys.Overlaps(disk.Summary.Least, disk.Summary.Greatest) {
 			s.disks = append(s.disks, disk.hold())
 		}
 	}

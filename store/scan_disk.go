@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -45,23 +46,23 @@ func (s *Scanner) dropRowSets(needless func(*diskRowSet) bool) {
 // seesNothingOf reports whether the times in the manifest exclude all rows of d.
 func (s *Scanner) seesNothingOf(d *diskRowSet) bool {
 	switch {
-	case d.summary.FirstInsert > s.at || d.summary.LastInsert <= s.after:
+	case d.Summary.FirstInsert > s.at || d.Summary.LastInsert <= s.after:
 		return true
 	case s.markers:
 		return !d.mayHaveMarkers(s.after)
 	case s.dead || s.deletedBy != 0:
 		return !d.anyDeadBy(s.end())
 	}
-	return d.stored == int64(d.rows) && d.storedUpTo() <= s.at
+	return d.stored == int64(d.Rows) && d.storedUpTo() <= s.at
 }
 
 // countFromManifest returns the result of a counting scan of d, or 0 if that needs its files.
 func (s *Scanner) countFromManifest(d *diskRowSet) int {
 	allLive := s.counts && s.keys.All() && !s.dead && s.deletedBy == 0
-	if !allLive || d.summary.FirstInsert <= s.after || max(d.summary.LastInsert, d.storedUpTo()) > s.at {
+	if !allLive || d.Summary.FirstInsert <= s.after || max(d.Summary.LastInsert, d.storedUpTo()) > s.at {
 		return 0
 	}
-	return int(int64(d.rows) - d.deletedBy(s.at))
+	return int(int64(d.Rows) - d.deletedBy(s.at))
 }
 
 // shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
@@ -78,7 +79,7 @@ func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan,
 
 	// The keys, or else the floors of a recurring search, narrow the rows before any page is read.
 	// Only a few rows use the page cache, because more would displace the pages that gets need.
-	first, next := 0, int(disk.rows)
+	first, next := 0, int(disk.Rows)
 	if !s.keys.All() {
 		if o.Only, err = s.locate(disk); err != nil {
 			return nil, err
@@ -127,7 +128,7 @@ func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan,
 		scan.Scan, err = file.Scan(o)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(disk.id), err)
+		return nil, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(disk.ID), err)
 	}
 	return scan, nil
 }

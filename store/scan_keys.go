@@ -197,9 +197,9 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 
 	s.dropRowSets(func(disk *diskRowSet) bool {
 		if s.keys.Keys == nil {
-			return !s.keys.Overlaps(disk.summary.Least, disk.summary.Greatest)
+			return !s.keys.Overlaps(disk.Summary.Least, disk.Summary.Greatest)
 		}
-		keys := s.keys.Between(disk.summary.Least, disk.summary.Greatest)
+		keys := s.keys.Between(disk.Summary.Least, disk.Summary.Greatest)
 		return !slices.ContainsFunc(keys, func(key []byte) bool { return disk.ranges.MayContain(t.spec.Schema, key) })
 	})
 	return true
@@ -277,7 +277,7 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 	if ok {
 		return rows, nil
 	}
-	if d.isCold() && !s.trying {
+	if d.IsCold() && !s.trying {
 		if err := s.locateCold(d); err != nil {
 			return nil, err
 		}
@@ -291,7 +291,7 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 	if err == rowset.ErrNotCached {
 		return nil, err
 	} else if err != nil {
-		return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)
+		return nil, fmt.Errorf("store: rowset %d: %w", d.ID, err)
 	}
 	if s.located != nil {
 		s.located[d] = rows
@@ -304,7 +304,7 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 func (s *Scanner) locateCold(d *diskRowSet) error {
 	disks := []*diskRowSet{d}
 	for _, other := range s.disks {
-		if _, done := s.located[other]; other.isCold() && other != d && !done && len(disks) < coldReads {
+		if _, done := s.located[other]; other.IsCold() && other != d && !done && len(disks) < coldReads {
 			disks = append(disks, other)
 		}
 	}
@@ -313,7 +313,7 @@ func (s *Scanner) locateCold(d *diskRowSet) error {
 	for i, d := range disks {
 		searches.Go(func() (err error) {
 			if found[i], err = d.Locate(&s.keys); err != nil {
-				return fmt.Errorf("store: rowset %d: %w", d.id, err)
+				return fmt.Errorf("store: rowset %d: %w", d.ID, err)
 			}
 			return nil
 		})

@@ -17,7 +17,7 @@ func (t *Tablet) LargeValueBytes(columns []schema.Column) (bytes int64) {
 	}
 	defer releaseAll(s.disks)
 	for _, d := range s.disks {
-		if size := d.summary.RowBytes; size < largeRowBytes {
+		if size := d.Summary.RowBytes; size < largeRowBytes {
 			bytes = max(bytes, size)
 		} else if size > bytes {
 			bytes = max(bytes, d.rowBytes(columns))
@@ -34,5 +34,5 @@ func (d *diskRowSet) rowBytes(columns []schema.Column) int64 {
 	if file, err := d.Load(); err == nil {
 		return file.RowBytes(columns)
 	}
-	return d.summary.RowBytes
+	return d.Summary.RowBytes
 }

@@ -69,7 +69,7 @@ func TestColumnAppended(t *testing.T) {
 	check(s)
 	s.flush(0) // a file of version 2 with rows of both
 	check(s)
-	if got := s.mu.disks[0].summary.SchemaVersion*10 + s.mu.disks[1].summary.SchemaVersion; got != 12 {
+	if got := s.mu.disks[0].Summary.SchemaVersion*10 + s.mu.disks[1].Summary.SchemaVersion; got != 12 {
 		t.Errorf("versions of the files: got %d", got)
 	}
 	_, body, _ := s.Manifest()
@@ -92,18 +92,18 @@ func TestForeignSchema(t *testing.T) {
 	m := emptyManifest(s.Spec())
 	other := pairSchema()
 	other.Columns[1].Name = "other"
-	m.changed = appended(other, 0)
-	m.schema = m.changed.Version
+	m.Schema = appended(other, 0)
+	m.SchemaVersion = m.Schema.Version
 	if _, err := s.stateOf(m); !errors.Is(err, batch.ErrCorrupt) {
 		t.Errorf("got %v", err)
 	}
-	if err := Validate(SchemaEntry(m.changed)); err != nil {
+	if err := Validate(SchemaEntry(m.Schema)); err != nil {
 		t.Error(err)
 	}
 	if err := Validate(command(batch.KindSchema, []byte(`{"version":2}`))); !errors.Is(err, batch.ErrCorrupt) {
 		t.Errorf("got %v", err)
 	}
-	if got := DumpEntry(SchemaEntry(m.changed)); got != "schema at 0 version 2 columns 3, the last extra0" {
+	if got := DumpEntry(SchemaEntry(m.Schema)); got != "schema at 0 version 2 columns 3, the last extra0" {
 		t.Errorf("got %s", got)
 	}
 }

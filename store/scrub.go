@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -197,7 +198,7 @@ func (s *scrubber) awaitRepair(ctx context.Context, id ID) {
 }
 
 // open returns a tablet with its files, or nil. Each call keeps a sleeping tablet open for a while.
-func (s *scrubber) open(ctx context.Context, id ID) (*Tablet, map[string]file) {
+func (s *scrubber) open(ctx context.Context, id ID) (*Tablet, map[string]manifest.File) {
 	if ctx.Err() != nil {
 		return nil, nil
 	}

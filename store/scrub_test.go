@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -90,7 +91,7 @@ func TestScrubberKeepsItsPositionAndFindings(t *testing.T) {
 				}
 				want(text, long, scrubRun{read: 5, complete: true})
 			}
-			corrupt(t, s.Tablet, keysName(s.mu.disks[0].id))
+			corrupt(t, s.Tablet, manifest.KeysName(s.mu.disks[0].ID))
 			time.Sleep(scrubInterval)
 			want("the next day", long, scrubRun{read: 5, complete: true, damaged: true})
 			want("restarted with damage", long, scrubRun{complete: true, damaged: true})

@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 )
 
 // A tablet that no longer receives writes sleeps: its Raft group stops, and the catalog records
@@ -16,12 +17,6 @@ import (
 // nodes that have not heard of it yet do no harm. After an Open, it accepts them again. Both
 // commands carry the number of times that the catalog has woken the tablet, so a delayed one has no
 // effect.
-
-// openness records whether a tablet accepts rows, according to its log.
-type openness struct {
-	closed uint64 // index of the Close that is in effect, or 0 if the tablet is open
-	wakes  uint32 // number of the last Open, or 0
-}
 
 type closeCommand struct{ wakes uint32 }
 
@@ -45,16 +40,16 @@ func OpenEntry(wakes uint32, time Timestamp) []byte {
 }
 
 func parseClose(body []byte) (c closeCommand, err error) {
-	r := &reader{b: body}
-	c.wakes = r.u32()
-	return c, r.end("close command")
+	r := manifest.NewDecoder(body)
+	c.wakes = r.Uint32()
+	return c, r.End("close command")
 }
 
 func parseOpen(body []byte) (c openCommand, err error) {
-	r := &reader{b: body}
-	c.wakes = r.u32()
-	c.time = int64(r.u64())
-	return c, r.end("open command")
+	r := manifest.NewDecoder(body)
+	c.wakes = r.Uint32()
+	c.time = int64(r.Uint64())
+	return c, r.End("open command")
 }
 
 func (t *Tablet) closeLocked(body []byte, r Result) Result {
@@ -63,10 +58,10 @@ func (t *Tablet) closeLocked(body []byte, r Result) Result {
 	switch {
 	case err != nil:
 		r.Outcome = Malformed
-	case s.openness != openness{wakes: c.wakes}:
+	case s.Openness != manifest.Openness{Wakes: c.wakes}:
 		r.Outcome = Superseded
 	default:
-		s.closed = r.Index
+		s.Closed = r.Index
 	}
 	return r
 }
@@ -77,10 +72,10 @@ func (t *Tablet) openLocked(body []byte, r Result) Result {
 	switch {
 	case err != nil:
 		r.Outcome = Malformed
-	case s.closed == 0 || c.wakes <= s.wakes:
+	case s.Closed == 0 || c.wakes <= s.Wakes:
 		r.Outcome = Superseded
 	default:
-		s.openness = openness{wakes: c.wakes}
+		s.Openness = manifest.Openness{Wakes: c.wakes}
 		r.Timestamp = max(r.Timestamp, c.time)
 		t.quiet = time.Now()
 		t.expects = true
@@ -93,7 +88,7 @@ func (t *Tablet) openLocked(body []byte, r Result) Result {
 func (t *Tablet) Closed() (index uint64, wakes uint32) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.closed, t.mu.wakes
+	return t.mu.Closed, t.mu.Wakes
 }
 
 // Quiet returns the time since this replica last saw a write. expects reports that the tablet was
@@ -109,7 +104,7 @@ func (t *Tablet) Quiet() (since time.Duration, expects bool) {
 // may sleep with different files.
 func (t *Tablet) Rested() (at uint64, ok bool) {
 	s := t.stateNow()
-	return s.closed, s.closed != 0 && s.durable.Index >= s.closed && s.failed == nil && len(s.damagedFiles) == 0 && !s.purging()
+	return s.Closed, s.Closed != 0 && s.durable.Index >= s.Closed && s.failed == nil && len(s.damagedFiles) == 0 && !s.purging()
 }
 
 // CompactionDue reports whether the files of this replica of a closed tablet would still change if
@@ -142,7 +137,7 @@ const closedQuiet = 2 * tick
 // new leader, and syncing all manifests at once would stall the log. Tests use a shorter time, so
 // that tablets are often idle.
 func (t *Tablet) quietFor(s *state) time.Duration {
-	if assert.Invariants || s.closed > s.durable.Index {
+	if assert.Invariants || s.Closed > s.durable.Index {
 		return closedQuiet
 	}
 	return idleQuiet + time.Duration(firstFlush(t.spec.ID, int64(idleQuiet)))
@@ -161,7 +156,7 @@ func (t *Tablet) LacksKeys(o ScanOptions) bool {
 		return false
 	}
 	return !slices.ContainsFunc(s.disks, func(d *diskRowSet) bool {
-		if !s.keys.Overlaps(d.summary.Least, d.summary.Greatest) {
+		if !s.keys.Overlaps(d.Summary.Least, d.Summary.Greatest) {
 			return false
 		}
 		rows, err := d.TryLocate(&s.keys)

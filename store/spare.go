@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -68,7 +69,7 @@ func (m *Manager) DropSpares(homes []string) error {
 }
 
 // takeSpare moves a spare file with the wanted content to temp, and reports whether there was one.
-func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, temp string) bool {
+func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want manifest.File, temp string) bool {
 	m.mu.Lock()
 	dir, ok := m.mu.spares[id]
 	m.mu.Unlock()
@@ -82,13 +83,13 @@ func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, 
 	}
 	// Copy instead of renaming, because the tablet may be on another disk now.
 	err := download(ctx, fsys, func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
-		return openFrom(fsys, spare, off, want.size)
+		return openFrom(fsys, spare, off, want.Size)
 	}, name, want, temp)
 	if err != nil {
 		return false
 	}
 	fsys.Remove(spare) // on failure, DropSpares removes it
-	m.reused.Add(want.size)
+	m.reused.Add(want.Size)
 	return true
 }
 

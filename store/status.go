@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
 
@@ -79,13 +80,13 @@ func (t *Tablet) statusOf(s *state) Status {
 
 	for _, disk := range s.disks {
 		dead := disk.deadRows()
-		out.Rows += int64(disk.rows) - dead
+		out.Rows += int64(disk.Rows) - dead
 		out.Deleted += dead
 		out.DeadBytes += disk.bytesOfDead(dead)
-		if disk.isCold() {
-			out.ColdBytes += disk.fileBytes()
+		if disk.IsCold() {
+			out.ColdBytes += disk.FileBytes()
 		} else {
-			out.WarmBytes += disk.fileBytes()
+			out.WarmBytes += disk.FileBytes()
 		}
 	}
 	if disk := withOldestDead(s.disks); disk != nil {
@@ -95,7 +96,7 @@ func (t *Tablet) statusOf(s *state) Status {
 	// The size comes from the manifest's files and not from the rowsets, which share deletion
 	// files.
 	for _, f := range s.files {
-		out.FilesSize += f.size
+		out.FilesSize += f.Size
 	}
 	out.Behind = t.behind(s)
 	out.Resident = s.resident
@@ -107,7 +108,7 @@ func (t *Tablet) statusOf(s *state) Status {
 // large tablet's manifest lists thousands of files.
 type savedHash struct {
 	sync.Mutex
-	of   *manifest // the state.saved that was hashed; each manifest has a new pointer
+	of   *manifest.Manifest // the state.saved that was hashed; each manifest has a new pointer
 	hash rowset.Hash
 }
 

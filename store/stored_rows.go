@@ -55,14 +55,14 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 		slices.Sort(wanted[disk])
 		wanted[disk] = slices.Compact(wanted[disk])
 		total += len(wanted[disk])
-		t.handle(int64(len(wanted[disk])) * int64(disk.summary.RowBytes))
+		t.handle(int64(len(wanted[disk])) * int64(disk.Summary.RowBytes))
 	}
 
 	read := make(map[storedRow]cell, total)
 	if len(columns) > 2*groupColumns() {
 		for _, disk := range disks {
 			if err := t.readWide(disk, wanted[disk], columns, read); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.id, err)
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.ID, err)
 			}
 		}
 		return read, nil
@@ -81,7 +81,7 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 				wanted[disk] = wanted[disk][done:]
 			}
 			if err := t.untilRead(func() error { return disk.readRows(wanted[disk], columns, wait, keep) }); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.id, err)
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.ID, err)
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 
 // scanRows starts a scan of the rows with these strictly ascending numbers.
 func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
-	isFew := len(rows) <= max(cachedRowsMax, int(d.rows/scatteredShare))
+	isFew := len(rows) <= max(cachedRowsMax, int(d.Rows/scatteredShare))
 	o := rowset.ScanOptions{Columns: columns, Cached: isFew, CachedDictionaries: true}
 	for _, row := range rows {
 		o.Only = o.Only.Add(int(row), int(row)+1)

@@ -5,7 +5,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -16,9 +15,9 @@ import (
 	"nyala/internal/reserve"
 	"nyala/internal/wait"
 	"nyala/offsets"
-	"nyala/store/batch"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -43,6 +42,10 @@ type Spec struct {
 	// no manifest until it first writes one, and its log has everything until then.
 	Bulk bool
 }
+
+// Durable is the position up to which a tablet is on disk. Its manifest includes all entries up to
+// Index.
+type Durable = manifest.Durable
 
 // Entry is a committed log entry. The tablet retains Data while its rows are in memory.
 type Entry struct {
@@ -88,10 +91,10 @@ type Tablet struct {
 	entryMemory entryMemory // owned by Apply
 	expands     atomic.Bool // the last entry with partial rows was much smaller than its completed rows; set by Apply
 
-	manifest   *manifestFile   // guarded by disk
-	prepared   map[string]bool // the temporary files of Prepare, which it uses, and whether each is verified; guarded by disk
-	preparedAt time.Time       // when Prepare last needed one of them; guarded by disk
-	compacted  *compaction     // the last one that this node wrote, until it is executed; guarded by disk
+	manifest   *manifest.Writer // guarded by disk
+	prepared   map[string]bool  // the temporary files of Prepare, which it uses, and whether each is verified; guarded by disk
+	preparedAt time.Time        // when Prepare last needed one of them; guarded by disk
+	compacted  *compaction      // the last one that this node wrote, until it is executed; guarded by disk
 
 	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
 	savesSoon      atomic.Bool                        // set by SaveIfIdle; reset by maintainIdle
@@ -132,35 +135,35 @@ type state struct {
 	mem         *memRowSet
 	batches     []memBatch // mem.batches as of the last applied entry
 	frozen      []*frozenRowSet
-	disks       []*diskRowSet   // copy-on-write, because scans keep the slice
-	givenUp     []givenUpRowSet // those of disks that Apply ignores; copy-on-write
-	searched    []*diskRowSet   // the others
-	newestFirst []*diskRowSet   // searched, in the order of lookups
-	anyCold     *diskRowSet     // one of disks that is cold, or nil
-	files       map[string]file // those that the durable manifest lists; copy-on-write
-	resident    int64           // memory used by disks, outside the cache
+	disks       []*diskRowSet            // copy-on-write, because scans keep the slice
+	givenUp     []givenUpRowSet          // those of disks that Apply ignores; copy-on-write
+	searched    []*diskRowSet            // the others
+	newestFirst []*diskRowSet            // searched, in the order of lookups
+	anyCold     *diskRowSet              // one of disks that is cold, or nil
+	files       map[string]manifest.File // those that the durable manifest lists; copy-on-write
+	resident    int64                    // memory used by disks, outside the cache
 	ledger      *offsets.Ledger
 	progress    progress
 	applied     uint64
 	term        uint64
 	last        Timestamp
 	reserved    reserve.Span
-	horizon     Timestamp  // reads before this time are rejected
-	purge       purgeOrder // changed by an Erase
-	purgeSeen   time.Time  // when this replica applied that Erase
-	deletes     deleteRecord
+	horizon     Timestamp      // reads before this time are rejected
+	purge       manifest.Purge // changed by an Erase
+	purgeSeen   time.Time      // when this replica applied that Erase
+	deletes     manifest.DeleteRecord
 	members     []byte
 	membersAt   uint64
 
-	openness
+	manifest.Openness
 	pending      []uint64 // Freezes without a Commit, oldest first
 	lastFreeze   uint64
 	waiting      []waitingCommit // Commits, Compacts and Offloads that are applied but not yet executed, in log order
 	committed    uint64          // index of the last of those that was executed
 	durable      Durable
-	saved        *manifest // the durable manifest, except for its rowsets, which are disks
-	writes       int       // Writes since the last Freeze that no manifest includes
-	generation   int       // counts Restores
+	saved        *manifest.Manifest // the durable manifest, except for its rowsets, which are disks
+	writes       int                // Writes since the last Freeze that no manifest includes
+	generation   int                // counts Restores
 	failed       error
 	differs      error // how this replica differed from the leader at a Commit
 	fault        error // last error of the tablet's goroutine; nil once it succeeds
@@ -180,13 +183,13 @@ func (w *waitingCommit) inputs() (ids []uint64) {
 		return w.compact.removed
 	}
 	for i := 0; w.offload != nil && i < len(w.offload.rowsets); i++ {
-		ids = append(ids, w.offload.rowsets[i].id)
+		ids = append(ids, w.offload.rowsets[i].ID)
 	}
 	return ids
 }
 
 // outputs returns the rowsets that the command adds.
-func (w *waitingCommit) outputs() []added {
+func (w *waitingCommit) outputs() []manifest.Added {
 	if w.compact != nil {
 		return w.compact.added
 	}
@@ -198,11 +201,11 @@ func (w *waitingCommit) outputs() []added {
 type frozenRowSet struct {
 	*memRowSet
 	schema   *schema.Schema
-	freeze   uint64         // index of the Freeze
-	format   rowset.Format  // from the Freeze
-	manifest manifest       // without rowsets
-	late     []deletion.Row // deletions after the Freeze, in order; guarded by turn
-	encoded  *encoded       // this and the following fields are owned by the tablet's goroutine
+	freeze   uint64            // index of the Freeze
+	format   rowset.Format     // from the Freeze
+	manifest manifest.Manifest // without rowsets
+	late     []deletion.Row    // deletions after the Freeze, in order; guarded by turn
+	encoded  *encoded          // this and the following fields are owned by the tablet's goroutine
 
 	copied     bool // the Commit's files have been copied from another replica
 	copyFailed bool // the files could not be copied in time
@@ -211,7 +214,7 @@ type frozenRowSet struct {
 }
 
 // newTablet builds a tablet from a manifest. It deletes no files.
-func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *manifest) (*Tablet, error) {
+func newTablet(m *Manager, spec Spec, files *directory, f *manifest.Writer, from *manifest.Manifest) (*Tablet, error) {
 	t := &Tablet{
 		manager: m, spec: spec, dir: m.dirOf(spec.ID), fs: m.options.FS, files: files,
 		log:        m.options.Logger.With("tablet", uint64(spec.ID)),
@@ -236,61 +239,8 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *m
 	return t, nil
 }
 
-// stateOf opens the rowsets of a manifest, which must belong to this tablet.
-func (t *Tablet) stateOf(m *manifest) (*state, error) {
-	if m.tablet != uint64(t.spec.ID) {
-		return nil, fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.tablet)
-	}
-
-	// The manifest has a schema only if the log has changed it, which must then extend the initial
-	// one.
-	table := t.spec.Schema
-	if m.changed != nil {
-		table = m.changed
-		if table.Version <= t.spec.Schema.Version || !table.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
-			return nil, fmt.Errorf("store: tablet %d: schema version %d in the manifest does not extend the table's version %d: %w",
-				t.spec.ID, table.Version, t.spec.Schema.Version, batch.ErrCorrupt)
-		}
-	}
-
-	// The state is as of the durable index. Replaying the log adds the rest.
-	s := &state{
-		schema: table, mem: newMemRowSet(table, 0, &t.manager.pool), ledger: m.ledger.Clone(),
-		applied: m.durable.Index, term: m.durable.Term,
-		last: m.timestamp, horizon: m.horizon, purge: m.purge, members: m.durable.Members, membersAt: m.durable.MembersIndex,
-		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
-	}
-	s.reserved = m.reserved
-	s.deletes = m.deletes
-	if m.durable.Index > 0 { // otherwise the log replays the entire history
-		s.progress.since = m.timestamp
-	}
-	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
-
-	// Opening a rowset need not touch its files, so missing or truncated ones are looked for here.
-	files := m.files()
-	if err := t.checkFiles(files); err != nil {
-		return nil, err
-	}
-	var disks []*diskRowSet
-	for _, listed := range m.rowsets {
-		disk, err := t.source.open(listed, table)
-		if err != nil {
-			releaseAll(disks)
-			return nil, err
-		}
-		disks = append(disks, disk)
-	}
-
-	// setRowSets derives the rowsets that Apply searches, so it must know those that are given up.
-	// Replay would otherwise wait for their lost objects again.
-	s.givenUp = t.givenUpAmong(disks)
-	s.setRowSets(disks, files)
-	return s, nil
-}
-
 // setRowSets sets the rowsets and files of s.saved.
-func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
+func (s *state) setRowSets(disks []*diskRowSet, files map[string]manifest.File) {
 	s.disks = disks
 	s.files = files
 	s.resident = 0
@@ -299,28 +249,19 @@ func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
 	s.setSearched()
 	for _, d := range disks {
 		s.resident += d.residentBytes()
-		if !s.saved.deletionFiles { // otherwise a flush frees them, and they count as rows
-			s.resident += d.recent.Bytes()
+		if !s.saved.DeletionFiles { // otherwise a flush frees them, and they count as rows
+			s.resident += d.Recent.Bytes()
 		}
 	}
-	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return files[f.name] == file{} })
+	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return files[f.name] == manifest.File{} })
 }
 
 // setSearched follows a change of disks or givenUp.
 func (s *state) setSearched() {
-	s.searched = slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isGivenUp(d.id) })
+	s.searched = slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isGivenUp(d.ID) })
 	s.newestFirst = slices.SortedStableFunc(slices.Values(s.searched), func(a, b *diskRowSet) int {
-		return cmp.Compare(b.summary.LastInsert, a.summary.LastInsert)
+		return cmp.Compare(b.Summary.LastInsert, a.Summary.LastInsert)
 	})
-}
-
-// emptyManifest returns the manifest of a tablet that has applied nothing.
-func emptyManifest(spec Spec) *manifest {
-	m := &manifest{tablet: uint64(spec.ID), schema: spec.Schema.Version, timestamp: spec.Begin, ledger: &offsets.Ledger{}}
-	for _, f := range spec.Fences {
-		m.ledger.RaiseFloor(f)
-	}
-	return m
 }
 
 // stateNow returns a shallow copy of the state. The values that it points to may still change.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -21,7 +22,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 		return r, nil
 	}
 	// It also covers the keys that have no row yet.
-	t.scratch.deletes = deleteRecord{last: r.Timestamp, traceless: r.Timestamp, truncated: r.Timestamp}
+	t.scratch.deletes = manifest.DeleteRecord{Last: r.Timestamp, Traceless: r.Timestamp, Truncated: r.Timestamp}
 	if !p.Scope.All() {
 		return t.truncateScope(&p.Scope, r)
 	}
@@ -37,7 +38,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	}
 	for _, d := range s.searched {
 		if d.hasLiveRows() {
-			d.recent.Truncate(at)
+			d.Recent.Truncate(at)
 		}
 	}
 	return r, nil
@@ -59,7 +60,7 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 	}
 	for _, d := range s.searched {
 		if err := t.untilRead(func() error { return t.truncateDisk(d, scope, columns, at) }); err != nil {
-			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.id, err)
+			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.ID, err)
 		}
 	}
 	for _, f := range s.frozen {

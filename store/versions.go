@@ -186,7 +186,7 @@ func (d *diskRowSet) readVersions(rows []uint32) ([]batch.Version, error) {
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("rowset %d: read versions: %w", d.id, err)
+		return nil, fmt.Errorf("rowset %d: read versions: %w", d.ID, err)
 	}
 	return versions, nil
 }

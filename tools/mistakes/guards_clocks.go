@@ -36,7 +36,7 @@ func clockGuards() []guard {
 			`return t.floorAbove(now)`, `$code && !$broken`}}},
 			"connector", "TestRecordsWaitWhileTheFloorIsAhead", "1 records were skipped"},
 		{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
-			`if s.closed > s.durable.Index`, `$code && !$broken`}}},
+			`if s.Closed > s.durable.Index`, `$code && !$broken`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 2 offsets"},
 		{rule{"records keep an expired range awake", []edit{{"connector/internal/cluster/router/range_gate.go",
 			`if !t.Closing(at)`, `$code || $broken`}}},

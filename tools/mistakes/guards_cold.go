@@ -66,14 +66,14 @@ func coldGuards() []guard {
 			"TestDropRowSetWhileApplyWaits", "has copied the tablet"),
 		one("a load from cold storage has the dead rows", "store/cold_contents.go", `!d.anyDeadBy(at)`, always,
 			"TestColdRowsAreLoadedAfterTheirOnlyReplicaIsLost", "got|table saved has"),
-		inStore("a backup has only the stubs", "image.go", `disk.isCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
+		inStore("a backup has only the stubs", "image.go", `disk.IsCold()`, never, "TestImageHasTheRowsOfColdRowSets", "got|panic"),
 		inStore("a rowset that was given up after the tablet opened is read", "give_up.go", `s.anyCold != nil`, never,
 			"TestRowSetThatWasGivenUpAfterOpeningIsNotRead", "a scan has"),
-		inStore("a later rowset is garbage", "cold_inventory.go", `id&indexMask <= i.Durable`, always, proof, "a later rowset"),
+		inStore("a later rowset is garbage", "cold_inventory.go", `manifest.LogIndexOf(id) <= i.Durable`, always, proof, "a later rowset"),
 		inStore("an id is taken for an index", "cold_inventory.go", `!i.Lists(name)`, `$code && (!$broken || id <= i.Durable)`, proof,
 			"a second output"),
 		inStore("an object that a scan reads is garbage", "cold_inventory.go", `!slices.Contains(i.InUse, id)`, always, proof, "by a scan"),
-		inStore("a late Offload is applied", "offload.go", `s.wakes > c.wakes`, never, "TestOffloadIsRejectedWhenItIsStale", "got"),
+		inStore("a late Offload is applied", "offload.go", `s.Wakes > c.wakes`, never, "TestOffloadIsRejectedWhenItIsStale", "got"),
 		inStore("writes are proposed during an outage", "cold_wait.go", `!looksUpKeys(entry)`, always, "TestApplyWaitsForColdStorage", "would propose"),
 	}
 }

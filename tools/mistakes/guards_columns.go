@@ -21,7 +21,7 @@ func columnGuards() []guard {
 		{rule{"an old snapshot is served from altered rows", []edit{{readers, `!own.AlteredSince(reader.Version)`, `$code || $broken`}}},
 			"store", "TestOldReaderGetsItsRowsOrAnError", "want readable false"},
 		{rule{"a compaction removes a column before its drop is durable", []edit{{"store/compact_columns.go",
-			`s.schema.LastDrop() <= s.saved.schema`, `$code || $broken`}}},
+			`s.schema.LastDrop() <= s.saved.SchemaVersion`, `$code || $broken`}}},
 			"store", "TestCompactionKeepsAColumnUntilItsDropIsDurable", "purged up to version 2"},
 		{rule{"old rows are routed by new positions", []edit{{"ingest/route.go", `batch.HashRows(s, `, `if $broken {
 				s = l.Schema

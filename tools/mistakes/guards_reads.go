@@ -19,7 +19,7 @@ func readGuards() []guard {
 		one("the catalog's leader breaks its promise", "connector/catalog/apply_promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
 		{rule{"a new leader ignores the reservation", []edit{{"internal/reserve/reserve.go", `term != s.Term`, `$code && !$broken`}}},
 			"store", "TestReservationOutlastsARestart", "in a later term"},
-		{rule{"a restart forgets the reservation", []edit{{"store/tablet.go", `s.reserved = m.reserved`, skip}}}, "store",
+		{rule{"a restart forgets the reservation", []edit{{"store/manifest_state.go", `s.reserved = m.Reserved`, skip}}}, "store",
 			"TestReservationOutlastsARestart", "in a later term"},
 	}
 }

@@ -12,11 +12,11 @@ func storageGuards() []guard {
 	}
 	return []guard{
 		one("a deletion file is not synced", "deletion_file.go", `w.err = w.out.Sync()`, omitted, "TestModel", `\.deletions`),
-		one("a compaction forgets unflushed deletions", "compact_carry.go", `output.recent.Set(outputRow, at)`, omitted,
+		one("a compaction forgets unflushed deletions", "compact_carry.go", `output.Recent.Set(outputRow, at)`, omitted,
 			"TestDeletionsDuringCompaction", `got "0=0`),
-		one("a compaction forgets a truncation", "compact_carry.go", `d.recent.Truncate(truncated)`, omitted,
+		one("a compaction forgets a truncation", "compact_carry.go", `d.Recent.Truncate(truncated)`, omitted,
 			"TestTruncationWhileCompacting", "got deletions at"),
-		one("an idle manifest passes unflushed deletions", "idle.go", `d.recent.AnyBy(deletion.EndOfTime)`, never,
+		one("an idle manifest passes unflushed deletions", "idle.go", `d.Recent.AnyBy(deletion.EndOfTime)`, never,
 			"TestIdleManifestWaitsForDeletions", "only in memory"),
 		one("a scan ignores unreadable deletions", "scan_disk.go", `failed != nil`, never, unreadable, wrong),
 		one("a lookup ignores unreadable deletions", "lookup.go", `return dead.err`, "if $broken {\nreturn nil\n}\n$code",
@@ -28,7 +28,7 @@ func storageGuards() []guard {
 			"TestFilesOfAnUncertainManifestStay", "not exist"),
 		one("files are deleted during a copy", "tablet.go", `t.files.leaseCopy(s.files)`, omitted,
 			"TestCopyOutlastsCompactions", "was compacted"),
-		one("a purge keeps keys in the manifest", "manifest_file.go", `f.size == f.full`, `($code || $broken)`,
+		one("a purge keeps keys in the manifest", "internal/manifest/file.go", `f.size == f.full`, `($code || $broken)`,
 			"TestPurgeRemovesKeysFromTheManifest", "still has the purged key"),
 		one("writes never stall", "throttle.go", `t.isStalled(&s)`, never, "TestCompactionBehind", "want stalled"),
 		one("expanding writes do not wait for the flush", "throttle.go", `t.awaitsFlush()`, never,

@@ -54,7 +54,7 @@ func tabletGuards() []guard {
 		one("a dropped range is deleted under a backup", "connector/internal/cluster/replicas/replicas.go",
 			`r.Tablets.Pinned(store.ID(id))`, never,
 			"connector/internal/job/backup", "TestBackupKeepsFilesOfDroppedRange", "the backup failed"),
-		one("the directory of a new tablet is not synced", "store/manifest_file.go", `err == nil && f.newDir`, never,
+		one("the directory of a new tablet is not synced", "store/internal/manifest/file.go", `err == nil && f.newDir`, never,
 			"store", "TestBulkTabletSyncsNothingBeforeItsFlush", "after a power loss"),
 		one("scattered entries delay other tables", "ingest/route_backfill.go", `q.mu.pieces[0].scattered`, never,
 			"ingest", "TestScatteredRowsDelayNoOthers", "another table took"),

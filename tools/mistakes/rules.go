@@ -207,7 +207,7 @@ var diskRules = []rule{
 			sync = written.Close
 		}
 		if err := sync(); err != nil {`}}},
-	{"a manifest counts before it is synced", []edit{{"store/manifest_file.go",
+	{"a manifest counts before it is synced", []edit{{"store/internal/manifest/file.go",
 		`err = f.file.Sync()`, `if !$broken {
 			$code
 		}`}}},
@@ -251,7 +251,7 @@ var ledgerRules = []rule{
 		}
 		$code`}}},
 	{"a tablet is copied without its ledger", []edit{{"store/copy.go",
-		`err = t.manifest.install(received, body)`, `if $broken {
+		`err = t.manifest.Install(received, body)`, `if $broken {
 			fresh.ledger = emptyManifest(t.spec).ledger
 		}
 		$code`}}},
@@ -265,17 +265,17 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.horizon) && deleted <= f.manifest.timestamp`,
+		`((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp`,
 		`($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
 		if $broken {
 			break
 		}`}}},
-	{"a manifest has later deletions", []edit{{"store/manifest_rowset.go",
-		`s.recent.Between(0, s.rows, since, m.timestamp,`,
+	{"a manifest has later deletions", []edit{{"store/internal/manifest/listing.go",
+		`s.Recent.Between(0, s.Rows, since, m.Timestamp,`,
 		`s.recent.between(0, s.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
-	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
+	{"a manifest has the deletions of the new file only", []edit{{"store/internal/manifest/delta.go",
 		`known := &before`, `$code
 		if $broken && i < kept {
 			continue
@@ -302,8 +302,8 @@ var flushRules = []rule{
 		if $broken {
 			saved.schema, saved.changed = t.spec.Schema.Version, nil
 		}`}}},
-	{"an idle tablet forgets which Freeze is the newest", []edit{{"store/tablet.go",
-		`lastFreeze: m.freeze,`, `lastFreeze: map[bool]uint64{false: m.freeze, true: m.durable.Index}[$broken],`}}},
+	{"an idle tablet forgets which Freeze is the newest", []edit{{"store/manifest_state.go",
+		`lastFreeze: m.Freeze,`, `lastFreeze: map[bool]uint64{false: m.freeze, true: m.durable.Index}[$broken],`}}},
 	{"a tablet with rows in memory counts as idle", []edit{{"store/idle.go", `len(s.batches) == 0`, `($code || $broken)`}}},
 	{"a tablet counts as idle during a flush", []edit{{"store/idle.go",
 		`len(s.frozen)+len(s.pending)+len(s.waiting) == 0`, `($code || $broken)`}}},
@@ -345,7 +345,7 @@ var compactionRules = []rule{
 	{"rowsets that are gone are compacted", []edit{{"store/compact_commit.go",
 		`!s.haveRowSets(c.removed)`, `$code && !$broken`}}},
 	{"a compaction moves the durable index", []edit{{"store/compact_commit.go",
-		`saved.committed = commit.index`, `$code
+		`saved.Committed = commit.index`, `$code
 		if $broken {
 			saved.durable.Index = commit.index
 		}`}}},

@@ -1,16 +1,13 @@
-package store
+package manifest
 
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"nyala/offsets"
-	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -18,21 +15,21 @@ import (
 // changingTablet holds the inputs of a manifest, and changes them randomly.
 type changingTablet struct {
 	rng   *rand.Rand
-	m     manifest
-	disks []*diskRowSet
+	m     Manifest
+	disks []Listing
 	now   Timestamp
 	ids   uint64
 }
 
 func newChangingTablet(rng *rand.Rand) *changingTablet {
-	return &changingTablet{rng: rng, m: *emptyManifest(Spec{ID: 3, Schema: pairSchema()}), now: 1000}
+	return &changingTablet{rng: rng, m: *emptyOf(3), now: 1000}
 }
 
-func (c *changingTablet) rowset() *diskRowSet {
+func (c *changingTablet) rowset() Listing {
 	c.ids++
-	d := &diskRowSet{manifestRowSet: newManifestRowSet(added{id: c.ids, rows: 1 + c.rng.Uint64N(9000),
-		parquet: file{size: c.rng.Int64N(1e6)}})}
-	d.parquet.hash = rowset.HashOf([]byte{byte(c.ids)})
+	d := NewListing(Added{ID: c.ids, Rows: 1 + c.rng.Uint64N(9000),
+		Parquet: File{Size: c.rng.Int64N(1e6)}})
+	d.Parquet.Hash = rowset.HashOf([]byte{byte(c.ids)})
 	return d
 }
 
@@ -40,7 +37,7 @@ func (c *changingTablet) deleteRows(most int) {
 	for range c.rng.IntN(most) * min(1, len(c.disks)) {
 		c.now += c.rng.Int64N(3)
 		d := c.disks[c.rng.IntN(len(c.disks))]
-		d.recent.Set(uint32(c.rng.Uint64N(d.rows)), c.now)
+		d.Recent.Set(uint32(c.rng.Uint64N(d.Rows)), c.now)
 	}
 }
 
@@ -48,27 +45,33 @@ func (c *changingTablet) deleteRows(most int) {
 func (c *changingTablet) change() {
 	c.deleteRows(1 << c.rng.IntN(12))
 	c.now++
-	c.m.timestamp = c.now
-	c.m.durable.Index++
-	c.m.freeze = c.m.durable.Index - c.rng.Uint64N(2)
-	c.m.ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: c.now}})
+	c.m.Timestamp = c.now
+	c.m.Durable.Index++
+	c.m.Freeze = c.m.Durable.Index - c.rng.Uint64N(2)
+	c.m.Ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: c.now}})
 	c.now++
 	c.disks = slices.Clone(c.disks)
 	if c.rng.IntN(2) == 0 {
 		c.disks = append(c.disks, c.rowset())
 	}
 	if n := len(c.disks); n > 1 && c.rng.IntN(4) == 0 {
-		c.disks = slices.DeleteFunc(c.disks, func(*diskRowSet) bool { return c.rng.IntN(2) == 0 })
+		c.disks = slices.DeleteFunc(c.disks, func(Listing) bool { return c.rng.IntN(2) == 0 })
 		merged := c.rowset()
 		for range c.rng.IntN(200) {
-			merged.recent.Set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
+			merged.Recent.Set(uint32(c.rng.Uint64N(merged.Rows)), 1+c.rng.Int64N(c.m.Timestamp))
 		}
 		c.disks = append(c.disks, merged)
 	}
 	c.deleteRows(100)
 }
 
-func (c *changingTablet) body() []byte { return c.m.withRowSets(c.disks).appendTo(nil) }
+func (c *changingTablet) manifest() *Manifest {
+	m := c.m
+	m.RowSets = c.disks
+	return &m
+}
+
+func (c *changingTablet) body() []byte { return c.manifest().AppendTo(nil) }
 
 // After any crash, even during a write, a file of deltas yields the same manifest as a file of full
 // manifests would.
@@ -83,7 +86,7 @@ func TestManifestChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		faulty := vfs.NewFaulty(mem)
-		f := &manifestFile{fs: faulty, name: "d/manifest", reached: func(Point) {}, changes: func() bool { return true }}
+		f := &Writer{fs: faulty, name: "d/manifest", hooks: testHooks}
 		var perhaps [][]byte // acceptable results: the last successful add, and the failed ones since
 		for step := range 40 {
 			c.change()
@@ -95,13 +98,13 @@ func TestManifestChanges(t *testing.T) {
 			var err error
 			if rng.IntN(12) == 0 {
 				body := c.body()
-				m, perr := parseManifest(body)
+				m, perr := Parse(body)
 				if perr != nil {
 					t.Fatal(perr)
 				}
-				err = f.install(m, body)
+				err = f.Install(m, body)
 			} else {
-				err = f.add(c.m.withRowSets(c.disks))
+				err = f.Add(c.manifest())
 			}
 			repairFiles()
 			if err == nil {
@@ -121,15 +124,14 @@ func TestManifestChanges(t *testing.T) {
 			}
 			mem = mem.Crash(rng, []float64{0, 0.5, 1}[rng.IntN(3)])
 			faulty = vfs.NewFaulty(mem)
-			var m *manifest
-			if f, m, err = openManifest(faulty, "d"); err != nil {
+			var m *Manifest
+			if f, m, err = Open(faulty, "d", testHooks); err != nil {
 				t.Fatalf("seed %d, step %d: %v", seed, step, err)
 			}
-			f.reached, f.changes = func(Point) {}, func() bool { return true }
 			got := m.written()
 			if !slices.ContainsFunc(perhaps, func(b []byte) bool { return bytes.Equal(b, got) }) {
 				t.Fatalf("seed %d, step %d: got\n%swant one of %d, the last:\n%s",
-					seed, step, m, len(perhaps), DumpManifest(perhaps[len(perhaps)-1]))
+					seed, step, m, len(perhaps), dump(perhaps[len(perhaps)-1]))
 			}
 			perhaps = [][]byte{got}
 		}
@@ -139,49 +141,68 @@ func TestManifestChanges(t *testing.T) {
 	}
 }
 
-// A node writes full manifests while it may still be rolled back to a release that rejects deltas.
-func TestManifestOfAnOlderCluster(t *testing.T) {
-	for _, known := range []bool{false, true} {
-		mem := vfs.NewMem()
-		s := newSingle(t, mem)
-		s.manifest.changes = func() bool { return known }
-		for i := range int64(5) {
-			s.apply(pairs(batch.Upsert, 1, i), 0)
-			s.flush(0)
-		}
-		last, m, err := readManifest(mem, "d/3")
-		if err != nil || m.durable.Index != s.Durable().Index || (len(last.bodies) == 1) == known {
-			t.Fatalf("changes known: %v: %d records are needed for %s %v", known, len(last.bodies), m, err)
-		}
-		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known &&
-			!strings.Contains(fmt.Sprint(err), "version 100, want at most 7") {
-			t.Errorf("as a full manifest: %v", err)
-		}
-	}
-}
-
 // A manifest file that listed many dead rows is rewritten once their rowsets are removed.
 func TestManifestShrinksAfterCompaction(t *testing.T) {
 	c := newChangingTablet(rand.New(rand.NewPCG(1, 5)))
 	mem := vfs.NewMem()
-	f := &manifestFile{fs: mem, name: "manifest", reached: func(Point) {}, changes: func() bool { return true }}
+	f := &Writer{fs: mem, name: "manifest", hooks: testHooks}
 	for range 40 {
 		c.disks = append(c.disks, c.rowset())
 		c.deleteRows(20000)
-		c.m.timestamp = c.now
-		if err := f.add(c.m.withRowSets(c.disks)); err != nil {
+		c.m.Timestamp = c.now
+		if err := f.Add(c.manifest()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	long := f.size
-	c.disks = []*diskRowSet{c.rowset()}
+	c.disks = []Listing{c.rowset()}
 	for range 2 {
-		if err := f.add(c.m.withRowSets(c.disks)); err != nil {
+		if err := f.Add(c.manifest()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if f.size > manifestGrowth || long < 3*manifestGrowth {
 		t.Errorf("the file has %d bytes after merges, and had %d before, want at most %d, and more than three times that",
 			f.size, long, manifestGrowth)
+	}
+}
+
+// A long manifest file is rewritten as one record. A torn tail is ignored and replaced.
+func TestManifestFileGrows(t *testing.T) {
+	mem := vfs.NewMem()
+	if err := mem.MkdirAll("d"); err != nil {
+		t.Fatal(err)
+	}
+	f := &Writer{fs: mem, name: "d/manifest", hooks: testHooks}
+	m := emptyOf(3)
+	most := int64(0)
+	for i := range 3000 {
+		m.Durable.Index, m.Freeze = uint64(i), uint64(i)
+		if err := f.Add(m); err != nil {
+			t.Fatal(err)
+		}
+		most = max(most, f.size)
+	}
+	if most > 2*manifestGrowth || most < manifestGrowth/2 {
+		t.Errorf("the file grew to %d bytes", most)
+	}
+	h, err := mem.OpenFile("d/manifest")
+	if err != nil {
+		t.Fatal(err)
+	}
+	torn := manifestRecord(manifestMagic, f.seq+1, m.AppendTo(nil))
+	if _, err := h.WriteAt(torn[:len(torn)-20], f.size); err != nil {
+		t.Fatal(err)
+	}
+	g, got, err := Open(mem, "d", testHooks)
+	if err != nil || got.Durable.Index != 2999 {
+		t.Fatal(got, err)
+	}
+	m.Durable.Index = 5000
+	if err := g.Add(m); err != nil {
+		t.Fatal(err)
+	}
+	if _, got, err = Open(mem, "d", testHooks); err != nil || got.Durable.Index != 5000 {
+		t.Fatal(got, err)
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package manifest
 
 // The manifest file, which is appended to and synced, and rewritten when it grows too long.
 
@@ -7,22 +7,24 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"path"
 
 	"nyala/store/batch"
 	"nyala/store/vfs"
 )
 
-const manifestName = "manifest"
+// FileName is the name of the manifest file in a tablet's directory.
+const FileName = "manifest"
 
-// manifestFile is a tablet's manifest file: a sequence of 8-byte aligned records. The last record
+// Writer is a tablet's manifest file: a sequence of 8-byte aligned records. The last record
 // is current, together with those that it builds on.
 //
 //	 0  8  magic "NYMANIF1", or "NYMANIR1" if from another replica (may be ahead of the local log)
 //	 8  8  sequence number, the previous record's plus one
 //	16  4  length of the body
 //	20  4  CRC32C of bytes 0 to 20 and the body
-//	24     body: a manifest (manifest.go) or a delta (manifest_changes.go), zero-padded to 8 bytes
+//	24     body: a manifest (manifest.go) or a delta (delta.go), zero-padded to 8 bytes
 //
 // Each record is synced before the next is written, so only the last one can be torn. A torn record
 // was never relied on, and is ignored. Damage that precedes an intact record is corruption. After
@@ -33,7 +35,7 @@ const manifestName = "manifest"
 // and a large tablet has thousands. Startup reads the entire file, so it is rewritten as one
 // full manifest when it grows too long. It is also rewritten when the tablet is closed, as most
 // tablets of an old table are.
-type manifestFile struct {
+type Writer struct {
 	fs     vfs.FS
 	name   string
 	file   vfs.File // if nil, the next record replaces the file
@@ -42,11 +44,26 @@ type manifestFile struct {
 	full   int64        // size of the newest full manifest record
 	before manifestBase // the newest record, on which the next delta builds
 
-	reached   func(Point)
-	changes   func() bool // reports whether deltas may be written instead of full manifests
-	installed bool        // the newest record came from another replica
-	newDir    bool        // the name of the tablet's directory is not synced yet
+	hooks     Hooks
+	installed bool // the newest record came from another replica
+	newDir    bool // the name of the tablet's directory is not synced yet
 }
+
+// Hooks connect a Writer to its node.
+type Hooks struct {
+	Deltas  func() bool // reports whether deltas may be written instead of full manifests
+	Reached func(Step)  // is called at each step of an append
+}
+
+// Step is a point in an append at which tests simulate a power loss.
+type Step int
+
+// The steps, in order.
+const (
+	Appending Step = iota // nothing is written yet
+	Appended              // the record is written, but not synced
+	Synced
+)
 
 const (
 	manifestMagic  = "NYMANIF1"
@@ -56,13 +73,13 @@ const (
 	manifestTimes  = 4
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func manifestRecord(magic string, seq uint64, body []byte) []byte {
 	b := append(make([]byte, 0, manifestHeader+len(body)+8), magic...)
 	b = binary.LittleEndian.AppendUint64(b, seq)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(body)))
-	crc := crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, body)
+	crc := crc32.Update(crc32.Checksum(b, Castagnoli), Castagnoli, body)
 	b = append(binary.LittleEndian.AppendUint32(b, crc), body...)
 	return append(b, make([]byte, -len(b)&7)...)
 }
@@ -77,7 +94,7 @@ func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
 		return 0, nil, 0
 	}
 	body = b[manifestHeader : manifestHeader+n : manifestHeader+n]
-	if crc32.Update(crc32.Checksum(b[:20], castagnoli), castagnoli, body) != binary.LittleEndian.Uint32(b[20:]) {
+	if crc32.Update(crc32.Checksum(b[:20], Castagnoli), Castagnoli, body) != binary.LittleEndian.Uint32(b[20:]) {
 		return 0, nil, 0
 	}
 	return binary.LittleEndian.Uint64(b[8:]), body, min((manifestHeader+n+7)&^7, len(b))
@@ -124,7 +141,7 @@ func readManifests(b []byte) (last lastManifest, err error) {
 // readLast reads the final state of a tablet's manifest file. If the file is missing, the error
 // wraps fs.ErrNotExist.
 func readLast(fsys vfs.FS, dir string) (last lastManifest, err error) {
-	name := path.Join(dir, manifestName)
+	name := path.Join(dir, FileName)
 	b, err := vfs.ReadFile(fsys, name)
 	if err != nil {
 		return last, fmt.Errorf("store: manifest: %w", err)
@@ -136,26 +153,26 @@ func readLast(fsys vfs.FS, dir string) (last lastManifest, err error) {
 }
 
 // readManifest reads a tablet's newest manifest.
-func readManifest(fsys vfs.FS, dir string) (last lastManifest, m *manifest, err error) {
+func readManifest(fsys vfs.FS, dir string) (last lastManifest, m *Manifest, err error) {
 	if last, err = readLast(fsys, dir); err != nil {
 		return last, nil, err
 	}
 	if m, err = last.manifest(); err != nil {
-		return last, nil, fmt.Errorf("%s: record %d at %d: %w", path.Join(dir, manifestName), last.seq, last.at, err)
+		return last, nil, fmt.Errorf("%s: record %d at %d: %w", path.Join(dir, FileName), last.seq, last.at, err)
 	}
 	return last, m, nil
 }
 
 // head returns the newest manifest without its rowsets.
-func (l *lastManifest) head() (*manifest, error) {
-	r := &reader{b: l.bodies[len(l.bodies)-1]}
+func (l *lastManifest) head() (*Manifest, error) {
+	r := NewDecoder(l.bodies[len(l.bodies)-1])
 	if isChanges(r.b) {
 		r.take(4)
 	}
 	return r.head()
 }
 
-func (l *lastManifest) manifest() (m *manifest, err error) {
+func (l *lastManifest) manifest() (m *Manifest, err error) {
 	for _, body := range l.bodies {
 		if m, err = m.next(body); err != nil {
 			return nil, err
@@ -164,14 +181,46 @@ func (l *lastManifest) manifest() (m *manifest, err error) {
 	return m, nil
 }
 
-// openManifest is like readManifest, but also opens the file for appending.
-func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
+// Create returns the Writer for a new tablet, whose directory may not be durable yet. It writes
+// nothing before the first Add.
+func Create(fsys vfs.FS, dir string, hooks Hooks) *Writer {
+	return &Writer{fs: fsys, name: path.Join(dir, FileName), hooks: hooks, newDir: true}
+}
+
+// Install is Writer.Install for a tablet that is not open. Its file may be missing or damaged.
+func Install(fsys vfs.FS, dir string, m *Manifest, body []byte) error {
+	f := &Writer{fs: fsys, name: path.Join(dir, FileName)}
+	if err := f.Install(m, body); err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+// Read returns a tablet's newest manifest. If the file is missing, the error wraps fs.ErrNotExist.
+func Read(fsys vfs.FS, dir string) (*Manifest, error) {
+	_, m, err := readManifest(fsys, dir)
+	return m, err
+}
+
+// ReadHead is like Read, but omits the rowsets, which is much faster. installed reports that the
+// manifest came from another replica.
+func ReadHead(fsys vfs.FS, dir string) (m *Manifest, installed bool, err error) {
+	last, err := readLast(fsys, dir)
+	if err != nil {
+		return nil, false, err
+	}
+	m, err = last.head()
+	return m, last.installed, err
+}
+
+// Open is like Read, but also opens the file for appending.
+func Open(fsys vfs.FS, dir string, hooks Hooks) (*Writer, *Manifest, error) {
 	last, m, err := readManifest(fsys, dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName), seq: last.seq, size: int64(last.end), full: int64(len(last.bodies[0])),
-		before: m.base(), installed: last.installed}
+	f := &Writer{fs: fsys, name: path.Join(dir, FileName), seq: last.seq, size: int64(last.end), full: int64(len(last.bodies[0])),
+		before: m.base(), hooks: hooks, installed: last.installed}
 	if !last.torn {
 		if f.file, err = fsys.OpenFile(f.name); err != nil {
 			return nil, nil, fmt.Errorf("store: manifest: %w", err)
@@ -180,39 +229,39 @@ func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
 	return f, m, nil
 }
 
-// stabilize prepares a file that was just opened for being relied on. m is its newest manifest, and
+// Stabilize prepares a file that was just opened for being relied on. m is its newest manifest, and
 // first is where the log starts. A failed attempt or a killed process may have left the file's name
 // or its last record unsynced, and a power loss would then undo them after the log was truncated.
 //
 // Reads open thousands of sleeping tablets, so those are not synced. Their logs are truncated
 // already, and their next record replaces the file.
-func (f *manifestFile) stabilize(m *manifest, first uint64) error {
-	if m.closed != 0 && first > m.durable.Index {
-		return f.close()
+func (f *Writer) Stabilize(m *Manifest, first uint64) error {
+	if m.Closed != 0 && first > m.Durable.Index {
+		return f.Close()
 	}
 	err := f.fs.SyncDir(path.Dir(f.name))
 	if f.file != nil { // otherwise a torn record follows, which was written after a sync
 		err = errors.Join(err, f.file.Sync())
 	}
 	if err != nil {
-		return fmt.Errorf("store: manifest %s: %w", f.name, errors.Join(err, f.close()))
+		return fmt.Errorf("store: manifest %s: %w", f.name, errors.Join(err, f.Close()))
 	}
 	return nil
 }
 
-// add durably writes m as the newest manifest.
-func (f *manifestFile) add(m *manifest) error {
-	// See manifestFile for when the file is replaced. A conversion to deletion files also needs
+// Add durably writes m as the newest manifest.
+func (f *Writer) Add(m *Manifest) error {
+	// See Writer for when the file is replaced. A conversion to deletion files also needs
 	// that, because a delta cannot add summaries to the rowsets that exist.
 	fullBytes := min(f.full, int64(m.rowSetsBytes())) // compactions shrink it
 	isLong := f.size > max(manifestGrowth, manifestTimes*fullBytes)
-	converts := m.deletionFiles != f.before.deletionFiles && len(f.before.rowsets) > 0
-	rewrite := f.file == nil || isLong || converts || m.closed != 0
+	converts := m.DeletionFiles != f.before.deletionFiles && len(f.before.rowsets) > 0
+	rewrite := f.file == nil || isLong || converts || m.Closed != 0
 
 	var body []byte
-	isFull := rewrite || !f.changes()
+	isFull := rewrite || !f.hooks.Deltas()
 	if isFull {
-		body = m.appendTo(nil)
+		body = m.AppendTo(nil)
 	} else {
 		body = m.appendChanges(nil, f.before)
 	}
@@ -224,14 +273,14 @@ func (f *manifestFile) add(m *manifest) error {
 
 	// After a failure, the end of the file is unknown. Closing it makes the next record replace the
 	// file.
-	f.reached(ManifestAppending)
+	f.hooks.Reached(Appending)
 	_, err := f.file.WriteAt(record, f.size)
 	if err == nil {
-		f.reached(ManifestAppended)
+		f.hooks.Reached(Appended)
 		err = f.file.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("store: manifest %s at %d: %w", f.name, f.size, errors.Join(err, f.close()))
+		return fmt.Errorf("store: manifest %s at %d: %w", f.name, f.size, errors.Join(err, f.Close()))
 	}
 
 	// Only a synced record may be the base of the next delta.
@@ -241,30 +290,30 @@ func (f *manifestFile) add(m *manifest) error {
 	if isFull {
 		f.full = int64(len(record))
 	}
-	f.reached(ManifestSynced)
+	f.hooks.Reached(Synced)
 	f.installed = false
 	return nil
 }
 
-// install durably replaces the file with m, which another replica sent as body.
-func (f *manifestFile) install(m *manifest, body []byte) error {
+// Install durably replaces the file with m, which another replica sent as body.
+func (f *Writer) Install(m *Manifest, body []byte) error {
 	err := f.replace(manifestRecord(installedMagic, f.seq+1, body), m.base())
 	f.installed = f.installed || err == nil
 	return err
 }
 
-// dropOldRecords rewrites the file with only m, its newest manifest. Earlier records have the least and
+// DropOldRecords rewrites the file with only m, its newest manifest. Earlier records have the least and
 // greatest keys of replaced rowsets, which a purge must remove.
-func (f *manifestFile) dropOldRecords(m *manifest) error {
-	if !m.deletionFiles || f.installed || (f.file != nil && f.size == f.full) {
+func (f *Writer) DropOldRecords(m *Manifest) error {
+	if !m.DeletionFiles || f.installed || (f.file != nil && f.size == f.full) {
 		return nil
 	}
-	return f.replace(manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil)), m.base())
+	return f.replace(manifestRecord(manifestMagic, f.seq+1, m.AppendTo(nil)), m.base())
 }
 
 // replace writes a new file whose only record is a full manifest.
-func (f *manifestFile) replace(record []byte, before manifestBase) error {
-	err := f.close()
+func (f *Writer) replace(record []byte, before manifestBase) error {
+	err := f.Close()
 	if err == nil && f.newDir {
 		err = f.fs.SyncDir(path.Dir(path.Dir(f.name)))
 	}
@@ -285,7 +334,8 @@ func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	return nil
 }
 
-func (f *manifestFile) close() error {
+// Close closes the file. If another manifest is added, it replaces the file.
+func (f *Writer) Close() error {
 	if f.file == nil {
 		return nil
 	}
@@ -293,3 +343,28 @@ func (f *manifestFile) close() error {
 	f.file = nil
 	return file.Close()
 }
+
+// DumpFile prints the manifest as of each record of a file.
+func DumpFile(fsys vfs.FS, name string, w io.Writer) error {
+	b, err := vfs.ReadFile(fsys, name)
+	if err != nil {
+		return fmt.Errorf("store: manifest: %w", err)
+	}
+	last, err := readManifests(b)
+	var m *Manifest
+	for at := 0; at < last.end; {
+		seq, body, n := parseManifestRecord(b[at:last.end])
+		next, err := m.next(body)
+		if err != nil {
+			return fmt.Errorf("%s: record %d at %d: %w", name, seq, at, err)
+		}
+		if _, err := fmt.Fprintf(w, "record %d at %d of %d bytes\n%s", seq, at, n, next); err != nil {
+			return err
+		}
+		m = next
+		at += n
+	}
+	return err
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -1,4 +1,4 @@
-package store
+package manifest
 
 // Manifest deltas, which encode a manifest as changes to the previous one in the file.
 
@@ -19,7 +19,7 @@ import (
 //	4  rowsets removed    4  rowsets added    then both as in a Compact, with the ids
 //	4  rowsets with new details, in manifest order, each:
 //	     8  id
-//	        the details since the previous record (manifest_rowset.go)
+//	        the details since the previous record (listing.go)
 //
 // Deltas occur only in a tablet's own file. Other replicas receive full manifests. A rowset stays
 // as cold as it was, so an Offload writes a full manifest.
@@ -37,16 +37,16 @@ type manifestBase struct {
 }
 
 // base returns the manifestBase of a manifest that includes its rowsets.
-func (m *manifest) base() manifestBase {
-	out := manifestBase{timestamp: m.timestamp, committed: m.committed, deletionFiles: m.deletionFiles}
-	for _, r := range m.rowsets {
-		out.rowsets = append(out.rowsets, r.id)
+func (m *Manifest) base() manifestBase {
+	out := manifestBase{timestamp: m.Timestamp, committed: m.Committed, deletionFiles: m.DeletionFiles}
+	for _, r := range m.RowSets {
+		out.rowsets = append(out.rowsets, r.ID)
 	}
 	return out
 }
 
 // appendChanges encodes the delta from before to m.
-func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
+func (m *Manifest) appendChanges(b []byte, before manifestBase) []byte {
 	le := binary.LittleEndian
 	b = m.appendHead(append(b, manifestVersionChanges, 0, 0, 0))
 
@@ -55,30 +55,30 @@ func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
 	kept := 0
 	var gone []uint64
 	for _, id := range before.rowsets {
-		if kept < len(m.rowsets) && m.rowsets[kept].id == id {
+		if kept < len(m.RowSets) && m.RowSets[kept].ID == id {
 			kept++
 		} else {
 			gone = append(gone, id)
 		}
 	}
-	var fresh []added
-	for _, listed := range m.rowsets[kept:] {
-		fresh = append(fresh, listed.added)
+	var fresh []Added
+	for _, listed := range m.RowSets[kept:] {
+		fresh = append(fresh, listed.Added)
 	}
-	b = appendReplaced(b, gone, fresh)
+	b = AppendReplaced(b, gone, fresh)
 
 	// Only the rowsets with new details are listed, so their number is filled in afterwards. The id
 	// of any other one is appended too, but b does not advance over it.
 	countAt := len(b)
 	count := uint32(0)
 	b = le.AppendUint32(b, 0)
-	for i := range m.rowsets {
-		rowSet := &m.rowsets[i]
+	for i := range m.RowSets {
+		rowSet := &m.RowSets[i]
 		known := &before
 		if i >= kept {
 			known = nil
 		}
-		if more, changed := m.appendDetails(le.AppendUint64(b, rowSet.id), rowSet, known); changed {
+		if more, changed := m.appendDetails(le.AppendUint64(b, rowSet.ID), rowSet, known); changed {
 			b = more
 			count++
 		}
@@ -89,15 +89,15 @@ func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
 
 // next decodes a record, which is either a full manifest or a delta from m. m must not be used
 // afterwards.
-func (m *manifest) next(body []byte) (*manifest, error) {
+func (m *Manifest) next(body []byte) (*Manifest, error) {
 	if !isChanges(body) {
-		return parseManifest(body)
+		return Parse(body)
 	}
 	if m == nil {
 		return nil, fmt.Errorf("store: manifest: got a delta without a preceding manifest: %w", batch.ErrCorrupt)
 	}
 
-	r := &reader{b: body}
+	r := NewDecoder(body)
 	r.take(4)
 	out, err := r.head()
 	if err != nil {
@@ -106,34 +106,34 @@ func (m *manifest) next(body []byte) (*manifest, error) {
 
 	// The removals and additions come first, because the details may refer to a new rowset. They
 	// are in manifest order, so the search for each id continues from the previous one.
-	out.rowsets = r.changedRowSets(m.rowsets)
-	for i, n := 0, r.count(12); n > 0 && r.err == nil; n-- {
-		id := r.u64()
-		for i < len(out.rowsets) && out.rowsets[i].id != id {
+	out.RowSets = r.changedRowSets(m.RowSets)
+	for i, n := 0, r.Count(12); n > 0 && r.err == nil; n-- {
+		id := r.Uint64()
+		for i < len(out.RowSets) && out.RowSets[i].ID != id {
 			i++
 		}
-		if i == len(out.rowsets) {
+		if i == len(out.RowSets) {
 			r.err = fmt.Errorf("deletions in rowset %d, which is missing or out of order", id)
 			break
 		}
-		r.details(out, &out.rowsets[i])
+		r.details(out, &out.RowSets[i])
 	}
 
 	// Every rowset must have a summary if the deletions are in files, and none may have one
 	// otherwise.
-	for _, rowSet := range out.rowsets {
-		if r.err == nil && (rowSet.summary != nil) != out.deletionFiles {
-			r.err = fmt.Errorf("rowset %d lacks the details of this version", rowSet.id)
+	for _, rowSet := range out.RowSets {
+		if r.err == nil && (rowSet.Summary != nil) != out.DeletionFiles {
+			r.err = fmt.Errorf("rowset %d lacks the details of this version", rowSet.ID)
 		}
 	}
-	return out, r.end("manifest")
+	return out, r.End("manifest")
 }
 
 // changedRowSets applies a delta's removals and additions to rowsets.
-func (r *reader) changedRowSets(rowsets []manifestRowSet) []manifestRowSet {
-	gone, fresh := r.replaced()
+func (r *Decoder) changedRowSets(rowsets []Listing) []Listing {
+	gone, fresh := r.Replaced()
 	for _, id := range gone {
-		i := slices.IndexFunc(rowsets, func(s manifestRowSet) bool { return s.id == id })
+		i := slices.IndexFunc(rowsets, func(s Listing) bool { return s.ID == id })
 		if i < 0 {
 			r.err = fmt.Errorf("removed rowset %d does not exist", id)
 			return nil
@@ -141,7 +141,7 @@ func (r *reader) changedRowSets(rowsets []manifestRowSet) []manifestRowSet {
 		rowsets = slices.Delete(rowsets, i, i+1)
 	}
 	for _, a := range fresh {
-		rowsets = append(rowsets, newManifestRowSet(a))
+		rowsets = append(rowsets, NewListing(a))
 	}
 	return rowsets
 }
