@@ -15,6 +15,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/keyrange"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
@@ -46,7 +47,7 @@ type scratch struct {
 // storedRow identifies a row outside the active MemRowSet. The zero value means no row.
 type storedRow struct {
 	frozen *frozenRowSet
-	disk   *diskRowSet
+	disk   *disk.RowSet
 	row    uint32
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/celltext"
+	"nyala/store/internal/disk"
 	"nyala/store/schema"
 )
 
@@ -200,13 +201,13 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 
 	// A key with neither a live row nor a marker in memory may have markers in several files. The
 	// newest has the deletes that count.
-	unknown := func(i int, _ *diskRowSet) bool {
+	unknown := func(i int, _ *disk.RowSet) bool {
 		return rows[i].first == i && !rows[i].alive && rows[i].stored.rows == nil
 	}
 	newest := make([]Timestamp, len(onDisk))
-	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, disk *diskRowSet, marker diskMarker) {
-		if newest[i] < marker.at {
-			onDisk[i], newest[i] = storedRow{disk: disk, row: marker.row}, marker.at
+	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, rowSet *disk.RowSet, marker disk.Marker) {
+		if newest[i] < marker.At {
+			onDisk[i], newest[i] = storedRow{disk: rowSet, row: marker.Row}, marker.At
 		}
 	})
 	if err != nil {

@@ -3,7 +3,6 @@ package store
 // Verifies the files of a stopped node, and prints manifests.
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,10 +12,8 @@ import (
 	"slices"
 	"strconv"
 
-	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
-	"nyala/store/rowset"
-	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
@@ -66,64 +63,11 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 		if slices.ContainsFunc(r.AllNames(), func(name string) bool { return broken[name] }) {
 			continue
 		}
-		if err := checkRowSet(fsys, dir, r); err != nil {
+		if err := disk.Check(fsys, dir, r); err != nil {
 			problems = append(problems, err)
 		}
 	}
 	return problems
-}
-
-// checkCacheBytes is enough for the indexes of one rowset.
-const checkCacheBytes = 64 << 20
-
-func checkRowSet(fsys vfs.FS, dir string, r manifest.Listing) error {
-	if r.IsCold() {
-		return nil // the hashes cover all that is here
-	}
-	base := path.Join(dir, manifest.BaseName(r.ID))
-	if err := rowset.Verify(fsys, base); err != nil {
-		return fmt.Errorf("store: %w", err)
-	}
-	source := &fileSource{fs: fsys, dir: dir, cache: &rowset.Cache{}, owner: newDirectory(),
-		otherCopy: func(string) rowset.OtherCopy { return nil }}
-	source.cache.SetLimit(checkCacheBytes)
-	listed := r.Summary
-	r.Summary = nil
-	d, err := source.open(r, &schema.Schema{})
-	if err != nil {
-		return err
-	}
-	defer d.release()
-	if listed != nil && !manifest.SameSummary(listed, d.Summary) {
-		return fmt.Errorf("store: %s: got %+v, want %+v according to the manifest: %w", base, *d.Summary, *listed, rowset.ErrCorrupt)
-	}
-	return d.checkDeletions()
-}
-
-// checkDeletions verifies that each dead row is deleted once, and after its insertion.
-func (d *diskRowSet) checkDeletions() error {
-	file, err := d.Load()
-	if err != nil {
-		return err
-	}
-	var wrong error
-	dead := int64(0)
-	for chunk := range d.chunks() {
-		err := d.eachDeletion(chunk, deletion.EndOfTime, func(row uint32, inserted, deleted Timestamp) {
-			dead++
-			if deleted < inserted || (deleted == inserted && file.Schema().VersionColumn() < 0) {
-				wrong = fmt.Errorf("store: rowset %s: row %d was inserted at %d but deleted at %d: %w",
-					manifest.RowSetName(d.ID), row, inserted, deleted, rowset.ErrCorrupt)
-			}
-		})
-		if err := cmp.Or(err, wrong); err != nil {
-			return err
-		}
-	}
-	if dead != d.deadRows() {
-		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w", manifest.RowSetName(d.ID), dead, d.deadRows(), rowset.ErrCorrupt)
-	}
-	return nil
 }
 
 // DumpManifestFile prints the manifest as of each record of a file, for `nyala dump manifest`.

@@ -7,12 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"nyala/store/internal/cold"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
+	"nyala/store/vfs"
 )
 
 // ErrColdUnavailable is wrapped by the error of anything that needs a cold file and cannot read it. The
@@ -71,21 +72,10 @@ func IsColdFile(name string) bool {
 	return ok
 }
 
-// warmRowSets returns the rowsets whose files are on the local disk.
-func warmRowSets(disks []*diskRowSet) []*diskRowSet {
-	return slices.DeleteFunc(slices.Clone(disks), (*diskRowSet).IsCold)
-}
-
-// firstCold returns a cold rowset, or nil if there is none.
-func firstCold(disks []*diskRowSet) *diskRowSet {
-	if i := slices.IndexFunc(disks, (*diskRowSet).IsCold); i >= 0 {
-		return disks[i]
-	}
-	return nil
-}
-
-// coldSource is what a fileSource needs for cold rowsets.
+// coldSource opens the cold rowsets of a tablet.
 type coldSource struct {
+	fs      vfs.FS // has the stubs
+	dir     string
 	tablet  ID
 	reader  *cold.Reader
 	storage ColdStorage
@@ -102,22 +92,22 @@ func (c *coldSource) object(f ColdFile) *cold.Object {
 	})
 }
 
-// openCold returns the file system of a cold rowset, and completes the options of its Handle.
-func (f *fileSource) openCold(m *manifest.Listing, o *rowset.HandleOptions) *cold.Files {
+// open returns the file system of a cold rowset, and completes the options of its Handle.
+func (c *coldSource) open(m *manifest.Listing, o *rowset.HandleOptions) *cold.Files {
 	stub := manifest.StubName(m.ID)
 	objects := coldFilesOf(m.Added, m.Cold.Directory)
 	files := &cold.Files{
-		FS: f.fs, Stub: path.Join(f.dir, stub), Objects: [2]*cold.Object{f.cold.object(objects[0]), f.cold.object(objects[1])},
-		Damaged: func(err error) { f.cold.damaged(stub, err) },
+		FS: c.fs, Stub: path.Join(c.dir, stub), Objects: [2]*cold.Object{c.object(objects[0]), c.object(objects[1])},
+		Damaged: func(err error) { c.damaged(stub, err) },
 	}
 	o.OtherParquet, o.OtherKeys = files.OtherCopy(0), files.OtherCopy(1)
-	o.ReadAhead = f.cold.reader.ReadAhead()
+	o.ReadAhead = c.reader.ReadAhead()
 	o.Unreadable = func(name string, cause error) error {
 		location := objects[0].Location
 		if strings.HasSuffix(name, rowset.KeysSuffix) {
 			location = objects[1].Location
 		}
-		f.cold.storage.Lost(f.cold.tablet, location, ObjectCorrupt)
+		c.storage.Lost(c.tablet, location, ObjectCorrupt)
 		first, _, _ := strings.Cut(cause.Error(), "\n")
 		return cold.Unavailable(fmt.Errorf("%s %s: %s", location, ObjectCorrupt, first))
 	}
@@ -134,8 +124,8 @@ func (t *Tablet) ColdLocation() string {
 }
 
 // checkCold returns an error unless the cold ones among these rowsets can probably be read now.
-func (t *Tablet) checkCold(disks []*diskRowSet) error {
-	d := firstCold(disks)
+func (t *Tablet) checkCold(disks []*disk.RowSet) error {
+	d := disk.FirstCold(disks)
 	if d == nil {
 		return nil
 	}

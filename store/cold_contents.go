@@ -4,11 +4,11 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"path"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
@@ -41,9 +41,9 @@ type NamedObject struct {
 func (t *Tablet) ColdContents() (ColdContents, error) {
 	t.mu.RLock()
 	s := t.mu.state
-	disks := s.holdRowSets(idsOf(s.disks))
+	disks := s.holdRowSets(disk.IDs(s.disks))
 	t.mu.RUnlock()
-	defer releaseAll(disks)
+	defer disk.ReleaseAll(disks)
 	if err := cmp.Or(s.failed, t.checkNotGivingUp(&s)); err != nil {
 		return ColdContents{}, err
 	}
@@ -54,7 +54,7 @@ func (t *Tablet) ColdContents() (ColdContents, error) {
 			continue
 		}
 		files := coldFilesOf(d.Added, d.Cold.Directory)
-		runs, dead, err := d.deadRuns(s.last)
+		runs, dead, err := d.DeadRuns(s.last)
 		if err != nil {
 			return ColdContents{}, err
 		}
@@ -65,27 +65,6 @@ func (t *Tablet) ColdContents() (ColdContents, error) {
 }
 
 func (f ColdFile) named() NamedObject { return NamedObject{path.Base(f.Location), f.Object} }
-
-// deadRuns returns StoredRowSet.Dead as of a time, and the number of those rows.
-func (d *diskRowSet) deadRuns(at Timestamp) (runs []byte, count int64, _ error) {
-	if !d.anyDeadBy(at) {
-		return nil, 0, nil
-	}
-	dead := d.deadAt(at)
-	end := uint64(0)
-	for row := uint64(0); row < d.Rows; row++ {
-		first := row
-		for row < d.Rows && dead.has(uint32(row)) {
-			row++
-		}
-		if row > first {
-			runs = binary.AppendUvarint(binary.AppendUvarint(runs, first-end), row-first)
-			count += int64(row - first)
-			end = row
-		}
-	}
-	return runs, count, dead.err
-}
 
 // Mask returns the rowset.ScanOptions.Mask that leaves the dead rows out.
 func (s *StoredRowSet) Mask() (func(first int, selection []uint64), error) {

@@ -49,7 +49,7 @@ func (t *Tablet) Inventory() (Inventory, error) {
 			out.Warm = append(out.Warm, path.Base(location))
 		}
 	}
-	for _, name := range t.files.usedNames() {
+	for _, name := range t.files.UsedNames() {
 		base, isStub := strings.CutSuffix(name, cold.StubSuffix)
 		if _, listed := s.files[name]; isStub && !listed {
 			id, _ := manifest.ParseBaseName(base)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -37,7 +38,7 @@ func (t *Tablet) Prefetch(entry []byte) error {
 	slices.SortFunc(s.keys.Keys, bytes.Compare)
 	s.keys.Keys = slices.CompactFunc(s.keys.Keys, bytes.Equal)
 	_, err := t.holdAll(&s, 0)
-	defer releaseAll(s.disks)
+	defer disk.ReleaseAll(s.disks)
 	for _, d := range s.disks {
 		if err == nil && d.IsCold() {
 			err = s.prefetchRows(d, columns)
@@ -120,7 +121,7 @@ func (t *Tablet) keysOf(p *batch.Parsed) (list [][]byte) {
 }
 
 // prefetchRows reads the key blocks of the scan's keys in a rowset, and some columns of their rows.
-func (s *Scanner) prefetchRows(d *diskRowSet, columns []schema.Column) error {
+func (s *Scanner) prefetchRows(d *disk.RowSet, columns []schema.Column) error {
 	rows, err := s.locate(d)
 	if err != nil || len(rows) == 0 || len(columns) == 0 {
 		return err

@@ -410,11 +410,11 @@ func TestImageHasTheRowsOfColdRowSets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newThreeColdRows(t)
 			image, saved := backUp(t, s.Tablet)
-			other, disk := newBucket(), vfs.NewMem()
+			other, rowSet := newBucket(), vfs.NewMem()
 			open := func(_ context.Context, o Object, off int64) (io.ReadCloser, error) {
 				return io.NopCloser(bytes.NewReader(saved[o.Hash][off:])), nil
 			}
-			m, err := NewManager(ManagerOptions{FS: disk, Dir: "d"})
+			m, err := NewManager(ManagerOptions{FS: rowSet, Dir: "d"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -429,7 +429,7 @@ func TestImageHasTheRowsOfColdRowSets(t *testing.T) {
 			if err = errors.Join(err, m.Close()); err != nil || image.Bytes != 0 {
 				t.Fatalf("got %v, and %d bytes that were not counted", err, image.Bytes)
 			}
-			restored := openColdSingle(t, disk, pairSchema(), other)
+			restored := openColdSingle(t, rowSet, pairSchema(), other)
 			restored.want(0, threeColdRows)
 			if isCold := restored.Status().ColdBytes > 0; isCold != (directory != "") {
 				t.Errorf("got %+v", restored.Status())

@@ -10,6 +10,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/disk"
 )
 
 // A write looks its keys up in the cold rowsets, on every replica. An entry that is in the log cannot be
@@ -30,7 +31,7 @@ func (t *Tablet) checkColdWrite(entry []byte) error {
 		return nil
 	}
 	if d := t.anyCold(); d != nil {
-		return t.checkCold([]*diskRowSet{d})
+		return t.checkCold([]*disk.RowSet{d})
 	}
 	return nil
 }
@@ -40,7 +41,7 @@ func looksUpKeys(entry []byte) bool {
 }
 
 // anyCold returns a cold rowset, or nil if the tablet has none.
-func (t *Tablet) anyCold() *diskRowSet {
+func (t *Tablet) anyCold() *disk.RowSet {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.anyCold

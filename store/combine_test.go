@@ -92,6 +92,7 @@ func TestMergedEntryIsCountedOnce(t *testing.T) {
 }
 
 func TestOnlyScatteredMergesKeepTheirPages(t *testing.T) {
+	const cachedRowsMax, scatteredShare = 32, 256 // as in package disk
 	const rows = 4 * cachedRowsMax * scatteredShare
 	every := func(step, from int64) (keys []int64) {
 		for key := from; key < rows; key += step {

@@ -8,6 +8,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -131,7 +132,7 @@ func (c commitCommand) entry() []byte {
 	}
 	b = manifest.AppendReplaced(b, c.removed, c.added)
 	if c.deletionFiles {
-		b = append(b, deletionsVersion)
+		b = append(b, disk.DeletionsVersion)
 	}
 	return command(batch.KindCommit, b)
 }
@@ -161,7 +162,7 @@ func parseCommit(body []byte) (c commitCommand, err error) {
 	c.freeze = r.Uint64()
 	c.sums = sums{entries: r.Uint64(), deletions: r.Uint64(), before: r.Uint64()}
 	c.removed, c.added = r.Replaced()
-	c.deletionFiles = r.Flag(deletionsVersion)
+	c.deletionFiles = r.Flag(disk.DeletionsVersion)
 	return c, r.End("commit command")
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -24,7 +25,7 @@ func (t *Tablet) executeCommit(ctx context.Context, commit waitingCommit, genera
 	if state.generation != generation {
 		return nil
 	}
-	defer t.files.dirty.Store(true) // it may leave temporary files
+	defer t.files.MarkDirty() // it may leave temporary files
 
 	// Compacts and Offloads wait in the same queue, so that all manifests are written in log order.
 	if commit.compact != nil {
@@ -80,9 +81,9 @@ func (t *Tablet) executeCommit(ctx context.Context, commit waitingCommit, genera
 // commitFlush renames the files, and adds them to the manifest and the in-memory state. done is
 // false if a concurrent Restore has replaced the state.
 func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generation int, files obtained) (done bool, err error) {
-	// Restore also holds disk, so the generation cannot change after this check.
-	t.lockDisk()
-	defer t.unlockDisk()
+	// Restore also holds the directory's lock, so the generation cannot change after this check.
+	t.files.Lock()
+	defer t.files.Unlock()
 	state := t.stateNow()
 	if state.generation != generation {
 		return false, nil
@@ -90,7 +91,7 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 
 	// A rowset that was given up before the Freeze leaves the manifest now. Earlier records have
 	// some of its keys, so the manifest's file is closed, which makes the next record replace it.
-	disks := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return state.isDroppedBefore(d.ID, frozen.freeze) })
+	disks := slices.DeleteFunc(slices.Clone(state.disks), func(d *disk.RowSet) bool { return state.isDroppedBefore(d.ID, frozen.freeze) })
 	if len(disks) < len(state.disks) {
 		if err := t.manifest.Close(); err != nil {
 			return false, fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
@@ -99,12 +100,12 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 
 	// The files get their final names before a manifest lists them. A flush may have no rows to
 	// write.
-	var fresh *diskRowSet
+	var fresh *disk.RowSet
 	if len(commit.added) > 0 {
 		if fresh, err = t.adopt(frozen, commit.added[0], files); err != nil {
 			return false, err
 		}
-		defer fresh.release()
+		defer fresh.Release()
 		disks = append(disks, fresh)
 	}
 
@@ -135,24 +136,29 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 // replacement is a manifest that is durable, but not yet the tablet's state in memory.
 type replacement struct {
 	saved   *manifest.Manifest
-	disks   []*diskRowSet // held for the tablet
-	changed []*diskRowSet // those of disks that are new versions
+	disks   []*disk.RowSet // held for the tablet
+	changed []*disk.RowSet // those of disks that are new versions
 	files   map[string]manifest.File
 }
 
+func (t *Tablet) newDeletionJob(index uint64, upTo Timestamp) *disk.DeletionJob {
+	temporary := path.Join(t.dir, manifest.BaseName(index)+flushSuffix+manifest.DeletionsSuffix)
+	return disk.NewDeletionJob(t.fs, temporary, index, upTo)
+}
+
 // save finishes the deletion file of a Commit or Compact, and writes the manifest. The caller holds
-// disk.
-func (t *Tablet) save(saved *manifest.Manifest, disks []*diskRowSet, job *deletionJob) (r replacement, err error) {
-	defer job.close()
+// the directory's lock.
+func (t *Tablet) save(saved *manifest.Manifest, disks []*disk.RowSet, job *disk.DeletionJob) (r replacement, err error) {
+	defer job.Close()
 	if saved.DeletionFiles {
-		if err := job.store(disks); err != nil {
+		if err := job.Store(disks); err != nil {
 			return r, err
 		}
-		if err := job.commit(); err != nil {
+		if err := job.Commit(); err != nil {
 			return r, err
 		}
 	}
-	r = replacement{saved: saved, disks: job.versions(disks)}
+	r = replacement{saved: saved, disks: job.Versions(disks)}
 	for i, d := range r.disks {
 		if d != disks[i] {
 			r.changed = append(r.changed, d)
@@ -161,9 +167,9 @@ func (t *Tablet) save(saved *manifest.Manifest, disks []*diskRowSet, job *deleti
 	m := withRowSets(saved, r.disks)
 	r.files = m.Files()
 	err = t.manifest.Add(m)
-	t.files.list(r.files, err)
+	t.files.List(r.files, err)
 	if err != nil {
-		releaseAll(r.disks)
+		disk.ReleaseAll(r.disks)
 	}
 	return r, err
 }
@@ -208,7 +214,7 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 	t.unlockTurn()
 
 	// Releasing these may close files, which Apply need not wait for.
-	releaseAll(oldDisks)
+	disk.ReleaseAll(oldDisks)
 	if flushed != nil {
 		flushed.spill.Load().release()
 	}
@@ -222,27 +228,27 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 
 // adopt renames the files to their final names, opens them, and applies the deletions up to the
 // Freeze.
-func (t *Tablet) adopt(f *frozenRowSet, a manifest.Added, files obtained) (*diskRowSet, error) {
+func (t *Tablet) adopt(f *frozenRowSet, a manifest.Added, files obtained) (*disk.RowSet, error) {
 	opened, err := t.nameAndOpen([]manifest.Added{a}, []string{manifest.BaseName(a.ID) + files.suffix})
 	if err != nil {
 		return nil, err
 	}
 	d := opened[0]
-	d.ranges.Divide(f.columns())
+	d.Ranges.Divide(f.columns())
 	f.deletions.Each(f.rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
 		if e := f.markDeleted(d, deletion.Row{Number: row, At: at}, files.rowOf); e != nil {
 			err = e
 		}
 	})
 	if err != nil {
-		d.release()
+		d.Release()
 		return nil, err
 	}
 	return d, nil
 }
 
 // nameAndOpen durably renames DiskRowSets from these temporary base names, and opens them.
-func (t *Tablet) nameAndOpen(fresh []manifest.Added, temporary []string) (disks []*diskRowSet, _ error) {
+func (t *Tablet) nameAndOpen(fresh []manifest.Added, temporary []string) (disks []*disk.RowSet, _ error) {
 	t.manager.reached(Renaming)
 	for i, a := range fresh {
 		if err := t.rename(a, temporary[i]); err != nil {
@@ -255,9 +261,9 @@ func (t *Tablet) nameAndOpen(fresh []manifest.Added, temporary []string) (disks 
 	}
 	t.manager.reached(DirectorySynced)
 	for _, a := range fresh {
-		d, err := t.source.open(manifest.NewListing(a), t.Schema())
+		d, err := t.source.Open(manifest.NewListing(a), t.Schema())
 		if err != nil {
-			releaseAll(disks)
+			disk.ReleaseAll(disks)
 			return nil, err
 		}
 		disks = append(disks, d)
@@ -287,7 +293,7 @@ func (t *Tablet) rename(a manifest.Added, temporary string) error {
 // time. A row deleted by the entry that inserted it is not in the file, and must be skipped: its
 // replacement has the same key and insert time. Delete markers are in the file. They precede such
 // a replacement there, and are marked before it.
-func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion.Row, rowOf []uint32) error {
+func (f *frozenRowSet) markDeleted(d *disk.RowSet, deleted deletion.Row, rowOf []uint32) error {
 	if rowOf != nil {
 		if row := rowOf[deleted.Number]; row != noRow {
 			d.Recent.Set(row, deleted.At)
@@ -328,7 +334,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, deleted deletion.Row, rowOf []
 }
 
 // applyLateDeletions applies the deletions since the Freeze to the DiskRowSet that replaces f.
-func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *diskRowSet, late []deletion.Row, rowOf []uint32) error {
+func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *disk.RowSet, late []deletion.Row, rowOf []uint32) error {
 	if fresh == nil {
 		return nil
 	}

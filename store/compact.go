@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -46,13 +46,13 @@ func temporaryNames(base string) []string {
 	return []string{base + rowset.ParquetSuffix, base + rowset.KeysSuffix, base + rowset.SpillSuffix}
 }
 
-func (c *compaction) release(from *directory) {
+func (c *compaction) release(from *disk.Directory) {
 	for _, base := range c.bases {
-		from.release(temporaryNames(base)...)
+		from.Release(temporaryNames(base)...)
 	}
 }
 
-// discardCompactedLocked releases the files of the last compaction. The caller holds disk.
+// discardCompactedLocked releases the files of the last compaction. The caller holds the directory's lock.
 func (t *Tablet) discardCompactedLocked() {
 	if t.compacted != nil {
 		t.compacted.release(t.files)
@@ -62,8 +62,8 @@ func (t *Tablet) discardCompactedLocked() {
 
 // expireCompacted discards a compaction that has not reached the log in time.
 func (t *Tablet) expireCompacted() {
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	if t.compacted != nil && time.Since(t.compacted.written) > 2*proposeTimeout {
 		t.discardCompactedLocked()
 	}
@@ -71,7 +71,7 @@ func (t *Tablet) expireCompacted() {
 
 // compactThese compacts rowsets, proposes that, and returns the result of the Compact. If the
 // proposal fails, the files are kept, because the Compact may be in the log.
-func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *compactor) (r Result, err error) {
+func (t *Tablet) compactThese(ctx context.Context, disks []*disk.RowSet, w *compactor) (r Result, err error) {
 	c, err := t.compact(ctx, disks, w)
 	if err != nil || c == nil {
 		return r, err
@@ -82,8 +82,8 @@ func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *compa
 
 // compact writes the outputs for any versions of these rowsets, under temporary names. It returns
 // nil if the tablet no longer has all of them.
-func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor) (_ *compactCommand, err error) {
-	pending := &compaction{compactCommand: compactCommand{removed: idsOf(disks), format: t.format()}}
+func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor) (_ *compactCommand, err error) {
+	pending := &compaction{compactCommand: compactCommand{removed: disk.IDs(disks), format: t.format()}}
 
 	// The inputs are held, so that their files stay while they are read. The horizon and the schema
 	// are the durable ones, because entries that a restart replays may need what later ones drop.
@@ -96,15 +96,14 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	if disks == nil {
 		return nil, nil
 	}
-	defer releaseAll(disks)
+	defer disk.ReleaseAll(disks)
 
 	// With deletion files, the recent deletions are all above the horizon, so they drop no row. The
 	// compaction holds versions without them, so that flushes can free their memory meanwhile.
 	if deletionFiles {
 		for i, d := range disks {
-			disks[i] = d.withRuns(d.Runs)
-			disks[i].Recent = &deletion.Vector{}
-			d.release()
+			disks[i] = d.WithoutRecent()
+			d.Release()
 		}
 	}
 
@@ -121,7 +120,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	pending.added, err = t.mergeFiles(ctx, disks, &pending.compactCommand, w, func(i int) string {
 		if i == len(pending.bases) {
 			pending.bases = append(pending.bases, fmt.Sprintf("%s-%d-%d", compactedName, job, i))
-			t.files.use(temporaryNames(pending.bases[i])...)
+			t.files.Use(temporaryNames(pending.bases[i])...)
 		}
 		return pending.bases[i]
 	})
@@ -131,58 +130,51 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	}
 
 	// The files are kept for the execution of the Compact, which finds them with ownOutputs.
-	t.lockDisk()
+	t.files.Lock()
 	t.discardCompactedLocked()
 	t.compacted = pending
 	pending.written = time.Now()
-	t.unlockDisk()
+	t.files.Unlock()
 
-	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", rowsOf(disks), "bytes", filesOf(disks).total(), "added", pending.added,
+	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", disk.TotalRows(disks), "bytes", disk.TotalBytes(disks), "added", pending.added,
 		"took", time.Since(begin))
 	return &pending.compactCommand, nil
 }
 
-func rowsOf(disks []*diskRowSet) (n int64) {
-	for _, d := range disks {
-		n += int64(d.Rows)
-	}
-	return n
-}
-
 // mergeFiles writes and syncs the outputs of c under these base names. It reads the files back to
 // verify them, because they are about to replace all other copies.
-func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compactCommand, w *compactor,
+func (t *Tablet) mergeFiles(ctx context.Context, disks []*disk.RowSet, c *compactCommand, w *compactor,
 	name func(output int) string) (outputs []manifest.Added, _ error) {
-	if !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return !d.allDeadBy(c.horizon) }) {
+	if !slices.ContainsFunc(disks, func(d *disk.RowSet) bool { return !d.AllDeadBy(c.horizon) }) {
 		return nil, nil
 	}
 
 	begin := time.Now()
-	in, err := openInputs(disks, c.horizon)
+	in, err := disk.OpenInputs(disks, c.horizon)
 	if err != nil {
 		return nil, err
 	}
 
 	// The outputs' schema follows from the inputs and the command alone, so it is the same on every
 	// replica.
-	if c.schema > in.newest.Version {
-		in.newest = t.Schema().At(c.schema)
+	if c.schema > in.Newest.Version {
+		in.Newest = t.Schema().At(c.schema)
 	}
-	writer, err := w.writerFor(in.newest)
+	writer, err := w.writerFor(in.Newest)
 	if err != nil {
 		return nil, err
 	}
 	writer.SetFormat(c.format)
 
-	memory := rowset.MergeIntoBytes(in.inputs, int(c.fileRows))
+	memory := rowset.MergeIntoBytes(in.Files, int(c.fileRows))
 	t.manager.budget.AddCompaction(memory)
 	defer t.manager.budget.AddCompaction(-memory)
 
 	// A failed read of deletions does not stop the writer, but leaves dead rows in its output. So
 	// in.err is checked before each output is accepted, and again at the end.
 	base := func(i int) string { return path.Join(t.dir, name(i)) }
-	err = writer.MergeInto(ctx, t.outputFS(), in.inputs, int(c.fileRows), base, func(i int, written *rowset.Written) error {
-		if err := cmp.Or(written.Sync(), in.err()); err != nil {
+	err = writer.MergeInto(ctx, t.outputFS(), in.Files, int(c.fileRows), base, func(i int, written *rowset.Written) error {
+		if err := cmp.Or(written.Sync(), in.Err()); err != nil {
 			return err
 		}
 		if err := rowset.VerifyInSteps(t.fs, base(i), w.step); err != nil {
@@ -191,7 +183,7 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 		outputs = append(outputs, addedOf(0, written))
 		return nil
 	})
-	if err := cmp.Or(in.err(), err); err != nil {
+	if err := cmp.Or(in.Err(), err); err != nil {
 		return nil, fmt.Errorf("store: compaction: %w", err)
 	}
 
@@ -215,42 +207,4 @@ func (w *compactor) writerFor(s *schema.Schema) (*rowset.Writer, error) {
 	var err error
 	w.writer, err = rowset.NewWriter(s, rowset.Options{Step: w.step})
 	return w.writer, err
-}
-
-// mergeInputs are the inputs of a compaction, without the rows that were dead at its horizon.
-type mergeInputs struct {
-	inputs  []rowset.Input
-	cursors []*deadCursor
-	newest  *schema.Schema // of the inputs; the tablet's current one may differ between replicas
-}
-
-func openInputs(disks []*diskRowSet, horizon Timestamp) (*mergeInputs, error) {
-	in := &mergeInputs{}
-	for _, d := range disks {
-		file, err := d.Load()
-		if err != nil {
-			return nil, fmt.Errorf("store: compaction: %w", err)
-		}
-		input := rowset.Input{RowSet: file}
-		if d.anyDeadBy(horizon) {
-			dead := d.deadAt(horizon)
-			input.LeftOut = dead.has
-			in.cursors = append(in.cursors, dead)
-		}
-		in.inputs = append(in.inputs, input)
-		if s := file.Schema(); in.newest == nil || s.Version > in.newest.Version {
-			in.newest = s
-		}
-	}
-	return in, nil
-}
-
-// err returns the first error of reading deletions, after which the rows are wrong.
-func (in *mergeInputs) err() error {
-	for _, c := range in.cursors {
-		if c.err != nil {
-			return c.err
-		}
-	}
-	return nil
 }

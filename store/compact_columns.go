@@ -3,6 +3,7 @@ package store
 // Selects the rowsets to rewrite after a change of columns.
 
 import (
+	"nyala/store/internal/disk"
 	"nyala/store/schema"
 )
 
@@ -31,21 +32,21 @@ func (s *state) durableBloomChange() uint32 {
 }
 
 // pickOlder selects one rowset that was written before a schema version, or returns nil.
-func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
+func pickOlder(disks []*disk.RowSet, version uint32) []*disk.RowSet {
 	for _, d := range disks {
 		if d.Summary.SchemaVersion < version {
-			return []*diskRowSet{d}
+			return []*disk.RowSet{d}
 		}
 	}
 	return nil
 }
 
 // pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.
-func pickDropped(disks []*diskRowSet, s *schema.Schema) []*diskRowSet {
+func pickDropped(disks []*disk.RowSet, s *schema.Schema) []*disk.RowSet {
 	for c := range s.AllDropped() {
 		for _, d := range disks {
 			if d.Summary.SchemaVersion < c.Until && s.At(d.Summary.SchemaVersion).ByID(c.ID) != nil {
-				return []*diskRowSet{d}
+				return []*disk.RowSet{d}
 			}
 		}
 	}

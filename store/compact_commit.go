@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"nyala/offsets/assert"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
@@ -68,7 +69,7 @@ func (s *state) haveRowSets(ids []uint64) bool {
 func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, generation int) error {
 	// The inputs exist unless a Restore has replaced the state, because compactLocked has checked
 	// them, and all earlier commands are executed.
-	var inputs []*diskRowSet
+	var inputs []*disk.RowSet
 	t.mu.RLock()
 	if t.mu.generation == generation {
 		inputs = t.mu.holdRowSets(commit.compact.removed)
@@ -78,9 +79,9 @@ func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, gener
 	if inputs == nil {
 		return nil
 	}
-	defer releaseAll(inputs)
+	defer disk.ReleaseAll(inputs)
 
-	// Copying or writing the outputs can take long, so it is done without disk.
+	// Copying or writing the outputs can take long, so it is done without the directory's lock.
 	bases, release := t.ownOutputs(commit.compact)
 	defer release()
 	if bases == nil {
@@ -90,16 +91,16 @@ func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, gener
 		}
 	}
 
-	// A Restore may have happened meanwhile. It cannot from here on, because it needs disk.
-	t.lockDisk()
-	defer t.unlockDisk()
+	// A Restore may have happened meanwhile. It cannot from here on, because it needs the directory's lock.
+	t.files.Lock()
+	defer t.files.Unlock()
 	if t.stateNow().generation != generation {
 		return nil
 	}
 	outputs, err := t.nameAndOpen(commit.compact.added, bases)
 	if err == nil {
 		err = t.commitCompact(ctx, commit, inputs, outputs)
-		releaseAll(outputs)
+		disk.ReleaseAll(outputs)
 	}
 
 	// This node's own outputs are kept for a retry, unless they are missing or damaged. The retry
@@ -110,8 +111,8 @@ func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, gener
 	return err
 }
 
-// commitCompact replaces the inputs with the outputs. The caller holds disk.
-func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs, outputs []*diskRowSet) error {
+// commitCompact replaces the inputs with the outputs. The caller holds the directory's lock.
+func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs, outputs []*disk.RowSet) error {
 	// A Compact stores no new rows, so the manifest keeps its durable index and its timestamp.
 	state := t.stateNow()
 	saved := *state.saved
@@ -119,17 +120,17 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 
 	// Tracking starts before the pass over the keys, or a row that Apply deletes behind that pass
 	// would be alive in the outputs.
-	carrier := &carry{tablet: t, inputs: inputs, outputs: outputs, job: t.newDeletionJob(commit.index, saved.Timestamp)}
-	defer carrier.job.close()
-	carrier.track(true)
-	defer carrier.track(false)
-	if err := carrier.byPosition(ctx, commit.compact.horizon); err != nil {
+	carrier := &disk.Carry{Tablet: uint64(t.spec.ID), Inputs: inputs, Outputs: outputs, Job: t.newDeletionJob(commit.index, saved.Timestamp)}
+	defer carrier.Job.Close()
+	t.track(carrier, true)
+	defer t.track(carrier, false)
+	if err := carrier.ByPosition(ctx, commit.compact.horizon); err != nil {
 		return err
 	}
 
 	// Earlier records of the manifest may have the keys of dropped rows. Closing its file makes the
 	// next record replace it.
-	if slices.ContainsFunc(inputs, func(d *diskRowSet) bool { return d.anyDeadBy(commit.compact.horizon) }) {
+	if slices.ContainsFunc(inputs, func(d *disk.RowSet) bool { return d.AnyDeadBy(commit.compact.horizon) }) {
 		if err := t.manifest.Close(); err != nil {
 			return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
 		}
@@ -137,33 +138,40 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 
 	// save creates new versions of the outputs that get runs, and further deletions must go to
 	// those.
-	kept := slices.DeleteFunc(slices.Clone(state.disks), func(d *diskRowSet) bool { return slices.Contains(inputs, d) })
-	next, err := t.save(&saved, append(kept, outputs...), carrier.job)
+	kept := slices.DeleteFunc(slices.Clone(state.disks), func(d *disk.RowSet) bool { return slices.Contains(inputs, d) })
+	next, err := t.save(&saved, append(kept, outputs...), carrier.Job)
 	if err != nil {
 		return err
 	}
-	carrier.outputs = next.disks[len(kept):]
+	carrier.Outputs = next.disks[len(kept):]
 
 	// The tracked deletions need lookups, so most are carried over while Apply can run, and only
 	// the rest during the swap. The manifest is durable, so an error must not skip the swap.
 	t.lockTurn()
-	late := carrier.takeLate()
+	late := carrier.TakeLate()
 	t.unlockTurn()
-	earlyErr := carrier.byKey(late)
+	earlyErr := carrier.ByKey(late)
 
 	// The swap releases the inputs, which a replica that is behind may still have to copy.
 	t.leaseReplaced(inputs)
-	err = t.swapRowSets(next, nil, func() error { return cmp.Or(earlyErr, carrier.finish()) })
+	err = t.swapRowSets(next, nil, func() error { return cmp.Or(earlyErr, carrier.Finish()) })
 
 	t.manager.compactedBytes.Add(filesOf(outputs).Bytes)
 	t.log.Info("compaction committed", "index", commit.index, "removed", commit.compact.removed, "rowsets", len(next.disks))
 	return err
 }
 
+// track starts or stops the tracking of deletions, between two calls of Apply.
+func (t *Tablet) track(carrier *disk.Carry, on bool) {
+	t.lockTurn()
+	defer t.unlockTurn()
+	carrier.Track(on)
+}
+
 // rowSets returns the DiskRowSets with these ids, or nil if one is missing.
-func (s *state) rowSets(ids []uint64) (disks []*diskRowSet) {
+func (s *state) rowSets(ids []uint64) (disks []*disk.RowSet) {
 	for _, id := range ids {
-		i := slices.IndexFunc(s.disks, func(d *diskRowSet) bool { return d.ID == id })
+		i := slices.IndexFunc(s.disks, func(d *disk.RowSet) bool { return d.ID == id })
 		if i < 0 {
 			return nil
 		}
@@ -173,10 +181,10 @@ func (s *state) rowSets(ids []uint64) (disks []*diskRowSet) {
 }
 
 // holdRowSets is rowSets for a caller that holds mu, and will release them.
-func (s *state) holdRowSets(ids []uint64) []*diskRowSet {
+func (s *state) holdRowSets(ids []uint64) []*disk.RowSet {
 	disks := s.rowSets(ids)
 	for _, d := range disks {
-		d.hold()
+		d.Hold()
 	}
 	return disks
 }
@@ -184,14 +192,14 @@ func (s *state) holdRowSets(ids []uint64) []*diskRowSet {
 // ownOutputs returns the base names of c's outputs if this node has written them, and otherwise nil.
 // They stay until release is called.
 func (t *Tablet) ownOutputs(c *compactCommand) (bases []string, release func()) {
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	own := t.compacted
 	if !own.matches(c) {
 		return nil, func() {}
 	}
 	for _, base := range own.bases {
-		t.files.use(temporaryNames(base)...)
+		t.files.Use(temporaryNames(base)...)
 	}
 	return own.bases, func() { own.release(t.files) }
 }
@@ -208,7 +216,7 @@ func sameFiles(a, b []manifest.Added) bool {
 // obtainCompacted gets the outputs that another node wrote, and returns their temporary base names.
 // A replica copies them. It writes them itself if it cannot copy them in time, and once in checkEvery
 // compactions to compare them.
-func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inputs []*diskRowSet) ([]string, error) {
+func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inputs []*disk.RowSet) ([]string, error) {
 	want := commit.compact.added
 	if len(want) == 0 {
 		return nil, nil
@@ -222,7 +230,7 @@ func (t *Tablet) obtainCompacted(ctx context.Context, commit waitingCommit, inpu
 	complete := !alone && !t.checks(commit.index)
 	for _, output := range want {
 		written = append(written, manifest.BaseName(output.ID)+flushSuffix)
-		copied = append(copied, manifest.BaseName(output.ID)+fetchSuffix)
+		copied = append(copied, manifest.BaseName(output.ID)+disk.FetchSuffix)
 		if complete {
 			complete = t.copyFiles(ctx, commit.index, output, step)
 		}

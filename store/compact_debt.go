@@ -15,6 +15,7 @@ import (
 	"math"
 	"sync"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -61,12 +62,12 @@ func (t *Tablet) shapeOf(s *state) *shape {
 	return sh
 }
 
-func (p policy) shapeOf(disks []*diskRowSet) *shape {
+func (p policy) shapeOf(disks []*disk.RowSet) *shape {
 	live, _ := splitByLiveRows(disks)
-	sh := &shape{policy: p, height: newKeySpace(live).height(), size: filesOf(disks).total()}
+	sh := &shape{policy: p, height: newKeySpace(live).height(), size: disk.TotalBytes(disks)}
 	for _, d := range disks {
-		sh.reclaimable += d.reclaimable(p.horizon)
-		sh.aged = sh.aged || d.hasAgedRows(p.horizon)
+		sh.reclaimable += d.Reclaimable(p.horizon)
+		sh.aged = sh.aged || hasAgedRows(d, p.horizon)
 		if p.weight(d) < smallWeight && !d.IsCold() {
 			sh.small++
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
@@ -61,29 +62,29 @@ func (t *Tablet) policy(horizon Timestamp) policy {
 }
 
 // weight returns the size of a rowset relative to a full output.
-func (p policy) weight(d *diskRowSet) float64 {
+func (p policy) weight(d *disk.RowSet) float64 {
 	return float64(max(d.FileBytes(), rowBytesMin*int64(d.Rows))) / float64(p.fileBytes)
 }
 
 // outputRows returns the number of rows in a full output of these inputs.
-func (p policy) outputRows(disks []*diskRowSet) uint32 {
+func (p policy) outputRows(disks []*disk.RowSet) uint32 {
 	weight := 0.0
 	for _, d := range disks {
 		weight += p.weight(d)
 	}
-	return uint32(min(math.Ceil(float64(rowsOf(disks))/min(weight, manifest.OutputsMax)), manifest.RowsMax))
+	return uint32(min(math.Ceil(float64(disk.TotalRows(disks))/min(weight, manifest.OutputsMax)), manifest.RowsMax))
 }
 
 // pick selects the next inputs, for the reason with the most debt. It returns nil if no compaction is
 // worthwhile.
-func (p policy) pick(disks []*diskRowSet, of *shape) []*diskRowSet {
+func (p policy) pick(disks []*disk.RowSet, of *shape) []*disk.RowSet {
 	dead := p.pickDead(disks)
-	if dead != nil && (dead[0].allDeadBy(p.horizon) || of.deadDebt() >= of.debt()) {
+	if dead != nil && (dead[0].AllDeadBy(p.horizon) || of.deadDebt() >= of.debt()) {
 		return dead
 	}
 	live, others := splitByLiveRows(disks)
 	space := newKeySpace(live)
-	small := p.pickSmall(warmRowSets(append(others, space.inOrder()...)))
+	small := p.pickSmall(disk.Warm(append(others, space.inOrder()...)))
 	if small != nil && of.smallDebt() >= max(of.debt(), 0) {
 		return small
 	}
@@ -97,9 +98,9 @@ func (p policy) pick(disks []*diskRowSet, of *shape) []*diskRowSet {
 }
 
 // splitByLiveRows separates the rowsets that lookups search from those that they skip.
-func splitByLiveRows(disks []*diskRowSet) (live, dead []*diskRowSet) {
+func splitByLiveRows(disks []*disk.RowSet) (live, dead []*disk.RowSet) {
 	for _, d := range disks {
-		if d.hasLiveRows() {
+		if d.HasLiveRows() {
 			live = append(live, d)
 		} else {
 			dead = append(dead, d)
@@ -109,7 +110,7 @@ func splitByLiveRows(disks []*diskRowSet) (live, dead []*diskRowSet) {
 }
 
 // pickOverlapping selects rowsets over one key.
-func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
+func (p policy) pickOverlapping(space *keySpace) []*disk.RowSet {
 	// Of all stacks that are due, the group that removes overlap most cheaply is merged.
 	var best, highest []*extent
 	for stack := range space.stacks {
@@ -136,18 +137,18 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 
 	// The weight is limited, because it decides how long the compaction takes. But a merge needs
 	// two files, so one that is far too heavy is first split by a compaction of its own.
-	var disks []*diskRowSet
+	var disks []*disk.RowSet
 	weight := 0.0
 	for _, e := range best {
-		if p.weight(e.diskRowSet) > splitWeight && e.Rows > 2*splitWeight {
+		if p.weight(e.RowSet) > splitWeight && e.Rows > 2*splitWeight {
 			if !p.splits {
 				return nil
 			}
-			return []*diskRowSet{e.diskRowSet}
+			return []*disk.RowSet{e.RowSet}
 		}
-		weight += p.weight(e.diskRowSet)
+		weight += p.weight(e.RowSet)
 		if len(disks) < 2 || weight <= fanIn {
-			disks = append(disks, e.diskRowSet)
+			disks = append(disks, e.RowSet)
 		}
 	}
 	return disks
@@ -225,53 +226,40 @@ func mergeCost(group []*extent) float64 {
 
 // pickDead selects the rowsets whose rows were all dead at the horizon, or else the one whose rewrite
 // frees the greatest share of its space, or else the one with the oldest dead row if that is due.
-func (p policy) pickDead(disks []*diskRowSet) (empty []*diskRowSet) {
-	var best []*diskRowSet
+func (p policy) pickDead(disks []*disk.RowSet) (empty []*disk.RowSet) {
+	var best []*disk.RowSet
 	most := deadShare
 	for _, d := range disks {
-		if d.allDeadBy(p.horizon) {
+		if d.AllDeadBy(p.horizon) {
 			empty = append(empty, d)
-		} else if share := d.reclaimableShare(p.horizon); share > most {
-			best, most = []*diskRowSet{d}, share
+		} else if share := reclaimableShare(d, p.horizon); share > most {
+			best, most = []*disk.RowSet{d}, share
 		}
 	}
 	if empty != nil {
 		return empty
 	}
-	if oldest := withOldestDead(disks); best == nil && oldest != nil && oldest.hasAgedRows(p.horizon) {
-		return []*diskRowSet{oldest}
+	if oldest := disk.WithOldestDead(disks); best == nil && oldest != nil && hasAgedRows(oldest, p.horizon) {
+		return []*disk.RowSet{oldest}
 	}
 	return best
 }
 
-// withOldestDead returns the rowset with the earliest delete time, or nil if no row is dead.
-func withOldestDead(disks []*diskRowSet) (oldest *diskRowSet) {
-	for _, d := range disks {
-		if at := d.firstDeletion(); at != 0 && (oldest == nil || at < oldest.firstDeletion()) {
-			oldest = d
-		}
-	}
-	return oldest
-}
-
 // hasAgedRows reports whether d must be rewritten however few of its rows are dead.
-func (d *diskRowSet) hasAgedRows(horizon Timestamp) bool {
-	return d.anyDeadBy(horizon - schema.DeadRowsKept.Microseconds())
+func hasAgedRows(d *disk.RowSet, horizon Timestamp) bool {
+	return d.AnyDeadBy(horizon - schema.DeadRowsKept.Microseconds())
 }
 
-// reclaimable estimates the disk space that a rewrite at this horizon frees.
-func (d *diskRowSet) reclaimable(horizon Timestamp) int64 { return d.bytesOfDead(d.deletedBy(horizon)) }
-
-func (d *diskRowSet) reclaimableShare(horizon Timestamp) float64 {
-	return float64(d.reclaimable(horizon)) / float64(d.FileBytes()+d.runBytes())
+func reclaimableShare(d *disk.RowSet, horizon Timestamp) float64 {
+	return float64(d.Reclaimable(horizon)) / float64(d.FileBytes()+d.RunBytes())
 }
 
-func (d *diskRowSet) worthRewriting(horizon Timestamp) bool {
-	return d.reclaimableShare(horizon) > deadShare || d.hasAgedRows(horizon)
+func worthRewriting(d *disk.RowSet, horizon Timestamp) bool {
+	return reclaimableShare(d, horizon) > deadShare || hasAgedRows(d, horizon)
 }
 
 // pickSmall selects neighbours among sorted rowsets: tiny ones first, and then other small ones.
-func (p policy) pickSmall(sorted []*diskRowSet) []*diskRowSet {
+func (p policy) pickSmall(sorted []*disk.RowSet) []*disk.RowSet {
 	if tiny := p.withWeight(sorted, 0, smallWeight/fanIn); len(tiny) >= fanIn {
 		return withoutLargest(tiny)
 	}
@@ -282,8 +270,8 @@ func (p policy) pickSmall(sorted []*diskRowSet) []*diskRowSet {
 }
 
 // pickFinal selects light rowsets, until only one remains.
-func (p policy) pickFinal(disks []*diskRowSet) []*diskRowSet {
-	disks = warmRowSets(disks)
+func (p policy) pickFinal(disks []*disk.RowSet) []*disk.RowSet {
+	disks = disk.Warm(disks)
 	if len(p.withWeight(disks, 0, finalWeight)) < 2 {
 		return nil
 	}
@@ -291,7 +279,7 @@ func (p policy) pickFinal(disks []*diskRowSet) []*diskRowSet {
 }
 
 // withWeight returns the first inputsMax rowsets whose weights are in [from, to).
-func (p policy) withWeight(disks []*diskRowSet, from, to float64) (out []*diskRowSet) {
+func (p policy) withWeight(disks []*disk.RowSet, from, to float64) (out []*disk.RowSet) {
 	for _, d := range disks {
 		if w := p.weight(d); from <= w && w < to && len(out) < inputsMax {
 			out = append(out, d)
@@ -303,8 +291,8 @@ func (p policy) withWeight(disks []*diskRowSet, from, to float64) (out []*diskRo
 // withoutLargest excludes each rowset that is larger than all smaller ones combined, but keeps at
 // least two. Tiny rowsets start at a few bytes. Without this rule, a slow stream would
 // rewrite its entire tablet every seven flushes, 50 times a day.
-func withoutLargest(disks []*diskRowSet) []*diskRowSet {
-	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
+func withoutLargest(disks []*disk.RowSet) []*disk.RowSet {
+	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *disk.RowSet) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
 	var sum, most int64
 	for i, d := range bySize {
 		if i < 2 || d.FileBytes() <= sum {
@@ -312,5 +300,5 @@ func withoutLargest(disks []*diskRowSet) []*diskRowSet {
 		}
 		sum += d.FileBytes()
 	}
-	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.FileBytes() > most })
+	return slices.DeleteFunc(disks, func(d *disk.RowSet) bool { return d.FileBytes() > most })
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"nyala/store/internal/keyrange"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -16,36 +16,58 @@ import (
 // tabletHistory simulates a tablet without files, whose compactions run as soon as they are due.
 type tabletHistory struct {
 	rowBytes int64
-	disks    []*diskRowSet
-	keys     map[*diskRowSet][]int64
-	live     map[int64]storedRow
+	disks    []*disk.RowSet
+	keys     map[*disk.RowSet][]int64
+	live     map[int64]liveRowAt
 	written  int // rows, by compactions
 	largest  int64
+	source   disk.Source
+	added    uint64 // files so far
+}
+
+type liveRowAt struct {
+	disk *disk.RowSet
+	row  uint32
 }
 
 var testPolicy = policy{fileBytes: 64 << 20, horizon: 2, splits: true}
 
 func newTabletHistory(rowBytes int64) *tabletHistory {
-	return &tabletHistory{rowBytes: rowBytes, keys: map[*diskRowSet][]int64{}, live: map[int64]storedRow{}}
+	source := disk.Source{Owner: disk.NewDirectory(), OtherCopy: func(string) rowset.OtherCopy { return nil }}
+	return &tabletHistory{source: source, rowBytes: rowBytes, keys: map[*disk.RowSet][]int64{}, live: map[int64]liveRowAt{}}
 }
 
 // add adds a file, whose rows replace those with the same keys. The lower half of a key is a column.
 func (l *tabletHistory) add(keys []int64) {
 	slices.Sort(keys)
-	d := &diskRowSet{rowSetFiles: &rowSetFiles{ranges: keyrange.Ranges{{Lo: math.MaxInt64}}}}
-	d.Listing = manifest.NewListing(manifest.Added{Rows: uint64(len(keys)), Parquet: manifest.File{Size: int64(len(keys)) * l.rowBytes}})
-	d.Summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
+	column := rowset.ColumnRange{ID: 1, Least: math.MaxInt64}
+	for _, k := range keys {
+		column.Least = min(column.Least, k&math.MaxUint32)
+		column.Greatest = max(column.Greatest, k&math.MaxUint32)
+	}
+	l.added++
+	listing := manifest.NewListing(manifest.Added{ID: l.added, Rows: uint64(len(keys)), Parquet: manifest.File{Size: int64(len(keys)) * l.rowBytes}})
+	listing.Summary = &rowset.Summary{
+		Least:    schema.AppendKeyInt(nil, keys[0], 8),
+		Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8),
+		Ranges:   []rowset.ColumnRange{column},
+	}
+
+	// A rowset with a summary is opened without its files.
+	d, err := l.source.Open(listing, &schema.Schema{Key: []int{0}, Columns: []schema.Column{{ID: 1, Type: schema.Type{Kind: schema.Int64}}}})
+	if err != nil {
+		panic(err)
+	}
 	for row, k := range keys {
 		if old, ok := l.live[k]; ok && l.keys[old.disk] != nil {
 			old.disk.Recent.Set(old.row, 1)
 		}
-		l.live[k] = storedRow{disk: d, row: uint32(row)}
-		d.ranges[0].Lo, d.ranges[0].Hi = min(d.ranges[0].Lo, k&math.MaxUint32), max(d.ranges[0].Hi, k&math.MaxUint32)
+		l.live[k] = liveRowAt{disk: d, row: uint32(row)}
 	}
 	l.disks, l.keys[d] = append(l.disks, d), keys
 }
 
-func (l *tabletHistory) compact(picked []*diskRowSet) {
+func (l *tabletHistory) compact(picked []*disk.RowSet) {
 	var keys []int64
 	for _, d := range picked {
 		for row, k := range l.keys[d] {
@@ -56,8 +78,8 @@ func (l *tabletHistory) compact(picked []*diskRowSet) {
 		delete(l.keys, d)
 	}
 	slices.Sort(keys)
-	l.disks = slices.DeleteFunc(l.disks, func(d *diskRowSet) bool { return slices.Contains(picked, d) })
-	l.written, l.largest = l.written+len(keys), max(l.largest, filesOf(picked).Bytes)
+	l.disks = slices.DeleteFunc(l.disks, func(d *disk.RowSet) bool { return slices.Contains(picked, d) })
+	l.written, l.largest = l.written+len(keys), max(l.largest, disk.TotalBytes(picked))
 	rows := int(testPolicy.outputRows(picked))
 	for i, n := 0, (len(keys)+rows-1)/rows; i < n; i++ {
 		l.add(keys[i*len(keys)/n : (i+1)*len(keys)/n])
@@ -113,7 +135,7 @@ func TestCompactionPolicy(t *testing.T) {
 			height = max(height, l.settle())
 			files = max(files, len(l.disks))
 		}
-		rewrites, space := float64(l.written)/float64(flushRows*c.flushes), float64(rowsOf(l.disks))/float64(len(l.live))
+		rewrites, space := float64(l.written)/float64(flushRows*c.flushes), float64(disk.TotalRows(l.disks))/float64(len(l.live))
 		got := fmt.Sprintf("%d files, height %d, %.1f rewrites, %.2f times the space, %d MiB at once", files, height, rewrites, space,
 			l.largest>>20)
 		t.Log(name, got)

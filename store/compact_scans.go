@@ -2,7 +2,12 @@ package store
 
 // Compactions that short scans have paid for.
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+
+	"nyala/store/internal/disk"
+)
 
 // A get skips most files by their Bloom filters, but a scan of a few keys reads a page of each column
 // in every file that overlaps. Keeping all tablets lower would slow the ingestion of tables that nobody
@@ -18,21 +23,21 @@ const (
 // scannedGroup is a compaction that becomes due when the seeks of its files reach its cost.
 type scannedGroup struct {
 	ids   []uint64
-	files []*rowSetFiles
+	seeks []*atomic.Int64 // of its files
 	cost  int64
 }
 
 // pickScanned returns the ids of the rowsets whose compaction scans have overpaid most, or nil.
-func (s *shape) pickScanned(disks []*diskRowSet) (ids []uint64) {
-	if s.height < scannedHeight || !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return d.seeks.Load() > 0 }) {
+func (s *shape) pickScanned(disks []*disk.RowSet) (ids []uint64) {
+	if s.height < scannedHeight || !slices.ContainsFunc(disks, func(d *disk.RowSet) bool { return d.Seeks.Load() > 0 }) {
 		return nil
 	}
 	s.grouped.Do(func() { s.groups = s.policy.scannedGroups(disks) })
 	most := 1.0
 	for _, g := range s.groups {
 		seeks := int64(0)
-		for _, f := range g.files {
-			seeks += f.seeks.Load()
+		for _, ofFile := range g.seeks {
+			seeks += ofFile.Load()
 		}
 		if paid := float64(seeks) / float64(g.cost); paid >= most {
 			ids, most = g.ids, paid
@@ -43,8 +48,8 @@ func (s *shape) pickScanned(disks []*diskRowSet) (ids []uint64) {
 
 // scannedGroups returns the sparsest files of each stack, as many as fit into a compaction. Files that a
 // later key column separates keep their narrow ranges of it.
-func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
-	live, _ := splitByLiveRows(warmRowSets(disks))
+func (p policy) scannedGroups(disks []*disk.RowSet) (groups []scannedGroup) {
+	live, _ := splitByLiveRows(disk.Warm(disks))
 	space := newKeySpace(live)
 	if space.axis != 0 || !p.splits {
 		return nil
@@ -53,9 +58,9 @@ func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
 		group := scannedGroup{}
 		weight := 0.0
 		for _, e := range byDensity(stack) {
-			if w := p.weight(e.diskRowSet); weight+w <= fanIn && len(group.ids) < inputsMax {
+			if w := p.weight(e.RowSet); weight+w <= fanIn && len(group.ids) < inputsMax {
 				group.ids = append(group.ids, e.ID)
-				group.files = append(group.files, e.rowSetFiles)
+				group.seeks = append(group.seeks, &e.Seeks)
 				weight = weight + w
 			}
 		}

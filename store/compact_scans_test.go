@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -18,7 +19,7 @@ func TestShortScansPayForACompaction(t *testing.T) {
 	s.apply(pairs(batch.Upsert, 100, 1), 0)
 	s.flush(0)
 	s.apply(pairs(batch.Upsert, 101, 1), 0) // so that the tablet is not final
-	dueAfter := func(o ScanOptions) []*diskRowSet {
+	dueAfter := func(o ScanOptions) []*disk.RowSet {
 		o.Columns = []schema.ColumnID{1, 2}
 		for range 30 {
 			eachScanned(t, s.Tablet, o, func(*batch.Batch) {})
@@ -26,7 +27,7 @@ func TestShortScansPayForACompaction(t *testing.T) {
 		return s.dueCompaction(&s.mu.state)
 	}
 	short := ScanOptions{Ordered: true, Limit: 3, From: pairKeys(10)[0], To: pairKeys(20)[0]}
-	s.mu.disks[0].seeks.Store(seeksMin - 10)
+	s.mu.disks[0].Seeks.Store(seeksMin - 10)
 	for name, o := range map[string]ScanOptions{"gets": {Keys: pairKeys(10)}, "full scans": {}, "other keys": {From: pairKeys(99)[0]}} {
 		if due := dueAfter(o); len(due) > 0 {
 			t.Errorf("after %s, %d files are due", name, len(due))
@@ -61,7 +62,7 @@ func TestCompactionsForScansEnd(t *testing.T) {
 		for l.written = 0; l.written < 2*flushes*flushRows; {
 			for i, d := range l.disks {
 				d.ID = uint64(i)
-				d.seeks.Store(1 << 40)
+				d.Seeks.Store(1 << 40)
 			}
 			ids := testPolicy.shapeOf(l.disks).pickScanned(l.disks)
 			if ids == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/disk"
 	"nyala/store/vfs"
 )
 
@@ -107,7 +108,7 @@ func (t *Tablet) urgency(s *state) float64 {
 	return debt
 }
 
-func (t *Tablet) diskRowSets() []*diskRowSet {
+func (t *Tablet) diskRowSets() []*disk.RowSet {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.mu.disks
@@ -120,7 +121,7 @@ func (s *state) awaitsCompact() bool {
 
 // dueCompaction returns the DiskRowSets to compact now. It returns none while files are damaged, or
 // disk space is short. Nor does it return cold ones during an outage, which would occupy the node's slot.
-func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
+func (t *Tablet) dueCompaction(s *state) []*disk.RowSet {
 	if s.failed != nil || len(s.damagedFiles) > 0 || len(s.givenUp) > 0 || !t.manager.options.Merges() {
 		return nil
 	}
@@ -143,30 +144,30 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 // pick is policy.pick, and in a final tablet also selects the local rowsets with dropped columns. Cold ones
 // wait for CompactAll, because a single late row makes a tablet final again. The rowsets of a purge or a
 // recall come first, unless writes are stalled.
-func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
+func (t *Tablet) pick(s *state, final bool) []*disk.RowSet {
 	if disks := s.pickPurged(); disks != nil && !t.isStalled(s) {
 		return disks
 	}
 	if s.anyCold != nil && t.manager.options.Recalls(t.spec.ID) && !t.isStalled(s) {
-		return []*diskRowSet{s.anyCold}
+		return []*disk.RowSet{s.anyCold}
 	}
 	sh := t.shapeOf(s)
-	sh.picked.Do(func() { sh.next = idsOf(sh.policy.pick(s.disks, sh)) })
+	sh.picked.Do(func() { sh.next = disk.IDs(sh.policy.pick(s.disks, sh)) })
 	if sh.next != nil || !final {
 		return s.rowSets(sh.next)
 	}
 	if disks := sh.policy.pickFinal(s.disks); disks != nil {
 		return disks
 	}
-	return pickDropped(warmRowSets(s.disks), s.durableSchema())
+	return pickDropped(disk.Warm(s.disks), s.durableSchema())
 }
 
 // hasSpaceFor reports whether the disk has twice the size of a compaction's outputs free. The old and
 // new files coexist, and flushes need space too.
-func (t *Tablet) hasSpaceFor(disks []*diskRowSet, horizon Timestamp) bool {
-	size := filesOf(disks).total()
+func (t *Tablet) hasSpaceFor(disks []*disk.RowSet, horizon Timestamp) bool {
+	size := disk.TotalBytes(disks)
 	for _, d := range disks {
-		size -= d.reclaimable(horizon)
+		size -= d.Reclaimable(horizon)
 	}
 	space, err := vfs.SpaceOf(t.fs, t.dir)
 	return err != nil || space.Free >= 2*size

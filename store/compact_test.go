@@ -153,7 +153,7 @@ func TestDeletionsDuringCompaction(t *testing.T) {
 		t.Fatalf("%d rowsets", len(s.mu.disks))
 	}
 	s.want(0, "1=1 2=2 3=3 10=0 12=2 ")
-	if n := s.mu.disks[0].deadRows(); n != 3 {
+	if n := s.mu.disks[0].DeadRows(); n != 3 {
 		t.Errorf("%d rows of the new rowset are dead, want 3", n)
 	}
 }

@@ -14,14 +14,11 @@ import (
 	"time"
 
 	"nyala/internal/codes"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
-
-// fetchSuffix ends the base name of files that were copied from another replica and are not
-// committed yet.
-const fetchSuffix = ".fetch"
 
 // fetchAttempts is the number of attempts to fetch a file. Each resumes where the previous one
 // stopped.
@@ -124,9 +121,9 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 		return err
 	}
 	files := m.Files()
-	t.lockDisk()
+	t.files.Lock()
 	t.discardPreparedLocked(files)
-	t.unlockDisk()
+	t.files.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := t.prepareFile(ctx, name, files[name], fetch); err != nil {
 			return err
@@ -138,14 +135,14 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 
 // prepareFile fetches a file, unless this replica has it.
 func (t *Tablet) prepareFile(ctx context.Context, name string, want manifest.File, fetch Fetcher) error {
-	temp := preparedName(name, want)
-	t.lockDisk()
+	temp := disk.PreparedName(name, want)
+	t.files.Lock()
 	verified, adopted := t.prepared[temp]
 	have := verified || t.hasIntact(name, want)
 	t.preparedAt = time.Now()
-	t.files.use(temp)
-	t.unlockDisk()
-	defer t.files.release(temp)
+	t.files.Use(temp)
+	t.files.Unlock()
+	defer t.files.Release(temp)
 	if have {
 		return nil
 	}
@@ -155,13 +152,13 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want manifest.Fil
 		return err
 	}
 	t.manager.reached(FileFetched)
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	if t.closing.Err() != nil {
 		return nil
 	}
 	if _, used := t.prepared[temp]; !used {
-		t.files.use(temp)
+		t.files.Use(temp)
 	}
 	t.prepared[temp] = true
 	t.preparedAt = time.Now()
@@ -170,7 +167,7 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want manifest.Fil
 
 // fetchPrepared downloads a file, and makes its temporary name durable.
 func (t *Tablet) fetchPrepared(ctx context.Context, name string, want manifest.File, fetch Fetcher) error {
-	temp := path.Join(t.dir, preparedName(name, want))
+	temp := path.Join(t.dir, disk.PreparedName(name, want))
 	err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, temp)
 	if errors.Is(err, rowset.ErrCorrupt) && t.manager.options.Fetch != nil { // the sender may not know of its damage
 		err = t.manager.refill(ctx, t.spec.ID, t.manager.fetcher(t.spec.ID), name, want, temp)
@@ -198,21 +195,16 @@ func (t *Tablet) hasIntact(name string, want manifest.File) bool {
 }
 
 // discardPreparedLocked releases the files that Prepare has fetched, except those in keep. The caller
-// holds disk.
+// holds the directory's lock.
 func (t *Tablet) discardPreparedLocked(keep map[string]manifest.File) {
 	unwanted := maps.Clone(t.prepared)
 	for _, name := range slices.Sorted(maps.Keys(keep)) {
-		delete(unwanted, preparedName(name, keep[name]))
+		delete(unwanted, disk.PreparedName(name, keep[name]))
 	}
 	for _, temp := range slices.Sorted(maps.Keys(unwanted)) {
 		delete(t.prepared, temp)
-		t.files.release(temp)
+		t.files.Release(temp)
 	}
-}
-
-// preparedName includes the content hash, so that the files of two manifests never collide.
-func preparedName(name string, f manifest.File) string {
-	return name + "." + f.Hash.String()[:16] + fetchSuffix
 }
 
 func (t *Tablet) parseOwn(body []byte) (*manifest.Manifest, error) {
@@ -245,9 +237,9 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	}
 
 	// The log up to the durable index may be truncated, so an older manifest could not be caught
-	// up. Holding disk keeps a flush from raising that index after the check.
-	t.lockDisk()
-	defer t.unlockDisk()
+	// up. Holding the directory's lock keeps a flush from raising that index after the check.
+	t.files.Lock()
+	defer t.files.Unlock()
 	if now := t.Durable().Index; received.Durable.Index < now {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
 			t.spec.ID, received.Durable.Index, now)
@@ -260,7 +252,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		if t.hasIntact(name, want) {
 			continue
 		}
-		temp := preparedName(name, want)
+		temp := disk.PreparedName(name, want)
 		if !t.prepared[temp] {
 			return fmt.Errorf("store: tablet %d: restore: %s is missing: Prepare must fetch it first", t.spec.ID, name)
 		}
@@ -268,7 +260,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 			return fmt.Errorf("store: restore: %w", err)
 		}
 		delete(t.prepared, temp)
-		t.files.release(temp)
+		t.files.Release(temp)
 	}
 	t.manager.reached(RestoreRenamed)
 	if err := t.fs.SyncDir(t.dir); err != nil {
@@ -283,9 +275,9 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		return err
 	}
 	err = t.manifest.Install(received, body)
-	t.files.list(fresh.files, err)
+	t.files.List(fresh.files, err)
 	if err != nil {
-		releaseAll(fresh.disks)
+		disk.ReleaseAll(fresh.disks)
 		return err
 	}
 
@@ -308,9 +300,9 @@ func (t *Tablet) replace(fresh *state) {
 	change := fresh.usage().Minus(old.usage()) // before Apply can modify the new state
 	t.unlockTurn()
 	t.manager.budget.Add(change)
-	releaseAll(old.disks)
+	disk.ReleaseAll(old.disks)
 	old.spillFiles().release()
-	t.files.dirty.Store(true) // cancelled flushes leave temporary files
+	t.files.MarkDirty() // cancelled flushes leave temporary files
 	t.log.Info("tablet restored", "index", fresh.durable.Index, "rowsets", len(fresh.disks))
 	t.cancelProposal()
 	t.wake()
@@ -320,7 +312,7 @@ func (t *Tablet) replace(fresh *state) {
 // waiting command must list it.
 func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	s := t.stateNow()
-	f, ok, extendLeases := t.files.openLeased(name, off > 0)
+	f, ok, extendLeases := t.files.OpenLeased(name, off > 0)
 	if !ok {
 		f, ok = s.files[name]
 	}

@@ -5,26 +5,23 @@ package store
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"time"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
 // copyAbandoned is how long an open tablet keeps the files of a copy that does not continue.
 const copyAbandoned = time.Hour
 
-// preparedPattern matches the results of preparedName.
-var preparedPattern = regexp.MustCompile(`\.[0-9a-f]{16}\.fetch$`)
-
 // adoptPreparedLocked keeps those of the unused files that an earlier Prepare has left, unless the tablet
-// has since passed them. The caller holds disk.
+// has since passed them. The caller holds the directory's lock.
 func (t *Tablet) adoptPreparedLocked(unused []string) {
 	t.preparedAt = time.Now()
 	for _, full := range unused {
-		if name := path.Base(full); preparedPattern.MatchString(name) && manifest.LogIndexOfFile(name) > t.mu.durable.Index {
+		if name := path.Base(full); disk.IsPrepared(name) && manifest.LogIndexOfFile(name) > t.mu.durable.Index {
 			t.prepared[name] = false
-			t.files.use(name)
+			t.files.Use(name)
 		}
 	}
 }
@@ -45,8 +42,8 @@ func (t *Tablet) isComplete(temp string, want manifest.File) bool {
 
 // expirePrepared discards the files of an abandoned copy.
 func (t *Tablet) expirePrepared() {
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	if len(t.prepared) > 0 && t.preparing.Load() == 0 && time.Since(t.preparedAt) > copyAbandoned {
 		t.discardPreparedLocked(nil)
 	}

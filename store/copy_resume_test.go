@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
@@ -50,7 +51,7 @@ func TestCopyKeepsFinishedFilesOverARestart(t *testing.T) {
 		name := manifest.KeysName(from.mu.disks[0].ID)
 		if c.damage {
 			f := from.durableFiles()[name]
-			if err := vfs.ReplaceFile(to.fs, to.dir+"/"+preparedName(name, f), make([]byte, f.Size)); err != nil {
+			if err := vfs.ReplaceFile(to.fs, to.dir+"/"+disk.PreparedName(name, f), make([]byte, f.Size)); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -103,22 +103,18 @@ func (t *Tablet) failIfUnrepairable(index uint64) {
 	}
 }
 
-// suspect replaces the files that the next open verifies.
-func (d *directory) suspect(files []*damagedFile) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.suspects = nil
-	for _, f := range files {
-		d.mu.suspects = append(d.mu.suspects, f.name)
+// damagedNames returns the names of the files that are known to be damaged.
+func (s *state) damagedNames() (names []string) {
+	for _, f := range s.damagedFiles {
+		names = append(names, f.name)
 	}
+	return names
 }
 
 // checkFiles checks that the files of a manifest exist with their sizes. It reads only those that have
 // stopped the tablet before. Other damage is found by reads and by the scrubber.
 func (t *Tablet) checkFiles(files map[string]manifest.File) error {
-	t.files.mu.Lock()
-	suspects := t.files.mu.suspects
-	t.files.mu.Unlock()
+	suspects := t.files.Suspects()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		full := path.Join(t.dir, name)
 		want := files[name]
@@ -133,7 +129,7 @@ func (t *Tablet) checkFiles(files map[string]manifest.File) error {
 			}
 		}
 	}
-	t.files.suspect(nil)
+	t.files.Suspect(nil)
 	return nil
 }
 
@@ -178,18 +174,18 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 	defer cancel()
 
 	// The temporary file needs a user, or a sweep would delete it. The download can take minutes,
-	// so it runs without disk.
+	// so it runs without the directory's lock.
 	temp := name + repairSuffix
-	t.lockDisk()
-	t.files.use(temp)
-	t.unlockDisk()
-	defer t.files.release(temp)
+	t.files.Lock()
+	t.files.Use(temp)
+	t.files.Unlock()
+	defer t.files.Release(temp)
 	if err := download(ctx, t.fs, t.manager.fetcher(t.spec.ID), name, want, path.Join(t.dir, temp)); err != nil {
 		return err
 	}
 
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	if t.durableFiles()[name] != want {
 		return nil // a Restore has replaced the file
 	}

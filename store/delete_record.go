@@ -199,7 +199,7 @@ func (t *Tablet) deletedVersions(entry *batch.Parsed, keys *batch.Keys) ([]batch
 	skipsMarked := state.schema.CellVersionsColumn() >= 0 && entry.Header.Semantics >= batch.FourthSemantics
 	var highestOnDisk batch.Version
 	for _, d := range state.searched {
-		highestOnDisk = max(highestOnDisk, d.versionMax)
+		highestOnDisk = max(highestOnDisk, d.VersionMax)
 	}
 
 	given := entry.Batch.Find(position, state.schema.Columns[position].ID).Dense()

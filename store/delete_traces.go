@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/batch"
-	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
@@ -21,9 +21,7 @@ type traceSearch struct {
 	*Tablet
 	after Timestamp // earlier deletes are ignored; at least the horizon
 
-	times chunkTimes // of the chunk that was read last
-	disk  *diskRowSet
-	chunk uint32
+	stored disk.VersionReader
 }
 
 // deleteTrace is the result for one key. Its times are 0 if nothing was found.
@@ -68,7 +66,7 @@ func (s *traceSearch) lastGap(key []byte) (last Timestamp, _ error) {
 		f.eachVersion(key, visit)
 	}
 	for _, d := range s.mu.searched {
-		if err := s.eachVersionIn(d, key, visit); err != nil {
+		if err := s.stored.Each(d, key, visit); err != nil {
 			return 0, err
 		}
 	}
@@ -107,13 +105,13 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 		if version != batch.NoVersion {
 			break
 		}
-		markers := markerCursor{disk: d}
-		err := s.eachVersionIn(d, key, func(row uint32, inserted, deleted Timestamp) {
+		markers := d.Markers()
+		err := s.stored.Each(d, key, func(row uint32, inserted, deleted Timestamp) {
 			if inserted == at && deleted == at {
-				markers.each(int(row), int(row)+1, func(m diskMarker) { version = m.version })
+				markers.Each(int(row), int(row)+1, func(m disk.Marker) { version = m.Version })
 			}
 		})
-		if err := cmp.Or(err, markers.err); err != nil {
+		if err := cmp.Or(err, markers.Err); err != nil {
 			return batch.NoVersion, fmt.Errorf("rowset %s: find a delete marker: %w", manifest.RowSetName(d.ID), err)
 		}
 	}
@@ -186,8 +184,8 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 		if trace.alive {
 			break
 		}
-		markers := markerCursor{disk: d}
-		err := s.eachVersionIn(d, key, func(row uint32, inserted, deleted Timestamp) {
+		markers := d.Markers()
+		err := s.stored.Each(d, key, func(row uint32, inserted, deleted Timestamp) {
 			switch {
 			case deleted == 0:
 				trace.alive = true
@@ -197,58 +195,18 @@ func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 				return
 			case deleted == inserted:
 				trace.marked = max(trace.marked, deleted)
-				markers.each(int(row), int(row)+1, func(m diskMarker) { trace.marker = max(trace.marker, m.version) })
+				markers.Each(int(row), int(row)+1, func(m disk.Marker) { trace.marker = max(trace.marker, m.Version) })
 			case deleted > trace.rowDeleted:
 				trace.rowDeleted = deleted
 				trace.inMemory = cell{}
 				trace.onDisk = storedRow{disk: d, row: row}
 			}
 		})
-		if err := cmp.Or(err, markers.err); err != nil {
+		if err := cmp.Or(err, markers.Err); err != nil {
 			return fmt.Errorf("rowset %s: find a deleted row: %w", manifest.RowSetName(d.ID), err)
 		}
 	}
 	return nil
-}
-
-// eachVersionIn visits the rows and the markers that a key has in a file. deleted is 0 for the live row.
-func (s *traceSearch) eachVersionIn(d *diskRowSet, key []byte, visit func(row uint32, inserted, deleted Timestamp)) error {
-	if !d.covers(key) {
-		return nil
-	}
-	first, count, err := d.Lookup(key)
-	if err != nil || count == 0 {
-		return err
-	}
-	inserted, err := d.AppendInsertTimes(nil, first, first+count)
-	if err != nil {
-		return err
-	}
-	dead := d.deadAt(deletion.EndOfTime)
-	for i := range count {
-		row := uint32(first + i)
-		deleted := Timestamp(0)
-		if dead.has(row) {
-			if deleted, err = s.deleteTime(d, row); err != nil {
-				return err
-			}
-		}
-		visit(row, inserted[i], deleted)
-	}
-	return dead.err
-}
-
-func (s *traceSearch) deleteTime(d *diskRowSet, row uint32) (Timestamp, error) {
-	if chunk := row / chunkRows; s.disk != d || s.chunk != chunk {
-		if err := s.times.load(d, 0, chunk); err != nil {
-			return 0, err
-		}
-		s.disk, s.chunk = d, chunk
-	}
-	if at := s.times.at(row); at != 0 {
-		return at, nil
-	}
-	return d.Recent.At(row), nil
 }
 
 // version returns that of the deleted row, in a table with a version column.
@@ -262,7 +220,7 @@ func (trace *deleteTrace) version(s *schema.Schema) (batch.Version, error) {
 // rowVersion returns the version of the live row, or else of the deleted one. The trace must have a row.
 func (trace *deleteTrace) rowVersion(s *schema.Schema) (batch.Version, error) {
 	if d := trace.onDisk.disk; d != nil {
-		versions, err := d.readVersions([]uint32{trace.onDisk.row})
+		versions, err := d.ReadVersions([]uint32{trace.onDisk.row})
 		if err != nil {
 			return batch.NoVersion, err
 		}

@@ -18,6 +18,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -26,6 +27,9 @@ import (
 
 // The tables of these tests have an integer key and an integer value. Rows are written as text, in the
 // form that single.want expects: "1=2 2=1" is key 1 with value 2, and key 2 with value 1.
+
+// rowsOfChunk is the number of rows whose deletions a deletion file stores together.
+const rowsOfChunk = 1 << 15
 
 // writeOf returns a Write of the rows in a text.
 func writeOf(op batch.Op, rows string) []byte {
@@ -57,7 +61,7 @@ func (s *single) compactAll() {
 // restarts, with and without a cache.
 func TestDeletionsKeepTheirTimes(t *testing.T) {
 	const (
-		rows       = 2*chunkRows + 1000
+		rows       = 2*rowsOfChunk + 1000
 		insertTime = 100
 		firstKey   = 77 // of the scans, which then start in the middle of a bitmap's word
 	)
@@ -228,14 +232,14 @@ func TestUnrepairableFileStopsTheTablet(t *testing.T) {
 		// copy, until the others have replaced theirs.
 		g.write(2, 2)
 		corrupt(t, hurt, manifest.DeletionsSuffix)
-		hurt.lockDisk()
+		hurt.files.Lock()
 		flush()
 		synctest.Wait()
 
 		hurt.manager.options.Fetch = func(_ context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
 			return g.managers[0].OpenFile(id, name, off)
 		}
-		hurt.unlockDisk()
+		hurt.files.Unlock()
 		time.Sleep(time.Minute)
 		if err := hurt.Err(); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("got %v, want ErrDamaged", err)
@@ -298,7 +302,7 @@ func TestCopyOutlastsCompactions(t *testing.T) {
 		// Each fetch takes most of a lease, so the copy succeeds only if fetches extend it.
 		d, body, _ := from.Manifest()
 		err := to.Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
-			time.Sleep(copyLease * 2 / 3)
+			time.Sleep(disk.CopyLease * 2 / 3)
 			from.compactAll()
 			return from.OpenFile(name, off)
 		})
@@ -307,7 +311,7 @@ func TestCopyOutlastsCompactions(t *testing.T) {
 		}
 		to.want(0, "1=2 2=1 ")
 
-		time.Sleep(2 * copyLease)
+		time.Sleep(2 * disk.CopyLease)
 		from.sweep()
 		if names, _ := from.fs.List(from.dir); len(names) != 4 {
 			t.Errorf("after the lease: got %v, want the manifest and three files", names)
@@ -380,27 +384,4 @@ func TestFilesOfAnUncertainManifestStay(t *testing.T) {
 	repair()
 	to.sweep()
 	newSingle(t, mem).want(0, "1=2 2=1 ")
-}
-
-// A run is either rejected, or has as many deletions as the manifest says.
-func FuzzDeletionRun(f *testing.F) {
-	for _, step := range []uint32{9, 20_000} {
-		var w deletionWriter
-		for row := uint32(0); row < 50_000; row += step {
-			w.add(row, 1+int64(row%100))
-		}
-		run := w.endRun(nil)[0]
-		f.Add(w.buf, run.Chunks, run.Count)
-	}
-	f.Fuzz(func(t *testing.T, b []byte, chunks, count uint32) {
-		run := manifest.Run{Size: int64(len(b)), Chunks: chunks, Count: count}
-		entries, err := parseIndex(&run, b[max(0, run.Size-run.IndexBytes()):], 50_000)
-		got := uint32(0)
-		for _, e := range entries {
-			err = cmp.Or(err, e.each(b[e.off:][:e.size()], func(uint32, Timestamp) { got++ }))
-		}
-		if err == nil && got != count {
-			t.Fatalf("got %d deletions, want %d", got, count)
-		}
-	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"nyala/internal/wait"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -102,7 +103,7 @@ func (t *Tablet) obtain(ctx context.Context, frozen *frozenRowSet, commit *waiti
 	}
 
 	rowOf, err := t.rowsOf(ctx, frozen, commit.added[0])
-	return obtained{suffix: fetchSuffix, rowOf: rowOf}, err
+	return obtained{suffix: disk.FetchSuffix, rowOf: rowOf}, err
 }
 
 // sameRows reports whether the locally encoded files contain the same rows as the copied ones.
@@ -111,7 +112,7 @@ func (t *Tablet) sameRows(f *frozenRowSet, a manifest.Added) bool {
 	if len(f.encoded.added) != 1 {
 		return false
 	}
-	same, err := rowset.SameRows(t.fs, path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix), path.Join(t.dir, manifest.BaseName(a.ID)+fetchSuffix))
+	same, err := rowset.SameRows(t.fs, path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix), path.Join(t.dir, manifest.BaseName(a.ID)+disk.FetchSuffix))
 	if err != nil {
 		t.log.Warn("files of a flush could not be compared with the leader's", "job", f.freeze, "error", err)
 	} else if same {
@@ -190,7 +191,7 @@ func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a manifest
 		return from(ctx, t.spec.ID, name, off)
 	}
 	for i, name := range a.Names() {
-		temp := path.Join(t.dir, manifest.BaseName(a.ID)+fetchSuffix+path.Ext(name))
+		temp := path.Join(t.dir, manifest.BaseName(a.ID)+disk.FetchSuffix+path.Ext(name))
 		if err := download(ctx, t.outputFS(), fetch, name, a.Files()[i], temp); err != nil {
 			return err
 		}

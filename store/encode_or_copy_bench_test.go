@@ -31,7 +31,7 @@ func BenchmarkBury(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	defer d.release()
+	defer d.Release()
 	b.Run("lookup", func(b *testing.B) {
 		for range b.N {
 			if err := f.markDeleted(d, deletion.Row{Number: rng.Uint32N(rows), At: 1 << 60}, nil); err != nil {

@@ -258,7 +258,7 @@ func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 		}
 	}
 	for _, d := range s.searched {
-		if row, ok, err := d.liveSince(key, asOf); err != nil {
+		if row, ok, err := d.LiveSince(key, asOf); err != nil {
 			return liveRow{}, fmt.Errorf("rowset %d: %w", d.ID, err)
 		} else if ok {
 			return liveRow{older: storedRow{disk: d, row: row}}, nil
@@ -275,16 +275,4 @@ func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint
 	m.buildIndex()
 	row1 := m.find(hash, key)
 	return row1 - 1, row1 != 0 && !m.deletions.Has(row1-1) && m.insertTime(row1-1) <= asOf
-}
-
-func (d *diskRowSet) liveSince(key []byte, asOf Timestamp) (row uint32, ok bool, err error) {
-	if d.Summary.FirstInsert > asOf {
-		return 0, false, nil
-	}
-	row, ok, err = d.liveRow(key)
-	if err != nil || !ok || d.Summary.LastInsert <= asOf {
-		return row, ok, err
-	}
-	inserted, err := d.AppendInsertTimes(nil, int(row), int(row)+1)
-	return row, err == nil && inserted[0] <= asOf, err
 }

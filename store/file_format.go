@@ -3,6 +3,7 @@ package store
 // Chooses the format of new DiskRowSets.
 
 import (
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -34,10 +35,10 @@ func (t *Tablet) outputFS() vfs.FS {
 
 // pickOtherFormat selects one rowset that lacks the tablet's format, or returns nil. An unreadable one
 // is left to the scrubber.
-func (t *Tablet) pickOtherFormat(disks []*diskRowSet) []*diskRowSet {
+func (t *Tablet) pickOtherFormat(disks []*disk.RowSet) []*disk.RowSet {
 	for _, d := range disks {
 		if format, err := d.Format(); err == nil && format != t.format() {
-			return []*diskRowSet{d}
+			return []*disk.RowSet{d}
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"slices"
 
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 )
 
@@ -33,7 +34,7 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 	if err != nil {
 		return err
 	}
-	defer releaseAll(scan.disks)
+	defer disk.ReleaseAll(scan.disks)
 
 	// Only a short scan of a key range has a useful bound. Any other condition on the rows could
 	// reject the keys that are counted here.
@@ -49,17 +50,17 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 
 	// The files come in the order of the scan. Once the first ones have filled the limit, the set
 	// is so narrow that later files can be skipped without a read.
-	slices.SortFunc(scan.disks, func(a, b *diskRowSet) int {
+	slices.SortFunc(scan.disks, func(a, b *disk.RowSet) int {
 		if f.descending {
 			return bytes.Compare(b.Summary.Greatest, a.Summary.Greatest)
 		}
 		return bytes.Compare(a.Summary.Least, b.Summary.Least)
 	})
-	for _, disk := range scan.disks {
-		if scan.seesNothingOf(disk) || !f.set.Overlaps(disk.Summary.Least, disk.Summary.Greatest) {
+	for _, rowSet := range scan.disks {
+		if scan.seesNothingOf(rowSet) || !f.set.Overlaps(rowSet.Summary.Least, rowSet.Summary.Greatest) {
 			continue
 		}
-		if err := f.addFile(disk, scan.at); err != nil {
+		if err := f.addFile(rowSet, scan.at); err != nil {
 			return err
 		}
 	}
@@ -77,14 +78,14 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 	return nil
 }
 
-func (f *FirstKeys) addFile(disk *diskRowSet, at Timestamp) error {
-	dead := disk.deadAt(at)
+func (f *FirstKeys) addFile(rowSet *disk.RowSet, at Timestamp) error {
+	dead := rowSet.DeadAt(at)
 	rows := 0
 	skip := func(row uint32) bool {
 		rows++
-		return rows < deadRowsMax && dead.has(row)
+		return rows < deadRowsMax && dead.Has(row)
 	}
-	return disk.EachKey(f.set.From, f.set.To, f.descending, skip, func(key []byte) bool { return rows < deadRowsMax && f.offer(key) })
+	return rowSet.EachKey(f.set.From, f.set.To, f.descending, skip, func(key []byte) bool { return rows < deadRowsMax && f.offer(key) })
 }
 
 // offer adds a key, and reports whether it is among the first.

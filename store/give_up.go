@@ -10,6 +10,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -84,7 +85,7 @@ func (t *Tablet) applyDrop(e Entry, h batch.Header, body []byte, r Result) Resul
 }
 
 // givenUpAmong returns those of some rowsets that an operator has given up.
-func (t *Tablet) givenUpAmong(disks []*diskRowSet) (list []givenUpRowSet) {
+func (t *Tablet) givenUpAmong(disks []*disk.RowSet) (list []givenUpRowSet) {
 	locations := t.manager.options.GivenUp(t.spec.ID)
 	if len(locations) == 0 {
 		return nil
@@ -175,7 +176,7 @@ func (t *Tablet) ColdRowSetOf(location string) *ColdRowSet {
 			continue
 		}
 		if files := coldFilesOf(d.Added, d.Cold.Directory); files[0].Location == location || files[1].Location == location {
-			return &ColdRowSet{Files: files, LiveRows: int64(d.Rows) - d.deadRows(), Least: d.Summary.Least, Greatest: d.Summary.Greatest}
+			return &ColdRowSet{Files: files, LiveRows: int64(d.Rows) - d.DeadRows(), Least: d.Summary.Least, Greatest: d.Summary.Greatest}
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 )
 
 // A tablet with no rows in memory has all its rows on disk, up to the last entry. Its manifest ends
@@ -84,7 +85,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 // advances the horizon past its deletions.
 func (t *Tablet) hasExpiredDeletions(s *state) bool {
 	horizon := t.horizonNow()
-	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.worthRewriting(horizon) && !d.worthRewriting(s.saved.Horizon) })
+	return slices.ContainsFunc(s.disks, func(d *disk.RowSet) bool { return worthRewriting(d, horizon) && !worthRewriting(d, s.saved.Horizon) })
 }
 
 // saveIdle makes the tablet durable up to its last entry, including any later entries that tablets
@@ -102,10 +103,10 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 		}
 	}
 
-	// disk keeps a Restore or a Commit from writing another manifest until this one is in memory.
+	// The directory's lock keeps a Restore or a Commit from writing another manifest until this one is in memory.
 	// turn is held only to copy the state, so that Apply does not wait for the sync.
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	t.lockTurn()
 	s := t.stateNow() // damage is recorded without holding turn
 	if s.applied != applied || last <= s.durable.Index || !s.onDisk() {
@@ -141,7 +142,7 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 // onDisk reports whether a manifest can describe s without a flush, and none is in progress. s may be
 // a copy, so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {
-	if s.saved.DeletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.Recent.AnyBy(deletion.EndOfTime) }) {
+	if s.saved.DeletionFiles && slices.ContainsFunc(s.disks, func(d *disk.RowSet) bool { return d.Recent.AnyBy(deletion.EndOfTime) }) {
 		return false
 	}
 	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0 && !s.awaitsDropFlush()

@@ -39,8 +39,8 @@ func TestIdleTabletBecomesDurable(t *testing.T) {
 			g.equal(1)
 		}
 		written := func() uint64 {
-			g.tablets[0].lockDisk()
-			defer g.tablets[0].unlockDisk()
+			g.tablets[0].files.Lock()
+			defer g.tablets[0].files.Unlock()
 			return manifestRecords(t, g.tablets[0])
 		}
 		g.write(1, 1)

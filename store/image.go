@@ -53,7 +53,7 @@ type Pin struct {
 	Image
 	Ledger *offsets.Ledger // read-only
 
-	source *fileSource
+	tablet *Tablet           // which may be closed
 	parts  map[string][]byte // by hash
 	names  []string          // of the first Files, which are local
 	cold   []ColdFile        // the other Files
@@ -65,9 +65,9 @@ func (t *Tablet) Pin() (*Pin, error) {
 	// could replace them, and a sweep could delete them.
 	t.mu.RLock()
 	s := t.mu.state
-	pin := &Pin{source: &t.source, names: slices.Sorted(maps.Keys(s.files))}
-	t.files.use(pin.names...)
-	t.files.addPins(1)
+	pin := &Pin{tablet: t, names: slices.Sorted(maps.Keys(s.files))}
+	t.files.Use(pin.names...)
+	t.files.AddPins(1)
 	t.mu.RUnlock()
 	if err := cmp.Or(s.failed, t.checkNotGivingUp(&s)); err != nil {
 		pin.Release()
@@ -79,13 +79,13 @@ func (t *Tablet) Pin() (*Pin, error) {
 		pin.Files = append(pin.Files, objectOfFile(s.files[name]))
 		pin.Bytes += s.files[name].Size
 	}
-	for _, disk := range s.disks { // a backup must not depend on cold storage
-		if disk.IsCold() {
-			files := coldFilesOf(disk.Added, disk.Cold.Directory)
+	for _, rowSet := range s.disks { // a backup must not depend on cold storage
+		if rowSet.IsCold() {
+			files := coldFilesOf(rowSet.Added, rowSet.Cold.Directory)
 			pin.cold = append(pin.cold, files[:]...)
 			pin.Files = append(pin.Files, files[0].Object, files[1].Object)
-			pin.Bytes += disk.FileBytes()
-			pin.ColdBytes += disk.FileBytes()
+			pin.Bytes += rowSet.FileBytes()
+			pin.ColdBytes += rowSet.FileBytes()
 		}
 	}
 
@@ -94,9 +94,9 @@ func (t *Tablet) Pin() (*Pin, error) {
 	// count.
 	saved := s.saved
 	rest := manifest.Manifest{Ledger: &offsets.Ledger{}, DeletionFiles: saved.DeletionFiles}
-	for _, disk := range s.disks {
-		pin.Rows += int64(disk.Rows) - disk.deletedBy(saved.Timestamp)
-		disk.Recent.Each(uint32(disk.Rows), saved.Timestamp, func(_ uint32, at Timestamp) { rest.Timestamp = max(rest.Timestamp, at) })
+	for _, rowSet := range s.disks {
+		pin.Rows += int64(rowSet.Rows) - rowSet.DeletedBy(saved.Timestamp)
+		rowSet.Recent.Each(uint32(rowSet.Rows), saved.Timestamp, func(_ uint32, at Timestamp) { rest.Timestamp = max(rest.Timestamp, at) })
 	}
 
 	head := saved.AppendTo(nil)
@@ -116,12 +116,12 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 	}
 	for i, name := range p.names {
 		if f := p.Files[i]; f.Hash == hash {
-			return openFrom(p.source.fs, path.Join(p.source.dir, name), 0, f.Size)
+			return openFrom(p.tablet.fs, path.Join(p.tablet.dir, name), 0, f.Size)
 		}
 	}
 	for _, f := range p.cold {
 		if f.Hash == hash {
-			return io.NopCloser(p.source.cold.object(f).Stream()), nil
+			return io.NopCloser(p.tablet.cold.object(f).Stream()), nil
 		}
 	}
 	return nil, fmt.Errorf("store: object %q is not pinned", hash)
@@ -132,11 +132,8 @@ func (p *Pin) Cold() []ColdFile { return p.cold }
 
 // ReplacedBytes returns the size of the pinned files that the tablet no longer needs.
 func (p *Pin) ReplacedBytes() (bytes int64) {
-	d := p.source.owner
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	for i, name := range p.names {
-		if _, listed := d.mu.listed[name]; !listed && d.mu.listed != nil {
+		if p.tablet.files.IsReplaced(name) {
 			bytes += p.Files[i].Size
 		}
 	}
@@ -145,22 +142,14 @@ func (p *Pin) ReplacedBytes() (bytes int64) {
 
 // Release allows the pinned files that have been replaced to be deleted.
 func (p *Pin) Release() {
-	p.source.owner.release(p.names...)
-	p.source.owner.addPins(-1)
-}
-
-// addPins changes the number of Pins, and returns it.
-func (d *directory) addPins(n int) int {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.pins += n
-	return d.mu.pins
+	p.tablet.files.Release(p.names...)
+	p.tablet.files.AddPins(-1)
 }
 
 // Pinned reports whether a Pin has files of a tablet, which Drop would delete.
 func (m *Manager) Pinned(id ID) bool {
 	d := m.directoryOf(id)
-	return d != nil && d.addPins(0) > 0
+	return d != nil && d.AddPins(0) > 0
 }
 
 // FlushCommitted makes this replica durable beyond every entry that was committed before the call.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"nyala/offsets"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -155,8 +156,8 @@ func (o *ImportOptions) copyFiles(ctx context.Context, fsys vfs.FS, dir string, 
 			}
 			_, err := fsys.Stat(final)
 			if isMissing(err) {
-				if err = download(ctx, fsys, fetch, name, want, final+fetchSuffix); err == nil {
-					err = fsys.Rename(final+fetchSuffix, final)
+				if err = download(ctx, fsys, fetch, name, want, final+disk.FetchSuffix); err == nil {
+					err = fsys.Rename(final+disk.FetchSuffix, final)
 				}
 			}
 			if err == nil {

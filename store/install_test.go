@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
@@ -192,10 +193,10 @@ func TestAbandonedCopiesKeepFewFiles(t *testing.T) {
 			if err := cmp.Or(from.work(), to.work()); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(copyLease * 2 / 3)
+			time.Sleep(disk.CopyLease * 2 / 3)
 		}
 		for _, s := range []*single{from, to} {
-			if names, _ := s.fs.List(s.dir); len(names) > 8+2*copiesAtOnce {
+			if names, _ := s.fs.List(s.dir); len(names) > 8+2*2 { // two copies at once keep their leases
 				t.Errorf("got the files %v", names)
 			}
 		}
@@ -207,7 +208,7 @@ func TestSlowerOfTwoCopiesKeepsItsLease(t *testing.T) {
 		from := withDeadRow(t)
 		_, body, _ := from.Manifest()
 		from.compactAll()
-		for _, pause := range []time.Duration{0, copyLease * 2 / 3} {
+		for _, pause := range []time.Duration{0, disk.CopyLease * 2 / 3} {
 			to := newSingle(t, vfs.NewMem())
 			err := to.Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
 				time.Sleep(pause)

@@ -8,6 +8,8 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"nyala/store/internal/disk"
 )
 
 // keySpace arranges rowsets as boxes. Axis 0 is the order of the encoded keys, and each of the
@@ -20,13 +22,13 @@ type keySpace struct {
 
 // extent is the box of a rowset.
 type extent struct {
-	*diskRowSet
+	*disk.RowSet
 	lo, hi   []int64 // by axis; on axis 0, ranks among all bounds
 	from, to float64 // estimated bytes of the tablet below its least key, and up to its greatest
 	density  float64
 }
 
-func newKeySpace(disks []*diskRowSet) *keySpace {
+func newKeySpace(disks []*disk.RowSet) *keySpace {
 	space := &keySpace{}
 	if len(disks) == 0 {
 		return space
@@ -35,17 +37,17 @@ func newKeySpace(disks []*diskRowSet) *keySpace {
 	// Only the order of the keys matters, so each bound is replaced with its rank among all bounds.
 	// Axis 0 then has integers, like the others.
 	var bounds [][]byte
-	for _, disk := range disks {
-		bounds = append(bounds, disk.Summary.Least, disk.Summary.Greatest)
+	for _, rowSet := range disks {
+		bounds = append(bounds, rowSet.Summary.Least, rowSet.Summary.Greatest)
 	}
 	slices.SortFunc(bounds, bytes.Compare)
 	rank := func(key []byte) []int64 {
 		i, _ := slices.BinarySearchFunc(bounds, key, bytes.Compare)
 		return []int64{int64(i)}
 	}
-	for _, disk := range disks {
-		box := &extent{diskRowSet: disk, lo: rank(disk.Summary.Least), hi: rank(disk.Summary.Greatest)}
-		for _, column := range disk.ranges {
+	for _, rowSet := range disks {
+		box := &extent{RowSet: rowSet, lo: rank(rowSet.Summary.Least), hi: rank(rowSet.Summary.Greatest)}
+		for _, column := range rowSet.Ranges {
 			box.lo, box.hi = append(box.lo, column.Lo), append(box.hi, column.Hi)
 		}
 		space.extents = append(space.extents, box)
@@ -164,9 +166,9 @@ func (s *keySpace) height() (n int) {
 }
 
 // inOrder returns the rowsets along the best axis.
-func (s *keySpace) inOrder() (disks []*diskRowSet) {
+func (s *keySpace) inOrder() (disks []*disk.RowSet) {
 	for _, e := range s.extents {
-		disks = append(disks, e.diskRowSet)
+		disks = append(disks, e.RowSet)
 	}
 	return disks
 }

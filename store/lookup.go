@@ -10,6 +10,7 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
 )
@@ -41,12 +42,7 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 		}
 		return
 	}
-	before := p.disk.Recent.Bytes()
-	p.disk.Recent.Set(p.row, ts)
-	if p.disk.compacting {
-		p.disk.late = append(p.disk.late, lateDeletion{bytes.Clone(key), ts})
-	}
-	if grown := p.disk.Recent.Bytes() - before; grown > 0 {
+	if grown := p.disk.Delete(p.row, ts, key); grown > 0 {
 		t.mu.mem.bytes.Add(grown) // its flush frees them
 	}
 }
@@ -125,17 +121,17 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 	scratch := &t.scratch
 	var uncached []coldLookup
 	searchActive := t.mu.mem.indexed() // otherwise all keys are new to it
-	for _, disk := range t.mu.newestFirst {
+	for _, rowSet := range t.mu.newestFirst {
 		// The bounds and ranges of a file are in memory, and exclude most keys before any is
 		// probed.
 		scratch.wanted = scratch.wanted[:0]
-		if disk.hasLiveRows() && disk.ranges.Overlap(scratch.ranges) {
-			for _, i := range scratch.within(disk, keys) {
+		if rowSet.HasLiveRows() && rowSet.Ranges.Overlap(scratch.ranges) {
+			for _, i := range scratch.within(rowSet, keys) {
 				if !scratch.found[i] {
 					scratch.wanted = append(scratch.wanted, i)
 				}
 			}
-			scratch.wanted = disk.ranges.Filter(b, scratch.ranges, scratch.wanted)
+			scratch.wanted = rowSet.Ranges.Filter(b, scratch.ranges, scratch.wanted)
 		}
 
 		// A key of the active MemRowSet has no live row in a file. That search waits for the first
@@ -145,8 +141,8 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 			scratch.findActive(t.mu.mem, keys)
 			scratch.wanted = slices.DeleteFunc(scratch.wanted, func(i uint32) bool { return scratch.found[i] })
 		}
-		if assert.Invariants && !disk.IsCold() { // tests count the requests
-			t.checkSkipped(disk, keys)
+		if assert.Invariants && !rowSet.IsCold() { // tests count the requests
+			t.checkSkipped(rowSet, keys)
 		}
 		if len(scratch.wanted) == 0 {
 			continue
@@ -156,13 +152,13 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 		// file, and the remaining ones can then wait together.
 		scratch.hash(keys)
 		var left []uint32
-		if scratch.hits, left, err = disk.FindInMemory(keys, scratch.hashes, scratch.wanted, scratch.hits[:0]); err != nil {
+		if scratch.hits, left, err = rowSet.FindInMemory(keys, scratch.hashes, scratch.wanted, scratch.hits[:0]); err != nil {
 			return err
 		}
 		if len(left) > 0 {
-			uncached = append(uncached, coldLookup{disk: disk, keys: left})
+			uncached = append(uncached, coldLookup{disk: rowSet, keys: left})
 		}
-		if err := scratch.takeLive(disk, scratch.hits); err != nil {
+		if err := scratch.takeLive(rowSet, scratch.hits); err != nil {
 			return err
 		}
 	}
@@ -203,19 +199,19 @@ func (x *scratch) findNewest(m *memRowSet, keys *batch.Keys) []uint32 {
 }
 
 // takeLive records the live rows among the hits in d.
-func (x *scratch) takeLive(d *diskRowSet, hits []rowset.Hit) error {
-	dead := d.deadAt(deletion.EndOfTime)
+func (x *scratch) takeLive(d *disk.RowSet, hits []rowset.Hit) error {
+	dead := d.DeadAt(deletion.EndOfTime)
 	for _, h := range hits {
-		if row, ok := dead.liveAmong(h.Row, h.Count); ok {
+		if row, ok := dead.LiveAmong(h.Row, h.Count); ok {
 			x.older[h.Key] = storedRow{disk: d, row: row}
 			x.found[h.Key] = true
 		}
 	}
-	return dead.err
+	return dead.Err
 }
 
 // within returns the positions of the entry's keys that are within d's bounds, in key order.
-func (x *scratch) within(d *diskRowSet, keys *batch.Keys) []uint32 {
+func (x *scratch) within(d *disk.RowSet, keys *batch.Keys) []uint32 {
 	if len(x.order) == 0 {
 		x.sort(keys)
 	}
@@ -237,7 +233,7 @@ func (x *scratch) sort(keys *batch.Keys) {
 
 // checkSkipped asserts that d has no live row for the keys whose lookup is skipped. It runs under the
 // invariants build tag.
-func (t *Tablet) checkSkipped(d *diskRowSet, keys *batch.Keys) {
+func (t *Tablet) checkSkipped(d *disk.RowSet, keys *batch.Keys) {
 	x := &t.scratch
 	x.skip = append(x.skip[:0], x.found...)
 	for _, i := range x.wanted {
@@ -245,7 +241,7 @@ func (t *Tablet) checkSkipped(d *diskRowSet, keys *batch.Keys) {
 	}
 	for i, known := range x.skip {
 		if !known {
-			row, alive, err := d.liveRow(keys.At(i))
+			row, alive, err := d.LiveRow(keys.At(i))
 			assert.That(!alive || err != nil, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges",
 				t.spec.ID, d.ID, row)
 		}

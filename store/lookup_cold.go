@@ -8,12 +8,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 )
 
 // coldLookup is a part of a lookup that would have waited for the disk.
 type coldLookup struct {
-	disk *diskRowSet
+	disk *disk.RowSet
 	keys []uint32 // positions, in key order
 	hits []rowset.Hit
 }

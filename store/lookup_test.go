@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/vfs"
 )
 
@@ -15,14 +17,15 @@ import (
 func TestWriteIgnoresOldVersionsOfItsKey(t *testing.T) {
 	fsys := vfs.NewFaulty(vfs.NewMem())
 	s := newSingle(t, fsys)
-	for i := range int64(chunkRows + 10) {
+	for i := range int64(rowsOfChunk + 10) {
 		s.apply(pairs(batch.Upsert, 1, i), 0)
 	}
 	s.apply(pairs(batch.Delete, 1, 0), 0)
 	s.apply(pairs(batch.Upsert, 2, 0), 0)
 	s.flush(0)
 	s.apply(pairs(batch.Insert, 1, 7, 1, 8), 0)
-	if d := s.mu.disks[0]; d.chunk(0).dead.Get() != nil || d.chunk(1).dead.Get() == nil {
+	isCached := func(d *disk.RowSet, row int) bool { return d.HasCachedDeletions(row, row+1, deletion.EndOfTime) }
+	if d := s.mu.disks[0]; isCached(d, 0) || !isCached(d, rowsOfChunk) {
 		t.Error("the write did not read just the deletions of the newest versions")
 	}
 	s.want(0, "1=7 2=0 ")

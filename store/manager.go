@@ -22,6 +22,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -181,7 +182,7 @@ type Manager struct {
 		spares   map[ID]string // directories of spare files
 		refillAt time.Time     // when the bytes copied by refill will be within the rate limit
 
-		directories map[ID]*directory
+		directories map[ID]*disk.Directory
 		keepUntil   map[string]time.Time // by table; see KeepFiles
 	}
 	scrubbed atomic.Pointer[time.Time] // set by the scrubber
@@ -216,7 +217,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
 	m.largeRowSlots = make(chan struct{}, max(1, o.MemoryBytes/largeRowSlotBytes))
 	m.budget.SetAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
-	m.mu.directories = map[ID]*directory{}
+	m.mu.directories = map[ID]*disk.Directory{}
 	m.mu.keepUntil = map[string]time.Time{}
 	for range o.Workers {
 		m.workers <- newWorker(&m.options)
@@ -291,19 +292,19 @@ func (m *Manager) OpenAbove(spec Spec, first uint64) (*Tablet, error) {
 
 func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	files := m.openDirectory(spec.ID)
-	files.disk <- struct{}{}
-	defer func() { <-files.disk }()
+	files.Lock()
+	defer files.Unlock()
 	t, err := m.loadLocked(spec, first, files)
 	if err != nil {
-		files.list(nil, nil)
-		files.close()
+		files.List(nil, nil)
+		files.Close()
 	}
 	return t, err
 }
 
 // loadLocked builds a tablet from its manifest, or creates it. first is as in OpenAbove. The caller
-// holds the disk lock of files.
-func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet, error) {
+// holds the lock of files.
+func (m *Manager) loadLocked(spec Spec, first uint64, files *disk.Directory) (*Tablet, error) {
 	dir := m.dirOf(spec.ID)
 	fsys := m.options.FS
 
@@ -346,7 +347,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 	if err := t.sweepOpened(); err != nil {
 		t.stopWaiting()
 		t.discardPreparedLocked(nil)
-		releaseAll(t.mu.disks)
+		disk.ReleaseAll(t.mu.disks)
 		return nil, errors.Join(err, records.Close())
 	}
 	m.budget.Add(t.mu.usage())
@@ -396,16 +397,16 @@ func (m *Manager) CloseTablet(id ID) error {
 
 // close stops the tablet's goroutine, and releases its files and memory. Open scans remain valid.
 func (t *Tablet) close() error {
-	// The goroutine and a compaction take disk and turn, so they must end before these are locked.
+	// The goroutine and a compaction take the directory's lock and turn, so they must end before these are locked.
 	t.cancel()
 	t.stopWaiting()
 	<-t.done
 	t.compaction <- struct{}{} // a running one is cancelled
 	defer func() { <-t.compaction }()
 
-	t.lockDisk()
-	defer t.unlockDisk()
-	defer t.files.close()
+	t.files.Lock()
+	defer t.files.Unlock()
+	defer t.files.Close()
 	t.discardCompactedLocked()
 	t.discardPreparedLocked(nil)
 
@@ -432,13 +433,13 @@ func (t *Tablet) close() error {
 	// The directory outlives the tablet. It remembers the damaged files, which the next open
 	// verifies, and that unfinished work may have left files to sweep.
 	if s.failed != nil {
-		t.files.suspect(s.damagedFiles)
+		t.files.Suspect(s.damagedNames())
 	}
 	if len(s.frozen)+len(s.waiting) > 0 {
-		t.files.dirty.Store(true)
+		t.files.MarkDirty()
 	}
 
-	releaseAll(s.disks)
+	disk.ReleaseAll(s.disks)
 	s.spillFiles().release()
 	t.manager.budget.Add(budget.Share{}.Minus(s.usage()))
 	return t.manifest.Close()
@@ -492,7 +493,7 @@ func (m *Manager) Close() error {
 	for _, t := range m.Tablets() {
 		errs = append(errs, m.CloseTablet(t.spec.ID))
 	}
-	m.tendDirectories(everyLease)
+	m.tendDirectories(true)
 	return errors.Join(errs...)
 }
 
@@ -531,7 +532,7 @@ func (m *Manager) run(ctx context.Context, s *scrubber) {
 				t.wake()
 			}
 			m.reviewDebt()
-			m.tendDirectories((*lease).expired)
+			m.tendDirectories(false)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -22,7 +23,7 @@ func (t *Tablet) manifestOf(s *state, at Timestamp) manifest.Manifest {
 }
 
 // withRowSets returns a copy of m that lists disks.
-func withRowSets(m *manifest.Manifest, disks []*diskRowSet) *manifest.Manifest {
+func withRowSets(m *manifest.Manifest, disks []*disk.RowSet) *manifest.Manifest {
 	out := *m
 	out.RowSets = make([]manifest.Listing, len(disks))
 	for i, d := range disks {
@@ -79,14 +80,14 @@ func (t *Tablet) stateOf(m *manifest.Manifest) (*state, error) {
 	if err := t.checkFiles(files); err != nil {
 		return nil, err
 	}
-	var disks []*diskRowSet
+	var disks []*disk.RowSet
 	for _, listed := range m.RowSets {
-		disk, err := t.source.open(listed, table)
+		rowSet, err := t.source.Open(listed, table)
 		if err != nil {
-			releaseAll(disks)
+			disk.ReleaseAll(disks)
 			return nil, err
 		}
-		disks = append(disks, disk)
+		disks = append(disks, rowSet)
 	}
 
 	// setRowSets derives the rowsets that Apply searches, so it must know those that are given up.

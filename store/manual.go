@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -21,8 +22,6 @@ type Files struct {
 
 	ColdBytes int64 // in cold storage
 }
-
-func (f Files) total() int64 { return f.Bytes + f.ColdBytes }
 
 // FileChange describes the effect of a manual flush or compaction on a tablet's files.
 type FileChange struct {
@@ -86,8 +85,8 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (change FileChange, err
 		return change, err
 	}
 	eligible := map[uint64]bool{}
-	for _, disk := range t.diskRowSets() {
-		eligible[manifest.LogIndexOf(disk.ID)] = true
+	for _, rowSet := range t.diskRowSets() {
+		eligible[manifest.LogIndexOf(rowSet.ID)] = true
 	}
 
 	// The outputs of each round become eligible, because they may still be small. The files of
@@ -140,7 +139,7 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 
 	// Small files and dead rows come first. Their outputs have the current columns, filters and
 	// format, so fewer files remain to be rewritten for those reasons alone.
-	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(disk *diskRowSet) bool { return !eligible[manifest.LogIndexOf(disk.ID)] })
+	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(rowSet *disk.RowSet) bool { return !eligible[manifest.LogIndexOf(rowSet.ID)] })
 	inputs := t.policy(s.saved.Horizon).pickAll(candidates)
 	if len(inputs) == 0 {
 		inputs = pickDropped(candidates, s.durableSchema())
@@ -172,27 +171,27 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 
 // pickAll selects the next inputs of a manual compaction: the small rowsets until only one remains,
 // then each rowset with rows that were dead at the horizon.
-func (p policy) pickAll(disks []*diskRowSet) []*diskRowSet {
+func (p policy) pickAll(disks []*disk.RowSet) []*disk.RowSet {
 	if small := p.pickFinal(disks); small != nil {
 		return small
 	}
 	for _, d := range disks {
-		if d.anyDeadBy(p.horizon) {
-			return []*diskRowSet{d}
+		if d.AnyDeadBy(p.horizon) {
+			return []*disk.RowSet{d}
 		}
 	}
 	return nil
 }
 
 // awaitCapacity waits for enough disk space to compact disks.
-func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
+func (t *Tablet) awaitCapacity(ctx context.Context, disks []*disk.RowSet) error {
 	for begin := time.Now(); !t.hasSpaceFor(disks, t.stateNow().saved.Horizon); wait.Sleep(ctx, tick) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if time.Since(begin) > manualCapacityTimeout {
 			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space: retry when it is free",
-				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).total()>>20)
+				t.spec.ID, ErrNoRoom, len(disks), disk.TotalBytes(disks)>>20)
 		}
 	}
 	return nil
@@ -211,7 +210,7 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 	return err
 }
 
-func filesOf(disks []*diskRowSet) (f Files) {
+func filesOf(disks []*disk.RowSet) (f Files) {
 	f.RowSets = len(disks)
 	for _, d := range disks {
 		if d.IsCold() {
@@ -220,8 +219,8 @@ func filesOf(disks []*diskRowSet) (f Files) {
 		} else {
 			f.Bytes += d.FileBytes()
 		}
-		f.Bytes += d.runBytes()
-		f.DeadRows += d.deadRows()
+		f.Bytes += d.RunBytes()
+		f.DeadRows += d.DeadRows()
 	}
 	return f
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
 	"nyala/store/rowset"
 )
@@ -18,7 +19,7 @@ import (
 type diskFeed struct {
 	s       *Scanner
 	plan    *mergePlan
-	disk    *diskRowSet
+	disk    *disk.RowSet
 	next    int   // number of the next row to return; in descending order, counted from the end
 	rowSize int64 // mean size of a row with its key; 0 until it is needed
 
@@ -49,7 +50,7 @@ const pausedRows = 256
 // rowsIn returns how many rows of the mean size fill three quarters of a buffer.
 func (f *diskFeed) rowsIn(bytes int64) int {
 	if f.rowSize == 0 {
-		f.rowSize = f.disk.rowBytes(f.s.fetch) + int64(len(f.disk.Summary.Least))
+		f.rowSize = f.disk.RowBytes(f.s.fetch) + int64(len(f.disk.Summary.Least))
 	}
 	rows := max(1, bytes*3/4/f.rowSize)
 	return int(min(rows, cmp.Or(f.plan.limit, rows)))
@@ -212,7 +213,7 @@ func (f *diskFeed) pause() {
 func (f *diskFeed) close() {
 	f.pause()
 	if f.plan.keepOpen {
-		f.disk.release()
+		f.disk.Release()
 	} else {
 		f.s.spool.releaseLater(f.disk)
 	}

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -74,7 +75,7 @@ func (s *Scanner) planBlocks(p *mergePlan, memory, depth int64) {
 	if depth <= fanInMin {
 		return
 	}
-	least := max(blockColumnBytesMin*int64(len(s.fetch)), s.widest().rowBytes(s.fetch))
+	least := max(blockColumnBytesMin*int64(len(s.fetch)), s.widest().RowBytes(s.fetch))
 	if !s.short {
 		least = max(least, blockBytesMin)
 	}
@@ -96,8 +97,8 @@ func (s *Scanner) openBytes() (n int64, _ error) {
 	if len(s.disks) == 0 {
 		return 0, nil
 	}
-	largest := slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.Parquet.Size, b.Parquet.Size) })
-	for _, d := range []*diskRowSet{largest, s.widest()} {
+	largest := slices.MaxFunc(s.disks, func(a, b *disk.RowSet) int { return cmp.Compare(a.Parquet.Size, b.Parquet.Size) })
+	for _, d := range []*disk.RowSet{largest, s.widest()} {
 		file, err := d.Load()
 		if err != nil {
 			return 0, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(d.ID), err)
@@ -108,12 +109,12 @@ func (s *Scanner) openBytes() (n int64, _ error) {
 }
 
 // widest returns the file with the largest rows.
-func (s *Scanner) widest() *diskRowSet {
-	return slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.Summary.RowBytes, b.Summary.RowBytes) })
+func (s *Scanner) widest() *disk.RowSet {
+	return slices.MaxFunc(s.disks, func(a, b *disk.RowSet) int { return cmp.Compare(a.Summary.RowBytes, b.Summary.RowBytes) })
 }
 
 // overlap returns the maximum number of rowsets whose key bounds contain the same key.
-func overlap(disks []*diskRowSet) (most int) {
+func overlap(disks []*disk.RowSet) (most int) {
 	least, greatest := make([][]byte, len(disks)), make([][]byte, len(disks))
 	for i, d := range disks {
 		least[i], greatest[i] = d.Summary.Least, d.Summary.Greatest

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -26,7 +27,7 @@ type spoolFile struct {
 	size    int64
 	free    []int64 // offsets of unused extents
 	failed  bool    // it accepts no more batches, but can still be read
-	disks   []*diskRowSet
+	disks   []*disk.RowSet
 }
 
 // spoolQueue is a FIFO of batches in a spoolFile. The zero value is empty.
@@ -158,12 +159,12 @@ func (f *spoolFile) create() error {
 }
 
 // releaseLater releases a rowset when the file is closed.
-func (f *spoolFile) releaseLater(d *diskRowSet) { f.disks = append(f.disks, d) }
+func (f *spoolFile) releaseLater(d *disk.RowSet) { f.disks = append(f.disks, d) }
 
 func (f *spoolFile) close() {
 	if f.file != nil {
 		_ = f.file.Close() // its content is no longer needed
 		spoolsOpen.Add(-1)
 	}
-	releaseAll(f.disks)
+	disk.ReleaseAll(f.disks)
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 )
 
 // TestModelWithColdRowSets is the model test with Offloads, and with requests that fail during Apply.
@@ -58,7 +59,7 @@ func (m *model) offload(r *modelReplica) {
 	}
 	if len(o.Files) > 0 {
 		wakes := m.history().wakes
-		m.uploads = append(m.uploads, upload{o.Entry(wakes), wakes, idsOf(warmRowSets(r.tablet.mu.disks))})
+		m.uploads = append(m.uploads, upload{o.Entry(wakes), wakes, disk.IDs(disk.Warm(r.tablet.mu.disks))})
 	}
 	if len(m.uploads) == 0 || m.rng.IntN(4) == 0 {
 		return

@@ -14,6 +14,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
@@ -78,9 +79,9 @@ var ErrFilesChanging = errors.New("its files are being rewritten")
 func (t *Tablet) Upload(directory string, put func(ColdFile, io.Reader) error) (Offload, error) {
 	t.mu.RLock()
 	s := t.mu.state
-	disks := s.holdRowSets(idsOf(warmRowSets(s.disks)))
+	disks := s.holdRowSets(disk.IDs(disk.Warm(s.disks)))
 	t.mu.RUnlock()
-	defer releaseAll(disks)
+	defer disk.ReleaseAll(disks)
 	switch {
 	case s.failed != nil:
 		return Offload{}, s.failed
@@ -173,7 +174,7 @@ func (t *Tablet) offloadLocked(body []byte, r Result) Result {
 func (s *state) areWarm(rowsets []offloaded) bool {
 	warm := map[uint64]manifest.Added{}
 	deletionFiles := s.saved.DeletionFiles
-	for _, d := range warmRowSets(s.disks) {
+	for _, d := range disk.Warm(s.disks) {
 		warm[d.ID] = d.Added
 	}
 	for _, w := range s.waiting {
@@ -197,22 +198,22 @@ func (s *state) areWarm(rowsets []offloaded) bool {
 // executeOffload executes an Offload in the same order as executeCommit. It needs no request: the sweep of
 // the directory deletes the files that the new manifest no longer lists.
 func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, generation int) error {
-	// A stub may have to come from another replica, so disk is not held while it is written. Its
+	// A stub may have to come from another replica, so the directory's lock is not held while it is written. Its
 	// temporary name has a user instead, which keeps a sweep from deleting it.
 	for _, rowSet := range waiting.offload.rowsets {
 		temp := manifest.StubName(rowSet.ID) + repairSuffix
-		t.lockDisk()
-		t.files.use(temp)
-		t.unlockDisk()
-		defer t.files.release(temp)
+		t.files.Lock()
+		t.files.Use(temp)
+		t.files.Unlock()
+		defer t.files.Release(temp)
 		if err := t.obtainStub(ctx, rowSet, path.Join(t.dir, temp)); err != nil {
 			return err
 		}
 	}
 
 	// A Restore may have replaced the state meanwhile, and this command with it.
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	s := t.stateNow()
 	if s.generation != generation {
 		return nil
@@ -226,14 +227,14 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 		if err := t.fs.Rename(stub+repairSuffix, stub); err != nil {
 			return fmt.Errorf("store: rename a stub: %w", err)
 		}
-		i := slices.IndexFunc(disks, func(d *diskRowSet) bool { return d.ID == rowSet.ID })
+		i := slices.IndexFunc(disks, func(d *disk.RowSet) bool { return d.ID == rowSet.ID })
 		listed := disks[i].Listing // the cold version shares the deletions that Apply keeps adding
 		listed.Cold = &manifest.ColdCopy{Directory: waiting.offload.directory, Stub: rowSet.stub}
-		opened, err := t.source.open(listed, s.schema)
+		opened, err := t.source.Open(listed, s.schema)
 		if err != nil {
 			return err
 		}
-		defer opened.release()
+		defer opened.Release()
 		disks[i] = opened
 	}
 	if err := t.fs.SyncDir(t.dir); err != nil {

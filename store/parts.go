@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -48,7 +49,7 @@ type Part struct {
 	mem     memView        // set for a run in memory
 	spills  spillFiles     // of mem
 	schema  *schema.Schema // at least as new as its rows
-	disks   []*diskRowSet  // the DiskRowSet, or those that have rows of a run on disk
+	disks   []*disk.RowSet // the DiskRowSet, or those that have rows of a run on disk
 	flushed []storedRow    // for a run on disk: its rows, in the order of its file
 	file    *rowset.RowSet // for a DiskRowSet: the result of load, as is err
 	err     error
@@ -79,18 +80,18 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	// cannot fail.
 	spills, held := holdSpillFiles(scan.mems...)
 	if !held {
-		releaseAll(scan.disks)
+		disk.ReleaseAll(scan.disks)
 		return t.Parts(at)
 	}
 	defer spills.release()
 
 	// Each part takes over the snapshot's reference to its rowset.
-	for _, disk := range scan.disks {
-		if disk.Summary.FirstInsert > scan.at {
-			disk.release()
+	for _, rowSet := range scan.disks {
+		if rowSet.Summary.FirstInsert > scan.at {
+			rowSet.Release()
 			continue
 		}
-		parts = append(parts, &Part{ID: disk.partID(), schema: table, disks: []*diskRowSet{disk}})
+		parts = append(parts, &Part{ID: partIDOf(rowSet), schema: table, disks: []*disk.RowSet{rowSet}})
 	}
 
 	// The last run of a MemRowSet may still grow. Its recent entries become a run of their own, so
@@ -110,7 +111,7 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	return parts, nil
 }
 
-func (d *diskRowSet) partID() PartID {
+func partIDOf(d *disk.RowSet) PartID {
 	return PartID{RowSet: d.ID, Hash: binary.BigEndian.Uint64(d.Parquet.Hash[:])}
 }
 
@@ -196,11 +197,11 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 	}
 
 	// A compaction may have replaced the rowset since Parts. A lease then still has it (KeepFiles).
-	disks := append(scan.disks, t.files.holdReplaced()...)
-	defer releaseAll(disks)
-	for _, disk := range disks {
-		if disk.partID() == id {
-			found := &Part{ID: id, schema: table, disks: []*diskRowSet{disk.hold()}}
+	disks := append(scan.disks, t.files.HoldReplaced()...)
+	defer disk.ReleaseAll(disks)
+	for _, rowSet := range disks {
+		if partIDOf(rowSet) == id {
+			found := &Part{ID: id, schema: table, disks: []*disk.RowSet{rowSet.Hold()}}
 			if err := found.load(); err != nil {
 				found.Close()
 				return nil, err
@@ -241,7 +242,7 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 
 // findFlushed finds the rows of a run, which compactions may have spread over several rowsets. A
 // replaced rowset repeats rows of the current ones, which must come first.
-func (p *Part) findFlushed(disks []*diskRowSet) error {
+func (p *Part) findFlushed(disks []*disk.RowSet) error {
 	var found []flushedRow
 	for _, d := range disks {
 		if d.Summary.FirstInsert > p.ID.Last || d.Summary.LastInsert < p.ID.First {
@@ -261,7 +262,7 @@ func (p *Part) findFlushed(disks []*diskRowSet) error {
 	for _, r := range found {
 		p.flushed = append(p.flushed, r.storedRow)
 		if !slices.Contains(p.disks, r.disk) {
-			p.disks = append(p.disks, r.disk.hold())
+			p.disks = append(p.disks, r.disk.Hold())
 		}
 	}
 	return nil
@@ -280,19 +281,19 @@ func (a flushedRow) compare(b flushedRow) int {
 
 // rowsIn returns the rows of the run in d. It omits delete markers, as a run in memory does, and stops
 // after more than runRowsMax.
-func (p *Part) rowsIn(d *diskRowSet) (rows []flushedRow, failed error) {
+func (p *Part) rowsIn(d *disk.RowSet) (rows []flushedRow, failed error) {
 	key := &schema.Schema{}
 	for i, position := range p.schema.Key {
 		key.Columns = append(key.Columns, p.schema.Columns[position])
 		key.Key = append(key.Key, i)
 	}
 	o := rowset.ScanOptions{Columns: key.Columns, After: p.ID.First - 1, At: p.ID.Last}
-	markers := markerCursor{disk: d}
-	if d.mayHaveMarkers(o.After) {
-		o.Mask = markers.mask
+	markers := d.Markers()
+	if d.MayHaveMarkers(o.After) {
+		o.Mask = markers.Mask
 	}
 	var inserted []Timestamp
-	err := d.eachBatch(o, func(b *rowset.ScanBatch) {
+	err := d.EachBatch(o, func(b *rowset.ScanBatch) {
 		if failed != nil || len(rows) > runRowsMax {
 			return
 		}
@@ -304,7 +305,7 @@ func (p *Part) rowsIn(d *diskRowSet) (rows []flushedRow, failed error) {
 			rows = append(rows, flushedRow{storedRow{disk: d, row: b.Numbers[i]}, inserted[b.Numbers[i]-first], keys.At(i)})
 		}
 	})
-	return rows, cmp.Or(err, failed, markers.err)
+	return rows, cmp.Or(err, failed, markers.Err)
 }
 
 // load reads the footers of a DiskRowSet. An error is permanent.
@@ -317,7 +318,7 @@ func (p *Part) load() error {
 
 // Close releases the part's files.
 func (p *Part) Close() {
-	releaseAll(p.disks)
+	disk.ReleaseAll(p.disks)
 	p.spills.release()
 }
 
@@ -398,7 +399,7 @@ func (p *Part) serveFlushed(e *rowset.Encoder, s *schema.Schema) (rowset.Served,
 	var batches []*batch.Batch
 	refs := make([]batch.Ref, len(p.flushed))
 	for _, d := range p.disks {
-		err := d.eachBatch(rowset.ScanOptions{Columns: s.Columns, After: p.ID.First - 1, At: p.ID.Last}, func(b *rowset.ScanBatch) {
+		err := d.EachBatch(rowset.ScanOptions{Columns: s.Columns, After: p.ID.First - 1, At: p.ID.Last}, func(b *rowset.ScanBatch) {
 			for i, row := range b.Numbers {
 				if at, ok := places[storedRow{disk: d, row: row}]; ok { // otherwise it is a delete marker or a repetition
 					refs[at] = batch.Ref{Batch: uint32(len(batches)), Row: uint32(i)}
@@ -458,9 +459,9 @@ func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 			}
 		}
 		slices.SortFunc(positions, func(a, b uint32) int { return cmp.Compare(p.flushed[a].row, p.flushed[b].row) })
-		dead := d.deadAt(at)
-		hidden = append(hidden, slices.DeleteFunc(positions, func(i uint32) bool { return !dead.has(p.flushed[i].row) })...)
-		err = cmp.Or(err, dead.err)
+		dead := d.DeadAt(at)
+		hidden = append(hidden, slices.DeleteFunc(positions, func(i uint32) bool { return !dead.Has(p.flushed[i].row) })...)
+		err = cmp.Or(err, dead.Err)
 	}
 	slices.Sort(hidden)
 	return hidden, err
@@ -471,12 +472,7 @@ func (p *Part) hiddenInRowSet(at Timestamp) ([]uint32, error) {
 		return nil, err
 	}
 	hidden, err := p.file.BornIn(at+1, math.MaxInt64, false)
-	d := p.disks[0]
-	dead := d.deadAt(at)
-	for chunk := range d.chunks() {
-		dead.stored(chunk).each(chunk*chunkRows, func(row uint32) { hidden = append(hidden, row) })
-	}
-	d.Recent.Each(uint32(d.Rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
+	hidden, deadErr := p.disks[0].AppendDead(hidden, at)
 	slices.Sort(hidden)
-	return slices.Compact(hidden), cmp.Or(err, dead.err) // a truncation repeats the rows of the runs
+	return slices.Compact(hidden), cmp.Or(err, deadErr)
 }

@@ -2,11 +2,7 @@ package store
 
 // Divides the hidden rows of a Part by their delete times, so that a reader can keep the old ones.
 
-import (
-	"cmp"
-	"slices"
-	"time"
-)
+import "time"
 
 // recentGrain is how often the deletions and the rows since the last flush are divided again.
 const recentGrain = Timestamp(16 * time.Second / time.Microsecond)
@@ -61,26 +57,5 @@ func (p *Part) DeletedIn(after, upTo Timestamp) (rows []uint32, err error) {
 	if p.ID.RowSet == 0 {
 		return nil, ErrNoPart
 	}
-	d := p.disks[0]
-	add := func(row uint32, t Timestamp) {
-		if after < t && t <= upTo {
-			rows = append(rows, row)
-		}
-	}
-	for i, run := range d.Runs {
-		if run.Latest <= after || run.Earliest > upTo {
-			continue
-		}
-		for chunk := range d.chunks() {
-			err = cmp.Or(err, d.eachStored(i, chunk, add))
-		}
-	}
-	d.Recent.Between(0, uint64(d.Rows), after, upTo, add)
-	slices.Sort(rows)
-	if d.Recent.TruncatedAt() != 0 { // which also covers rows that were dead already
-		dead := d.deadAt(after)
-		rows = slices.DeleteFunc(rows, dead.has)
-		err = cmp.Or(err, dead.err)
-	}
-	return slices.Compact(rows), err
+	return p.disks[0].DeletedIn(after, upTo)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -32,10 +33,10 @@ func (s *state) purgeHorizon() Timestamp {
 }
 
 // pickPurged selects one rowset that a purge can rewrite now, or returns nil.
-func (s *state) pickPurged() []*diskRowSet {
+func (s *state) pickPurged() []*disk.RowSet {
 	for _, d := range s.disks {
 		if mustPurge(s.purge, d, s.saved.Horizon) {
-			return []*diskRowSet{d}
+			return []*disk.RowSet{d}
 		}
 	}
 	return nil
@@ -69,13 +70,13 @@ func (t *Tablet) Sweep(ctx context.Context, index uint64) error {
 	case s.purging():
 		return t.whyPurging(&s)
 	}
-	t.files.endLeases(everyLease)
+	t.files.EndLeases()
 	if acquire(ctx, t.compaction) != nil {
 		return errors.New("a compaction is running")
 	}
 	defer func() { <-t.compaction }()
-	t.lockDisk()
-	defer t.unlockDisk()
+	t.files.Lock()
+	defer t.files.Unlock()
 	return t.removeUnusedLocked()
 }
 
@@ -93,7 +94,7 @@ func (t *Tablet) whyPurging(s *state) error {
 }
 
 // removeUnusedLocked deletes the files that neither the manifest nor work in progress
-// needs. The caller holds disk.
+// needs. The caller holds the directory's lock.
 func (t *Tablet) removeUnusedLocked() error {
 	s := t.stateNow()
 	switch {
@@ -109,7 +110,7 @@ func (t *Tablet) removeUnusedLocked() error {
 	if err := t.manifest.DropOldRecords(withRowSets(s.saved, s.disks)); err != nil {
 		return err
 	}
-	used, err := t.files.sweepLocked(t.fs, t.isWriting)
+	used, err := t.files.SweepLocked(t.fs, t.isWriting)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -24,10 +25,10 @@ func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 	if _, err := t.holdAll(&held, 0); err != nil {
 		return Exemption{}, err
 	}
-	defer releaseAll(held.disks)
-	var without []*diskRowSet
+	defer disk.ReleaseAll(held.disks)
+	var without []*disk.RowSet
 	for _, d := range held.disks {
-		found, err := d.hasAnyOf(ctx, keys)
+		found, err := d.HasAnyOf(ctx, keys)
 		if err != nil {
 			return Exemption{}, fmt.Errorf("store: tablet %d: rowset %s: %w", t.spec.ID, manifest.RowSetName(d.ID), err)
 		}
@@ -58,7 +59,7 @@ func (t *Tablet) Remnants() Remnants {
 	s := t.stateNow()
 	horizon := max(s.horizon, s.deletes.Unseen)
 	inHistory := s.deletes.Unseen > s.horizon
-	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return d.anyDeadBy(horizon) })
+	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *disk.RowSet) bool { return d.AnyDeadBy(horizon) })
 	if len(without) == len(s.disks) && !inHistory {
 		return Remnants{}
 	}
@@ -77,7 +78,7 @@ func (r Remnants) And(o Remnants) Remnants {
 }
 
 // exemptionOf exempts those of the rowsets that no earlier purge has yet to rewrite.
-func exemptionOf(p manifest.Purge, disks []*diskRowSet) Exemption {
+func exemptionOf(p manifest.Purge, disks []*disk.RowSet) Exemption {
 	e := Exemption{Basis: p.Digest()}
 	for _, d := range disks {
 		if !mustPurge(p, d, deletion.EndOfTime) {
@@ -88,25 +89,7 @@ func exemptionOf(p manifest.Purge, disks []*diskRowSet) Exemption {
 	return e
 }
 
-// hasAnyOf reports whether d has a row of one of the keys, live or dead.
-func (d *diskRowSet) hasAnyOf(ctx context.Context, keys [][]byte) (bool, error) {
-	for _, key := range keys {
-		if found, err := d.hasKey(key); err != nil || found {
-			return true, err
-		}
-	}
-	return false, ctx.Err()
-}
-
-func (d *diskRowSet) hasKey(key []byte) (bool, error) {
-	if !d.covers(key) {
-		return false, nil
-	}
-	_, count, err := d.Lookup(key)
-	return count > 0, err
-}
-
 // mustPurge reports whether d must be rewritten for a row that was dead at the horizon.
-func mustPurge(p manifest.Purge, d *diskRowSet, horizon Timestamp) bool {
-	return !p.Exempts(d.Added) && d.anyDeadBy(min(p.At, horizon))
+func mustPurge(p manifest.Purge, d *disk.RowSet, horizon Timestamp) bool {
+	return !p.Exempts(d.Added) && d.AnyDeadBy(min(p.At, horizon))
 }

@@ -6,6 +6,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -21,7 +22,7 @@ func (s *single) search(key int64) Erase {
 	return Erase{Keys: pairKeys(key), AsOf: deletion.EndOfTime, Purge: deletion.EndOfTime, Exempt: e}
 }
 
-func (s *single) rewrite(disks []*diskRowSet) {
+func (s *single) rewrite(disks []*disk.RowSet) {
 	c, err := s.compact(s.tb.Context(), disks, &compactor{})
 	if err == nil {
 		s.apply(c.entry(), 0)
@@ -84,7 +85,7 @@ func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
 		}
 		s.finishPurge()
 		for _, d := range s.mu.disks {
-			if found, err := d.hasAnyOf(t.Context(), purged); found || err != nil {
+			if found, err := d.HasAnyOf(t.Context(), purged); found || err != nil {
 				t.Fatalf("seed %d: rowset %d still has a purged key: %v", seed, d.ID, err)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -85,7 +86,7 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 		}
 	}
 
-	// The row keys are sorted, because locateRowKeys needs that, and Apply must not depend on the
+	// The row keys are sorted, because LocateRowKeys needs that, and Apply must not depend on the
 	// order of a map.
 	s := &t.mu.state
 	rowKeys := slices.Sorted(maps.Keys(own))
@@ -96,16 +97,16 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 		}
 	}
 
-	for _, disk := range s.searched {
+	for _, rowSet := range s.searched {
 		err := t.untilRead(func() error { // another attempt skips the rows that are deleted already
-			rows, err := disk.locateRowKeys(rowKeys)
+			rows, err := rowSet.LocateRowKeys(rowKeys)
 			if err != nil || len(rows) == 0 {
 				return err
 			}
-			return t.deleteFamiliesOnDisk(disk, rows, own, at)
+			return t.deleteFamiliesOnDisk(rowSet, rows, own, at)
 		})
 		if err != nil {
-			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", disk.ID, err)
+			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", rowSet.ID, err)
 		}
 	}
 	return all, nil
@@ -155,40 +156,22 @@ func (t *Tablet) storedFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Time
 	return deletes, err
 }
 
-// locateRowKeys returns the rows that have one of the ascending row keys, unless all rows are dead.
-func (d *diskRowSet) locateRowKeys(rowKeys []string) (rows rowset.Spans, _ error) {
-	for _, rowKey := range rowKeys {
-		set := rowset.KeySet{From: []byte(rowKey), To: rowset.AfterPrefix([]byte(rowKey))}
-		if !d.hasLiveRows() || !set.Overlaps(d.Summary.Least, d.Summary.Greatest) {
-			continue
-		}
-		found, err := d.Locate(&set)
-		if err != nil {
-			return nil, err
-		}
-		if len(found) > 0 {
-			rows = rows.Add(found.Bounds())
-		}
-	}
-	return rows, nil
-}
-
-func (t *Tablet) deleteFamiliesOnDisk(d *diskRowSet, rows rowset.Spans, deletes familyDeletes, at Timestamp) error {
+func (t *Tablet) deleteFamiliesOnDisk(d *disk.RowSet, rows rowset.Spans, deletes familyDeletes, at Timestamp) error {
 	s := t.mu.schema
 	columns := []schema.Column{s.Columns[s.VersionColumn()]}
 	for _, position := range s.Key {
 		columns = append(columns, s.Columns[position])
 	}
-	dead := d.deadAt(at)
+	dead := d.DeadAt(at)
 	keys := batch.NewKeys(s)
-	err := d.eachBatch(rowset.ScanOptions{Columns: columns, Only: rows, Mask: dead.mask}, func(b *rowset.ScanBatch) {
+	err := d.EachBatch(rowset.ScanOptions{Columns: columns, Only: rows, Mask: dead.Mask}, func(b *rowset.ScanBatch) {
 		keys.Reset()
 		keys.Append(&b.Batch, 0, b.Rows)
 		for i, row := range b.Numbers {
-			if dead.err == nil && b.Columns[0].Version(i) <= deletes[string(s.RowKey(keys.At(i)))] {
+			if dead.Err == nil && b.Columns[0].Version(i) <= deletes[string(s.RowKey(keys.At(i)))] {
 				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			}
 		}
 	})
-	return cmp.Or(err, dead.err)
+	return cmp.Or(err, dead.Err)
 }

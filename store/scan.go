@@ -16,6 +16,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/cold"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -79,11 +80,11 @@ type Scanner struct {
 	borrow    *rowset.Borrow
 	filter    *rowset.Filter
 	keys      rowset.KeySet
-	implied   bool                         // filter rejects every row outside keys
-	located   map[*diskRowSet]rowset.Spans // see locate
+	implied   bool                          // filter rejects every row outside keys
+	located   map[*disk.RowSet]rowset.Spans // see locate
 	mems      []memView
 	spills    spillFiles // of mems
-	disks     []*diskRowSet
+	disks     []*disk.RowSet
 	scan      *diskScan  // scan of disks[0]
 	merge     *merge     // set for an ordered scan
 	spool     *spoolFile // likewise
@@ -98,7 +99,7 @@ type Scanner struct {
 	steps     atomic.Int64
 	cold      *cold.Reader // nil unless one of disks is cold
 
-	search *floorSearch // for ScanOptions.Recurring, or nil
+	search *disk.FloorSearch // for ScanOptions.Recurring, or nil
 
 	selection []uint64
 	refs      []batch.Ref
@@ -168,9 +169,9 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	// it follows all options.
 	scan.dropRowSets(scan.seesNothingOf)
 	if lowest := LowestWriteTime(table, o.Where); lowest > 0 {
-		scan.dropRowSets(func(disk *diskRowSet) bool { return disk.Summary.LastInsert < lowest })
+		scan.dropRowSets(func(rowSet *disk.RowSet) bool { return rowSet.Summary.LastInsert < lowest })
 	}
-	if firstCold(scan.disks) != nil {
+	if disk.FirstCold(scan.disks) != nil {
 		scan.cold = t.manager.coldReader
 	}
 
@@ -186,7 +187,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	// The merge takes over the rowsets, and divides its memory among those that remain, so it comes
 	// last.
 	if o.Ordered && len(scan.keys.Keys) != 1 { // one key has at most one row
-		scan.located = map[*diskRowSet]rowset.Spans{}
+		scan.located = map[*disk.RowSet]rowset.Spans{}
 		scan.spool = &spoolFile{tablet: t}
 		if err := scan.order(table, &o); err != nil {
 			return nil, errors.Join(err, scan.Close())
@@ -253,7 +254,7 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		if d.Summary.SchemaVersion > newest.Version { // a compacted file, while the log is replayed
 			file, err := d.Load()
 			if err != nil {
-				releaseAll(s.disks)
+				disk.ReleaseAll(s.disks)
 				return nil, err
 			}
 			newest = file.Schema()
@@ -294,10 +295,10 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	for _, frozen := range t.mu.frozen {
 		s.mems = append(s.mems, memView{batches: frozen.batches, deletions: &frozen.deletions, of: frozen.memRowSet})
 	}
-	s.disks = make([]*diskRowSet, 0, min(len(t.mu.disks), heightMax))
-	for _, disk := range t.mu.disks {
-		if s.keys.Overlaps(disk.Summary.Least, disk.Summary.Greatest) {
-			s.disks = append(s.disks, disk.hold())
+	s.disks = make([]*disk.RowSet, 0, min(len(t.mu.disks), heightMax))
+	for _, rowSet := range t.mu.disks {
+		if s.keys.Overlaps(rowSet.Summary.Least, rowSet.Summary.Greatest) {
+			s.disks = append(s.disks, rowSet.Hold())
 		}
 	}
 	return t.mu.schema, nil
@@ -426,14 +427,14 @@ func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 			s.scan.Close()
 			s.scan = nil
 		}
-		s.disks[0].release()
+		s.disks[0].Release()
 		s.disks = s.disks[1:]
 	}
 	return nil, io.EOF
 }
 
 // nextOnDisk returns rows of d, or io.EOF.
-func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
+func (s *Scanner) nextOnDisk(d *disk.RowSet) (*rowset.ScanBatch, error) {
 	if s.scan == nil {
 		s.steps.Add(1)
 		if rows := s.countFromManifest(d); rows > 0 {
@@ -469,7 +470,7 @@ func (s *Scanner) Close() error {
 		s.merge.close()
 		s.spool.close()
 	}
-	releaseAll(s.disks)
+	disk.ReleaseAll(s.disks)
 	s.spills.release()
 	s.disks = nil
 	s.spills = nil

@@ -5,18 +5,20 @@ package store
 import (
 	"cmp"
 	"fmt"
-	"io"
+	"math"
 	"slices"
 
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
+	"nyala/store/schema"
 )
 
 // diskScan is a scan of a DiskRowSet that fails if its deletions cannot be read.
 type diskScan struct {
 	*rowset.Scan
-	atStart, atEnd deadCursor // see Scanner.mask
-	markers        markerCursor
+	atStart, atEnd disk.DeadCursor // see Scanner.mask
+	markers        disk.MarkerCursor
 }
 
 // emptyScan has no rows, so no use of it changes it.
@@ -26,43 +28,43 @@ func (s *diskScan) Next() (*rowset.ScanBatch, error)    { return s.checked(s.Sca
 func (s *diskScan) TryNext() (*rowset.ScanBatch, error) { return s.checked(s.Scan.TryNext()) }
 
 func (s *diskScan) checked(b *rowset.ScanBatch, err error) (*rowset.ScanBatch, error) {
-	if failed := cmp.Or(s.atStart.err, s.atEnd.err, s.markers.err); failed != nil {
+	if failed := cmp.Or(s.atStart.Err, s.atEnd.Err, s.markers.Err); failed != nil {
 		return nil, failed
 	}
 	return b, err
 }
 
 // dropRowSets removes the DiskRowSets that the scan does not need.
-func (s *Scanner) dropRowSets(needless func(*diskRowSet) bool) {
-	s.disks = slices.DeleteFunc(s.disks, func(d *diskRowSet) bool {
+func (s *Scanner) dropRowSets(needless func(*disk.RowSet) bool) {
+	s.disks = slices.DeleteFunc(s.disks, func(d *disk.RowSet) bool {
 		if !needless(d) {
 			return false
 		}
-		d.release()
+		d.Release()
 		return true
 	})
 }
 
 // seesNothingOf reports whether the times in the manifest exclude all rows of d.
-func (s *Scanner) seesNothingOf(d *diskRowSet) bool {
+func (s *Scanner) seesNothingOf(d *disk.RowSet) bool {
 	switch {
 	case d.Summary.FirstInsert > s.at || d.Summary.LastInsert <= s.after:
 		return true
 	case s.markers:
-		return !d.mayHaveMarkers(s.after)
+		return !d.MayHaveMarkers(s.after)
 	case s.dead || s.deletedBy != 0:
-		return !d.anyDeadBy(s.end())
+		return !d.AnyDeadBy(s.end())
 	}
-	return d.stored == int64(d.Rows) && d.storedUpTo() <= s.at
+	return d.RunsDeleteAllBy(s.at)
 }
 
 // countFromManifest returns the result of a counting scan of d, or 0 if that needs its files.
-func (s *Scanner) countFromManifest(d *diskRowSet) int {
+func (s *Scanner) countFromManifest(d *disk.RowSet) int {
 	allLive := s.counts && s.keys.All() && !s.dead && s.deletedBy == 0
-	if !allLive || d.Summary.FirstInsert <= s.after || max(d.Summary.LastInsert, d.storedUpTo()) > s.at {
+	if !allLive || d.Summary.FirstInsert <= s.after || max(d.Summary.LastInsert, d.StoredUpTo()) > s.at {
 		return 0
 	}
-	return int(int64(d.Rows) - d.deletedBy(s.at))
+	return int(int64(d.Rows) - d.DeletedBy(s.at))
 }
 
 // shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
@@ -70,7 +72,7 @@ const shortScanRows = 1024
 
 // scanDisk starts a scan of the part of a file that o.First, o.Next and o.Rows select. Within
 // TryNext, it returns rowset.ErrNotCached instead of waiting for the disk.
-func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan, err error) {
+func (s *Scanner) scanDisk(rowSet *disk.RowSet, o rowset.ScanOptions) (_ *diskScan, err error) {
 	o.Columns = s.fetch
 	o.Fields = s.fields
 	o.Where = s.filter
@@ -79,9 +81,9 @@ func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan,
 
 	// The keys, or else the floors of a recurring search, narrow the rows before any page is read.
 	// Only a few rows use the page cache, because more would displace the pages that gets need.
-	first, next := 0, int(disk.Rows)
+	first, next := 0, int(rowSet.Rows)
 	if !s.keys.All() {
-		if o.Only, err = s.locate(disk); err != nil {
+		if o.Only, err = s.locate(rowSet); err != nil {
 			return nil, err
 		}
 		if len(o.Only) == 0 {
@@ -93,7 +95,7 @@ func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan,
 		}
 		o.Cached = s.short || next-first <= shortScanRows
 	} else if s.search != nil {
-		if o.Only, o.Cached, err = s.searchFloors(disk); err != nil {
+		if o.Only, o.Cached, err = s.searchFloors(rowSet); err != nil {
 			return nil, err
 		}
 		if len(o.Only) == 0 {
@@ -104,65 +106,63 @@ func (s *Scanner) scanDisk(disk *diskRowSet, o rowset.ScanOptions) (_ *diskScan,
 	// The reads of footers, deletions and indexes cannot stop halfway, so TryNext gives up before
 	// them. The seeks are counted after that, or the call of Next would count them again.
 	mayPrune := s.keys.Keys == nil && s.merge != nil && next-first > shortScanRows // which reads indexes from the file
-	if s.trying && (!o.Cached || mayPrune || !s.isCached(disk, first, next)) {
+	if s.trying && (!o.Cached || mayPrune || !s.isCached(rowSet, first, next)) {
 		return nil, rowset.ErrNotCached
 	}
 	if o.Cached && s.keys.Keys == nil && !s.keys.All() {
-		disk.seeks.Add(int64(len(s.fetch)))
+		rowSet.Seeks.Add(int64(len(s.fetch)))
 	}
 
 	// A mask cannot return an error. The cursors keep theirs, and the scan checks them after each
 	// batch.
-	scan := &diskScan{atStart: *disk.deadAt(s.at), atEnd: *disk.deadAt(s.end()), markers: markerCursor{disk: disk}}
+	scan := &diskScan{atStart: *rowSet.DeadAt(s.at), atEnd: *rowSet.DeadAt(s.end()), markers: rowSet.Markers()}
 	o.Mask = func(first int, selection []uint64) {
 		s.steps.Add(1)
 		if s.markers {
-			s.mask(first, selection, nil, scan.markers.mask)
+			s.mask(first, selection, nil, scan.markers.Mask)
 		} else {
-			s.mask(first, selection, scan.atStart.mask, scan.atEnd.mask)
+			s.mask(first, selection, scan.atStart.Mask, scan.atEnd.Mask)
 		}
 	}
 
-	file, err := disk.Load()
+	file, err := rowSet.Load()
 	if err == nil {
 		scan.Scan, err = file.Scan(o)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(disk.ID), err)
+		return nil, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(rowSet.ID), err)
 	}
 	return scan, nil
 }
 
 // isCached reports whether the footers of d, and the deletions of the rows [first, next), are in the
 // cache.
-func (s *Scanner) isCached(d *diskRowSet, first, next int) bool {
-	for chunk := first / chunkRows; chunk*chunkRows < next; chunk++ {
-		if d.cachedDead(uint32(chunk), s.at) == nil {
-			return false
-		}
-	}
-	return !s.markers && s.deletedBy == 0 && d.Loaded() != nil
+func (s *Scanner) isCached(d *disk.RowSet, first, next int) bool {
+	return d.HasCachedDeletions(first, next, s.at) && !s.markers && s.deletedBy == 0 && d.Loaded() != nil
 }
 
-// eachBatch scans the rowset to its end.
-func (d *diskRowSet) eachBatch(o rowset.ScanOptions, visit func(*rowset.ScanBatch)) error {
-	file, err := d.Load()
-	if err != nil {
-		return err
+// floorSearchOf returns nil unless floors can serve a scan.
+func floorSearchOf(table *schema.Schema, o *ScanOptions) *disk.FloorSearch {
+	if !o.Recurring || len(o.Where) != 1 || o.Ordered || o.Dead || o.Deleted || o.Markers {
+		return nil
 	}
-	scan, err := file.Scan(o)
-	if err != nil {
-		return err
+	p := &o.Where[0]
+	column := table.Columns[table.PositionOf(p.Column)]
+	switch {
+	case column.Type.Kind != schema.Timestamp && column.Type.Kind != schema.Date:
+		return nil
+	case p.Op == rowset.Less:
+		return &disk.FloorSearch{Column: column, Below: p.Values[0].Int}
+	case p.Op == rowset.IsNull:
+		return &disk.FloorSearch{Column: column, Below: math.MinInt64, Nulls: true}
 	}
-	defer scan.Close()
-	for {
-		b, err := scan.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		visit(b)
+	return nil
+}
+
+// searchFloors returns the blocks of d with a match that is not dead, and whether they are few.
+func (s *Scanner) searchFloors(d *disk.RowSet) (rows rowset.Spans, few bool, err error) {
+	if s.trying {
+		return nil, false, rowset.ErrNotCached
 	}
+	return s.search.In(d, s.at, &s.steps)
 }

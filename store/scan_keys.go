@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -195,12 +196,12 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 		}
 	}
 
-	s.dropRowSets(func(disk *diskRowSet) bool {
+	s.dropRowSets(func(rowSet *disk.RowSet) bool {
 		if s.keys.Keys == nil {
-			return !s.keys.Overlaps(disk.Summary.Least, disk.Summary.Greatest)
+			return !s.keys.Overlaps(rowSet.Summary.Least, rowSet.Summary.Greatest)
 		}
-		keys := s.keys.Between(disk.Summary.Least, disk.Summary.Greatest)
-		return !slices.ContainsFunc(keys, func(key []byte) bool { return disk.ranges.MayContain(t.spec.Schema, key) })
+		keys := s.keys.Between(rowSet.Summary.Least, rowSet.Summary.Greatest)
+		return !slices.ContainsFunc(keys, func(key []byte) bool { return rowSet.Ranges.MayContain(t.spec.Schema, key) })
 	})
 	return true
 }
@@ -272,7 +273,7 @@ func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows
 
 // locate returns the rows of d that have the scan's keys. An ordered scan remembers them, because
 // it may open d many times.
-func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
+func (s *Scanner) locate(d *disk.RowSet) (rows rowset.Spans, err error) {
 	rows, ok := s.located[d]
 	if ok {
 		return rows, nil
@@ -301,8 +302,8 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 
 // locateCold adds d and the scan's next cold rowsets to s.located. It searches them at the same time, so that
 // a get waits as long for all as for one.
-func (s *Scanner) locateCold(d *diskRowSet) error {
-	disks := []*diskRowSet{d}
+func (s *Scanner) locateCold(d *disk.RowSet) error {
+	disks := []*disk.RowSet{d}
 	for _, other := range s.disks {
 		if _, done := s.located[other]; other.IsCold() && other != d && !done && len(disks) < coldReads {
 			disks = append(disks, other)
@@ -322,7 +323,7 @@ func (s *Scanner) locateCold(d *diskRowSet) error {
 		return err
 	}
 	if s.located == nil {
-		s.located = map[*diskRowSet]rowset.Spans{}
+		s.located = map[*disk.RowSet]rowset.Spans{}
 	}
 	for i, d := range disks {
 		s.located[d] = found[i]

@@ -2,7 +2,10 @@ package store
 
 // Estimates the memory of scans over large values.
 
-import "nyala/store/schema"
+import (
+	"nyala/store/internal/disk"
+	"nyala/store/schema"
+)
 
 // largeValueCopies is the number of page-sized rows that a scan and its reader hold. A scan reads
 // four pages at a time, and holds each as stored, as decoded, as a batch and as a response.
@@ -15,12 +18,12 @@ func (t *Tablet) LargeValueBytes(columns []schema.Column) (bytes int64) {
 	if _, err := t.holdAll(&s, 0); err != nil {
 		return 0 // the scan fails too
 	}
-	defer releaseAll(s.disks)
+	defer disk.ReleaseAll(s.disks)
 	for _, d := range s.disks {
 		if size := d.Summary.RowBytes; size < largeRowBytes {
 			bytes = max(bytes, size)
 		} else if size > bytes {
-			bytes = max(bytes, d.rowBytes(columns))
+			bytes = max(bytes, d.RowBytes(columns))
 		}
 	}
 	return largeValueCopies * bytes
@@ -28,11 +31,3 @@ func (t *Tablet) LargeValueBytes(columns []schema.Column) (bytes int64) {
 
 // largeRowBytes is the row size from which an estimate is worth reading a footer.
 const largeRowBytes = 16 << 10
-
-// rowBytes returns the mean size of a row of these columns, or of all if the footer is unreadable.
-func (d *diskRowSet) rowBytes(columns []schema.Column) int64 {
-	if file, err := d.Load(); err == nil {
-		return file.RowBytes(columns)
-	}
-	return d.Summary.RowBytes
-}

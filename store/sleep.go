@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
 
@@ -118,12 +119,12 @@ func (t *Tablet) CompactionDue() bool {
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is
 // empty when its Raft group stops. It also releases the leftover files of compactions and copies.
 func (t *Tablet) Rest() error {
-	t.lockDisk()
+	t.files.Lock()
 	t.discardCompactedLocked()
 	if t.preparing.Load() == 0 {
 		t.discardPreparedLocked(nil)
 	}
-	t.unlockDisk()
+	t.files.Unlock()
 	t.sweep()
 	_, err := t.saveIdle()
 	return err
@@ -151,11 +152,11 @@ func (t *Tablet) LacksKeys(o ScanOptions) bool {
 	if err != nil {
 		return false
 	}
-	defer releaseAll(s.disks)
+	defer disk.ReleaseAll(s.disks)
 	if _, err := s.bindKeys(table, &o); err != nil || slices.ContainsFunc(s.mems, func(m memView) bool { return len(m.batches) > 0 }) {
 		return false
 	}
-	return !slices.ContainsFunc(s.disks, func(d *diskRowSet) bool {
+	return !slices.ContainsFunc(s.disks, func(d *disk.RowSet) bool {
 		if !s.keys.Overlaps(d.Summary.Least, d.Summary.Greatest) {
 			return false
 		}

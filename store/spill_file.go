@@ -10,6 +10,7 @@ import (
 
 	"nyala/internal/uncleared"
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
 	"nyala/store/vfs"
 )
@@ -22,7 +23,7 @@ import (
 // result, and the tablet then stops.
 type spillFile struct {
 	name   string
-	owner  *directory
+	owner  *disk.Directory
 	file   vfs.File
 	size   atomic.Int64 // written by Apply
 	users  atomic.Int32 // the MemRowSet, and each reader
@@ -32,10 +33,10 @@ type spillFile struct {
 // createSpillFile returns a file with one user.
 func (t *Tablet) createSpillFile() (*spillFile, error) {
 	f := &spillFile{name: fmt.Sprintf("spilled-%d", t.manager.temporaries.Add(1)), owner: t.files}
-	f.owner.use(f.name)
+	f.owner.Use(f.name)
 	var err error
 	if f.file, err = t.fs.Create(path.Join(t.dir, f.name)); err != nil {
-		f.owner.release(f.name)
+		f.owner.Release(f.name)
 		return nil, err
 	}
 	f.users.Store(1)
@@ -89,7 +90,7 @@ func (f *spillFile) tryHold() bool {
 func (f *spillFile) release() {
 	if f != nil && f.users.Add(-1) == 0 {
 		f.file.Close() // an error would concern only values that nobody needs
-		f.owner.release(f.name)
+		f.owner.Release(f.name)
 	}
 }
 
@@ -174,3 +175,5 @@ func (files spillFiles) release() {
 		f.release()
 	}
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

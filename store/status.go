@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 )
@@ -78,19 +79,19 @@ func (t *Tablet) statusOf(s *state) Status {
 		addLiveRows(frozen.batches, &frozen.deletions)
 	}
 
-	for _, disk := range s.disks {
-		dead := disk.deadRows()
-		out.Rows += int64(disk.Rows) - dead
+	for _, rowSet := range s.disks {
+		dead := rowSet.DeadRows()
+		out.Rows += int64(rowSet.Rows) - dead
 		out.Deleted += dead
-		out.DeadBytes += disk.bytesOfDead(dead)
-		if disk.IsCold() {
-			out.ColdBytes += disk.FileBytes()
+		out.DeadBytes += rowSet.BytesOfDead(dead)
+		if rowSet.IsCold() {
+			out.ColdBytes += rowSet.FileBytes()
 		} else {
-			out.WarmBytes += disk.FileBytes()
+			out.WarmBytes += rowSet.FileBytes()
 		}
 	}
-	if disk := withOldestDead(s.disks); disk != nil {
-		out.OldestDead = disk.firstDeletion()
+	if rowSet := disk.WithOldestDead(s.disks); rowSet != nil {
+		out.OldestDead = rowSet.FirstDeletion()
 	}
 
 	// The size comes from the manifest's files and not from the rowsets, which share deletion

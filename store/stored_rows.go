@@ -4,12 +4,11 @@ package store
 
 import (
 	"fmt"
-	"io"
 	"slices"
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
-	"nyala/store/internal/gather"
+	"nyala/store/internal/disk"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -39,9 +38,9 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
 	// A scan needs the distinct rows of one file in ascending order. The files are also listed in a
 	// slice, because Apply must not depend on the order of a map.
-	wanted := map[*diskRowSet][]uint32{}
+	wanted := map[*disk.RowSet][]uint32{}
 	total := 0
-	var disks []*diskRowSet
+	var disks []*disk.RowSet
 	for _, source := range stored {
 		if source.disk == nil {
 			continue
@@ -51,18 +50,18 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 		}
 		wanted[source.disk] = append(wanted[source.disk], source.row)
 	}
-	for _, disk := range disks {
-		slices.Sort(wanted[disk])
-		wanted[disk] = slices.Compact(wanted[disk])
-		total += len(wanted[disk])
-		t.handle(int64(len(wanted[disk])) * int64(disk.Summary.RowBytes))
+	for _, rowSet := range disks {
+		slices.Sort(wanted[rowSet])
+		wanted[rowSet] = slices.Compact(wanted[rowSet])
+		total += len(wanted[rowSet])
+		t.handle(int64(len(wanted[rowSet])) * int64(rowSet.Summary.RowBytes))
 	}
 
 	read := make(map[storedRow]cell, total)
 	if len(columns) > 2*groupColumns() {
-		for _, disk := range disks {
-			if err := t.readWide(disk, wanted[disk], columns, read); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.ID, err)
+		for _, rowSet := range disks {
+			if err := t.readWide(rowSet, wanted[rowSet], columns, read); err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", rowSet.ID, err)
 			}
 		}
 		return read, nil
@@ -71,17 +70,17 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 	// The first pass starts the reads of all files, so that the disk serves them together. Rows leave
 	// wanted once they are read, so the second pass, or a retry for cold storage, reads only the rest.
 	for _, wait := range []bool{false, true} {
-		for _, disk := range disks {
+		for _, rowSet := range disks {
 			keep := func(b *rowset.ScanBatch) {
-				rows, _ := t.retain(&b.Batch, capacityOf(&b.Batch))
+				rows, _ := t.retain(&b.Batch, disk.CapacityOf(&b.Batch))
 				for i, row := range b.Numbers {
-					read[storedRow{disk: disk, row: row}] = cell{rows, i}
+					read[storedRow{disk: rowSet, row: row}] = cell{rows, i}
 				}
-				done, _ := slices.BinarySearch(wanted[disk], b.Numbers[b.Rows-1]+1)
-				wanted[disk] = wanted[disk][done:]
+				done, _ := slices.BinarySearch(wanted[rowSet], b.Numbers[b.Rows-1]+1)
+				wanted[rowSet] = wanted[rowSet][done:]
 			}
-			if err := t.untilRead(func() error { return disk.readRows(wanted[disk], columns, wait, keep) }); err != nil {
-				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", disk.ID, err)
+			if err := t.untilRead(func() error { return rowSet.ReadRows(wanted[rowSet], columns, wait, keep) }); err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", rowSet.ID, err)
 			}
 		}
 	}
@@ -98,19 +97,19 @@ func groupColumns() int {
 
 // readWide is readStored for many columns of one file. A scan of all would hold a page of each, which can be
 // more than the node's memory. So it reads a few rows in groups of columns, and joins these.
-func (t *Tablet) readWide(d *diskRowSet, rows []uint32, columns []schema.Column, read map[storedRow]cell) error {
+func (t *Tablet) readWide(d *disk.RowSet, rows []uint32, columns []schema.Column, read map[storedRow]cell) error {
 	for most := len(rows); len(rows) > 0; {
 		joined := &batch.Batch{Rows: min(len(rows), most), Columns: make([]batch.Column, 0, len(columns))}
 		for group := range slices.Chunk(columns, groupColumns()) {
 			var part *batch.Batch
 			err := t.untilRead(func() (err error) {
-				part, err = d.readFirstRows(rows[:joined.Rows], group)
+				part, err = d.ReadFirstRows(rows[:joined.Rows], group, completedBytes)
 				return err
 			})
 			if err != nil {
 				return err
 			}
-			part, _ = t.retain(part, capacityOf(part))
+			part, _ = t.retain(part, disk.CapacityOf(part))
 			joined.Rows = part.Rows // earlier columns may be longer
 			joined.Columns = append(joined.Columns, part.Columns...)
 		}
@@ -121,92 +120,4 @@ func (t *Tablet) readWide(d *diskRowSet, rows []uint32, columns []schema.Column,
 		most = joined.Rows + joined.Rows/4 + 1
 	}
 	return nil
-}
-
-// readFirstRows returns one batch with the first of the rows that have these strictly ascending numbers, up
-// to about completedBytes.
-func (d *diskRowSet) readFirstRows(rows []uint32, columns []schema.Column) (*batch.Batch, error) {
-	scan, err := d.scanRows(rows, columns)
-	if err != nil {
-		return nil, err
-	}
-	defer scan.Close()
-	var parts []*batch.Batch
-	var refs []batch.Ref
-	for bytes := int64(0); bytes < completedBytes && len(refs) < len(rows); {
-		b, err := scan.Next()
-		if err != nil {
-			return nil, err
-		}
-		for row := range uint32(b.Rows) {
-			refs = append(refs, batch.Ref{Batch: uint32(len(parts)), Row: row})
-		}
-		parts = append(parts, &b.Batch)
-		bytes += capacityOf(&b.Batch)
-	}
-	if len(parts) == 1 {
-		return parts[0], nil
-	}
-	return gather.Rows(columns, parts, refs), nil
-}
-
-// capacityOf returns the memory of a scan's batch, whose buffers may have been allocated for larger values.
-func capacityOf(b *batch.Batch) int64 {
-	n := b.MemoryBytes()
-	for i := range b.Columns {
-		n += int64(cap(b.Columns[i].Values) - len(b.Columns[i].Values))
-	}
-	return n
-}
-
-// readRows uses the page cache for up to cachedRowsMax rows, as of a direct write. It also does for less than
-// one row in scatteredShare of a file, such as late events, each of which would decode a page of each column. More
-// rows than that share the cost of their pages, and would only displace those that gets need.
-const (
-	cachedRowsMax  = 32
-	scatteredShare = 256
-)
-
-// readRows reads the rows with these strictly ascending numbers, including dead ones. Without wait,
-// it stops at the first page that is not in memory, and prefetches the rest.
-func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool, visit func(*rowset.ScanBatch)) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	scan, err := d.scanRows(rows, columns)
-	if err != nil {
-		return err
-	}
-	defer scan.Close()
-	next := scan.TryNext
-	if wait {
-		next = scan.Next
-	}
-	for {
-		switch b, err := next(); err {
-		case nil:
-			visit(b)
-		case rowset.ErrNotCached:
-			scan.Prefetch()
-			return nil
-		case io.EOF:
-			return nil
-		default:
-			return err
-		}
-	}
-}
-
-// scanRows starts a scan of the rows with these strictly ascending numbers.
-func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
-	isFew := len(rows) <= max(cachedRowsMax, int(d.Rows/scatteredShare))
-	o := rowset.ScanOptions{Columns: columns, Cached: isFew, CachedDictionaries: true}
-	for _, row := range rows {
-		o.Only = o.Only.Add(int(row), int(row)+1)
-	}
-	file, err := d.Load()
-	if err != nil {
-		return nil, err
-	}
-	return file.Scan(o)
 }

@@ -17,6 +17,7 @@ import (
 	"nyala/offsets"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -67,17 +68,17 @@ type Fetcher func(ctx context.Context, name string, off int64) (io.ReadCloser, e
 // Neither is held across I/O. turn is a channel rather than a mutex, so that a simulation can see
 // that a goroutine is blocked on it. Any goroutine may read through Scan.
 //
-// disk, another channel lock, guards the manifest and the final file names. The tablet's goroutine
-// holds it across I/O while it commits a flush, and so does Restore. The lock order is disk, turn,
-// mu.
+// The directory's lock guards the manifest and the final file names. The tablet's goroutine holds it
+// across I/O while it commits a flush, and so does Restore. It is taken before turn, and turn before mu.
 type Tablet struct {
 	manager *Manager
 	spec    Spec
 	dir     string
 	fs      vfs.FS
 	log     *slog.Logger
-	files   *directory
-	source  fileSource
+	files   *disk.Directory
+	source  disk.Source
+	cold    coldSource
 
 	turn       chan struct{}
 	compaction chan struct{} // held while this node writes and proposes a compaction
@@ -91,10 +92,10 @@ type Tablet struct {
 	entryMemory entryMemory // owned by Apply
 	expands     atomic.Bool // the last entry with partial rows was much smaller than its completed rows; set by Apply
 
-	manifest   *manifest.Writer // guarded by disk
-	prepared   map[string]bool  // the temporary files of Prepare, which it uses, and whether each is verified; guarded by disk
-	preparedAt time.Time        // when Prepare last needed one of them; guarded by disk
-	compacted  *compaction      // the last one that this node wrote, until it is executed; guarded by disk
+	manifest   *manifest.Writer // guarded by the directory's lock
+	prepared   map[string]bool  // the temporary files of Prepare, which it uses, and whether each is verified; guarded by the directory's lock
+	preparedAt time.Time        // when Prepare last needed one of them; guarded by the directory's lock
+	compacted  *compaction      // the last one that this node wrote, until it is executed; guarded by the directory's lock
 
 	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
 	savesSoon      atomic.Bool                        // set by SaveIfIdle; reset by maintainIdle
@@ -135,11 +136,11 @@ type state struct {
 	mem         *memRowSet
 	batches     []memBatch // mem.batches as of the last applied entry
 	frozen      []*frozenRowSet
-	disks       []*diskRowSet            // copy-on-write, because scans keep the slice
+	disks       []*disk.RowSet           // copy-on-write, because scans keep the slice
 	givenUp     []givenUpRowSet          // those of disks that Apply ignores; copy-on-write
-	searched    []*diskRowSet            // the others
-	newestFirst []*diskRowSet            // searched, in the order of lookups
-	anyCold     *diskRowSet              // one of disks that is cold, or nil
+	searched    []*disk.RowSet           // the others
+	newestFirst []*disk.RowSet           // searched, in the order of lookups
+	anyCold     *disk.RowSet             // one of disks that is cold, or nil
 	files       map[string]manifest.File // those that the durable manifest lists; copy-on-write
 	resident    int64                    // memory used by disks, outside the cache
 	ledger      *offsets.Ledger
@@ -214,7 +215,7 @@ type frozenRowSet struct {
 }
 
 // newTablet builds a tablet from a manifest. It deletes no files.
-func newTablet(m *Manager, spec Spec, files *directory, f *manifest.Writer, from *manifest.Manifest) (*Tablet, error) {
+func newTablet(m *Manager, spec Spec, files *disk.Directory, f *manifest.Writer, from *manifest.Manifest) (*Tablet, error) {
 	t := &Tablet{
 		manager: m, spec: spec, dir: m.dirOf(spec.ID), fs: m.options.FS, files: files,
 		log:        m.options.Logger.With("tablet", uint64(spec.ID)),
@@ -225,8 +226,8 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifest.Writer, from
 		manifest:   f,
 		prepared:   map[string]bool{},
 	}
-	t.source = fileSource{fs: t.fs, dir: t.dir, cache: m.budget.CacheOfFiles(), owner: files, otherCopy: t.otherCopy}
-	t.source.cold = coldSource{tablet: spec.ID, reader: m.coldReader, storage: m.options.Cold, damaged: t.noteDamage}
+	t.cold = coldSource{fs: t.fs, dir: t.dir, tablet: spec.ID, reader: m.coldReader, storage: m.options.Cold, damaged: t.noteDamage}
+	t.source = disk.Source{FS: t.fs, Dir: t.dir, Cache: m.budget.CacheOfFiles(), Owner: files, OtherCopy: t.otherCopy, OpenCold: t.cold.open}
 	t.closing, t.cancel = context.WithCancel(context.Background())
 	t.mu.changed = make(chan struct{})
 	s, err := t.stateOf(from)
@@ -240,15 +241,15 @@ func newTablet(m *Manager, spec Spec, files *directory, f *manifest.Writer, from
 }
 
 // setRowSets sets the rowsets and files of s.saved.
-func (s *state) setRowSets(disks []*diskRowSet, files map[string]manifest.File) {
+func (s *state) setRowSets(disks []*disk.RowSet, files map[string]manifest.File) {
 	s.disks = disks
 	s.files = files
 	s.resident = 0
-	s.anyCold = firstCold(disks)
+	s.anyCold = disk.FirstCold(disks)
 	s.givenUp = slices.DeleteFunc(slices.Clone(s.givenUp), func(g givenUpRowSet) bool { return s.rowSets([]uint64{g.id}) == nil })
 	s.setSearched()
 	for _, d := range disks {
-		s.resident += d.residentBytes()
+		s.resident += d.ResidentBytes()
 		if !s.saved.DeletionFiles { // otherwise a flush frees them, and they count as rows
 			s.resident += d.Recent.Bytes()
 		}
@@ -258,8 +259,8 @@ func (s *state) setRowSets(disks []*diskRowSet, files map[string]manifest.File) 
 
 // setSearched follows a change of disks or givenUp.
 func (s *state) setSearched() {
-	s.searched = slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return s.isGivenUp(d.ID) })
-	s.newestFirst = slices.SortedStableFunc(slices.Values(s.searched), func(a, b *diskRowSet) int {
+	s.searched = slices.DeleteFunc(slices.Clone(s.disks), func(d *disk.RowSet) bool { return s.isGivenUp(d.ID) })
+	s.newestFirst = slices.SortedStableFunc(slices.Values(s.searched), func(a, b *disk.RowSet) int {
 		return cmp.Compare(b.Summary.LastInsert, a.Summary.LastInsert)
 	})
 }
@@ -273,8 +274,6 @@ func (t *Tablet) stateNow() state {
 
 func (t *Tablet) lockTurn()   { t.turn <- struct{}{} }
 func (t *Tablet) unlockTurn() { <-t.turn }
-func (t *Tablet) lockDisk()   { t.files.disk <- struct{}{} }
-func (t *Tablet) unlockDisk() { <-t.files.disk }
 
 // Expect announces how many bytes of log entries will be replayed. Call it before the first Apply.
 func (t *Tablet) Expect(bytes int64) { t.ahead = bytes }
@@ -338,7 +337,7 @@ func (t *Tablet) Durable() Durable {
 func (t *Tablet) Manifest() (Durable, []byte, error) {
 	t.mu.RLock()
 	s := t.mu.state
-	t.files.leaseCopy(s.files)
+	t.files.LeaseCopy(s.files)
 	t.mu.RUnlock()
 	if s.files == nil { // the tablet is closed
 		return Durable{}, nil, s.failed

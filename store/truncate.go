@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -37,7 +38,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 		}
 	}
 	for _, d := range s.searched {
-		if d.hasLiveRows() {
+		if d.HasLiveRows() {
 			d.Recent.Truncate(at)
 		}
 	}
@@ -85,28 +86,28 @@ func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, vis
 
 // truncateDisk also reads the keys if d is being compacted, because the compaction finds deleted
 // rows by key.
-func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
+func (t *Tablet) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
 	s := t.mu.schema
 	for _, position := range s.Key {
-		if c := s.Columns[position]; d.compacting && scope.Column(c.ID) == nil {
+		if c := s.Columns[position]; d.IsCompacting() && scope.Column(c.ID) == nil {
 			columns = append(slices.Clip(columns), c)
 		}
 	}
-	dead := d.deadAt(at)
-	err := d.eachBatch(rowset.ScanOptions{Columns: columns, Mask: dead.mask}, func(b *rowset.ScanBatch) {
+	dead := d.DeadAt(at)
+	err := d.EachBatch(rowset.ScanOptions{Columns: columns, Mask: dead.Mask}, func(b *rowset.ScanBatch) {
 		keys := batch.NewKeys(s)
-		if d.compacting {
+		if d.IsCompacting() {
 			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
 		}
 		for i, row := range b.Numbers {
 			switch {
-			case dead.err != nil, !scope.Covers(&b.Batch, i):
-			case d.compacting:
+			case dead.Err != nil, !scope.Covers(&b.Batch, i):
+			case d.IsCompacting():
 				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			default:
 				t.deleteRow(storedRow{disk: d, row: row}, at, nil)
 			}
 		}
 	})
-	return cmp.Or(err, dead.err)
+	return cmp.Or(err, dead.Err)
 }

@@ -3,12 +3,10 @@ package store
 // Ignores the writes that are older than their rows, in a table with a version column.
 
 import (
-	"fmt"
 	"slices"
 
 	"nyala/store/batch"
-	"nyala/store/internal/keyrange"
-	"nyala/store/rowset"
+	"nyala/store/internal/disk"
 	"nyala/store/schema"
 )
 
@@ -79,11 +77,11 @@ func (v *versionCheck) end() { v.column, v.given = nil, nil }
 
 // readLive fills live.
 func (v *versionCheck) readLive(older []storedRow) error {
-	wanted := map[*diskRowSet][]uint32{}
+	wanted := map[*disk.RowSet][]uint32{}
 	for i, p := range older {
 		if p.frozen != nil {
 			v.live[i] = p.frozen.versions[p.row]
-		} else if p.disk != nil && (v.given[i] < p.disk.versionMax || v.column.IsKept(i) || v.late) {
+		} else if p.disk != nil && (v.given[i] < p.disk.VersionMax || v.column.IsKept(i) || v.late) {
 			wanted[p.disk] = append(wanted[p.disk], p.row)
 		}
 	}
@@ -91,7 +89,7 @@ func (v *versionCheck) readLive(older []storedRow) error {
 	for d, rows := range wanted {
 		slices.Sort(rows)
 		rows = slices.Compact(rows)
-		versions, err := d.readVersions(rows)
+		versions, err := d.ReadVersions(rows)
 		if err != nil {
 			return err
 		}
@@ -160,33 +158,4 @@ func (v *versionCheck) fillMarkers(b *batch.Batch, s *schema.Schema) int64 {
 	*column = filled.Columns[0].View()
 	column.Kept = kept
 	return int64(filled.Capacity())
-}
-
-// versionMaxOf returns an upper bound of the versions in a file.
-func versionMaxOf(s *schema.Schema, of *rowset.Summary) batch.Version {
-	position := s.VersionColumn()
-	if position < 0 {
-		return batch.NoVersion
-	}
-	_, highest := keyrange.OfColumn(of, s.Columns[position].ID)
-	return batch.VersionOf(highest)
-}
-
-// readVersions returns the versions of the rows with these strictly ascending numbers.
-func (d *diskRowSet) readVersions(rows []uint32) ([]batch.Version, error) {
-	file, err := d.Load()
-	if err != nil {
-		return nil, err
-	}
-	s := file.Schema()
-	versions := make([]batch.Version, 0, len(rows))
-	err = d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, true, func(b *rowset.ScanBatch) {
-		for i := range b.Rows {
-			versions = append(versions, b.Columns[0].Version(i))
-		}
-	})
-	if err != nil {
-		return nil, fmt.Errorf("rowset %d: read versions: %w", d.ID, err)
-	}
-	return versions, nil
 }

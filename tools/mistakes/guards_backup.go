@@ -18,7 +18,7 @@ func backupGuards() []guard {
 			"TestBackupHoldsDirectWrites", "at sequence 0"),
 		one("direct writes are not held", "connector/catalog/apply_writers.go", `c.now < c.view().WritesHeld`, never,
 			"TestBackupHoldsDirectWrites", "at sequence 2"),
-		one("pinned files are deleted", "store/image.go", `t.files.use(pin.names...)`, "if !$broken {\n$code\n}",
+		one("pinned files are deleted", "store/image.go", `t.files.Use(pin.names...)`, "if !$broken {\n$code\n}",
 			"TestBackupKeepsReplacedFiles", "the backup failed"),
 		one("expiry ignores a running backup", "connector/internal/job/vault/lease.go", `name != owner`, never,
 			"TestScheduledBackupsExpire", "is missing"),

@@ -14,7 +14,7 @@ func cellGuards() []guard {
 		{rule{"a row key loses its nanoseconds", skip(keys+"/times.go", `at.Nanosecond()%1000 != 0`)}, keys, collisions, "both become"},
 		{rule{"a put wins against a delete of its version", []edit{{"store/batch/cell_versions.go", `version <= upTo`,
 			`($code && !($broken && version == upTo))`}}}, "store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
-		{rule{"the oldest marker has a key's deletes", []edit{{"store/cell_versions.go", `newest[i] < marker.at`,
+		{rule{"the oldest marker has a key's deletes", []edit{{"store/cell_versions.go", `newest[i] < marker.At`,
 			`$code && (newest[i] == 0 || !$broken)`}}},
 			"store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
 		{rule{"a rebuild copies markers without their cell versions",

@@ -335,12 +335,12 @@ const manifestDone = `saved := frozen.manifest`
 
 // compactionRules: a DiskRowSet that replaces others has their rows, and their deletions.
 var compactionRules = []rule{
-	{"a compaction leaves out rows that readers may see", []edit{{"store/compact.go",
-		`in := &mergeInputs{}`, `$code
+	{"a compaction leaves out rows that readers may see", []edit{{"store/internal/disk/inputs.go",
+		`in := &Inputs{}`, `$code
 		if $broken {
 			horizon = endOfTime
 		}`}}},
-	{"a compaction forgets the delete times", []edit{{"store/compact_carry.go",
+	{"a compaction forgets the delete times", []edit{{"store/internal/disk/carry.go",
 		`at := stored[input].at(inputRow); at != 0`, `$code && !$broken`}}},
 	{"rowsets that are gone are compacted", []edit{{"store/compact_commit.go",
 		`!s.haveRowSets(c.removed)`, `$code && !$broken`}}},
@@ -370,7 +370,7 @@ var lookupRules = []rule{
 		}
 		$code`}}},
 	{"a rowset's key ranges cover only its first entry", []edit{unchecked, {"store/commit.go",
-		`d.ranges.Divide(f.columns())`, `if $broken {
+		`d.Ranges.Divide(f.columns())`, `if $broken {
 			d.ranges.Divide(f.columns()[:1])
 		} else {
 			$code
@@ -403,6 +403,6 @@ var readRules = []rule{
 }
 
 // unchecked removes an assertion that would detect the mutation before the model does.
-var unchecked = edit{"store/lookup.go", `t.checkSkipped(disk, keys)`, `if !$broken {
+var unchecked = edit{"store/lookup.go", `t.checkSkipped(rowSet, keys)`, `if !$broken {
 		$code
 	}`}

@@ -1,4 +1,4 @@
-package store
+package disk
 
 // The format of deletion files.
 
@@ -229,14 +229,14 @@ func (w *deletionWriter) finish() (manifest.DeletionFile, error) {
 	if w.err == nil {
 		w.err = w.out.Sync()
 	}
-	if err := cmp.Or(w.err, w.close()); err != nil {
+	if err := cmp.Or(w.err, w.Close()); err != nil {
 		return manifest.DeletionFile{}, fmt.Errorf("store: write %s: %w", w.name, err)
 	}
 	return manifest.DeletionFile{ID: w.id, File: manifest.File{Size: w.written, Hash: w.hasher.Sum()}}, nil
 }
 
-// close is idempotent.
-func (w *deletionWriter) close() error {
+// Close is idempotent.
+func (w *deletionWriter) Close() error {
 	out := w.out
 	if out == nil {
 		return nil

@@ -1,4 +1,4 @@
-package store
+package disk
 
 // Lets the search for expired rows skip the pages whose only matches are dead.
 
@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sync/atomic"
 	"unsafe"
 
 	"nyala/store/internal/cache"
@@ -37,35 +38,17 @@ type liveFloors struct {
 	blocks []rowset.Floor
 }
 
-// floorSearch is the predicate of a scan with ScanOptions.Recurring.
-type floorSearch struct {
-	column schema.Column
-	below  int64
-	nulls  bool
+// FloorSearch is the predicate of a recurring scan: a time column is below a bound, or is null.
+type FloorSearch struct {
+	Column schema.Column
+	Below  int64
+	Nulls  bool
 }
 
-// floorSearchOf returns nil unless floors can serve a scan.
-func floorSearchOf(table *schema.Schema, o *ScanOptions) *floorSearch {
-	if !o.Recurring || len(o.Where) != 1 || o.Ordered || o.Dead || o.Deleted || o.Markers {
-		return nil
-	}
-	p := &o.Where[0]
-	column := table.Columns[table.PositionOf(p.Column)]
-	switch {
-	case column.Type.Kind != schema.Timestamp && column.Type.Kind != schema.Date:
-		return nil
-	case p.Op == rowset.Less:
-		return &floorSearch{column: column, below: p.Values[0].Int}
-	case p.Op == rowset.IsNull:
-		return &floorSearch{column: column, below: math.MinInt64, nulls: true}
-	}
-	return nil
-}
-
-func (q *floorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.below || (q.nulls && f.Nulls) }
+func (q *FloorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.Below || (q.Nulls && f.Nulls) }
 
 // candidates returns the blocks of d that may have a match, and whether they are few.
-func (q *floorSearch) candidates(d *diskRowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
+func (q *FloorSearch) candidates(d *RowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
 	n := 0
 	for i, f := range blocks {
 		if q.mayMatch(f) {
@@ -76,34 +59,31 @@ func (q *floorSearch) candidates(d *diskRowSet, blocks []rowset.Floor) (rows row
 	return rows, n <= floorsCachedMax
 }
 
-// searchFloors returns the blocks of d with a match that is not dead, and whether they are few.
-func (s *Scanner) searchFloors(d *diskRowSet) (rows rowset.Spans, few bool, err error) {
-	if s.trying {
-		return nil, false, rowset.ErrNotCached
-	}
-	q := s.search
+// In returns the blocks of d with a match that was not dead at a time, and whether they are few. It
+// increments steps as it reads.
+func (q *FloorSearch) In(d *RowSet, at Timestamp, steps *atomic.Int64) (rows rowset.Spans, few bool, err error) {
 	cached := d.floors.Get()
 	f := cached
-	if f == nil || f.column != q.column.ID || f.kind != q.column.Type.Kind || f.at > s.at {
-		if f, err = floorsOfPages(d, &q.column); err != nil {
+	if f == nil || f.column != q.Column.ID || f.kind != q.Column.Type.Kind || f.at > at {
+		if f, err = floorsOfPages(d, &q.Column); err != nil {
 			return nil, false, err
 		}
 	}
 	rows, few = q.candidates(d, f.blocks)
 	if len(rows) > 0 {
-		if f, err = s.raiseFloors(d, f, rowset.ScanOptions{Only: rows, Cached: few}); err != nil {
+		if f, err = q.raiseFloors(d, f, at, steps, rowset.ScanOptions{Only: rows, Cached: few}); err != nil {
 			return nil, false, err
 		}
 		rows, few = q.candidates(d, f.blocks)
 	}
 	if f != cached {
 		size := int64(unsafe.Sizeof(*f)) + int64(cap(f.blocks))*int64(unsafe.Sizeof(rowset.Floor{}))
-		d.floors.Put(d.source.cache.Shared(), f, size, cache.Index)
+		d.floors.Put(d.source.Cache.Shared(), f, size, cache.Index)
 	}
 	return rows, few, nil
 }
 
-func floorsOfPages(d *diskRowSet, column *schema.Column) (*liveFloors, error) {
+func floorsOfPages(d *RowSet, column *schema.Column) (*liveFloors, error) {
 	file, err := d.Load()
 	if err != nil {
 		return nil, err
@@ -114,20 +94,21 @@ func floorsOfPages(d *diskRowSet, column *schema.Column) (*liveFloors, error) {
 
 // raiseFloors reads the candidate blocks, which o selects. It includes the rows that were inserted after
 // the time of the scan, because later scans see them.
-func (s *Scanner) raiseFloors(d *diskRowSet, old *liveFloors, o rowset.ScanOptions) (*liveFloors, error) {
-	next := &liveFloors{column: old.column, kind: old.kind, at: s.at, blocks: slices.Clone(old.blocks)}
+func (q *FloorSearch) raiseFloors(d *RowSet, old *liveFloors, at Timestamp, steps *atomic.Int64,
+	o rowset.ScanOptions) (*liveFloors, error) {
+	next := &liveFloors{column: old.column, kind: old.kind, at: at, blocks: slices.Clone(old.blocks)}
 	for i, f := range next.blocks {
-		if s.search.mayMatch(f) {
+		if q.mayMatch(f) {
 			next.blocks[i] = rowset.Floor{Least: math.MaxInt64}
 		}
 	}
-	dead := d.deadAt(s.at)
-	o.Columns = []schema.Column{s.search.column}
+	dead := d.DeadAt(at)
+	o.Columns = []schema.Column{q.Column}
 	o.Mask = func(first int, selection []uint64) {
-		s.steps.Add(1)
-		dead.mask(first, selection)
+		steps.Add(1)
+		dead.Mask(first, selection)
 	}
-	err := d.eachBatch(o, func(b *rowset.ScanBatch) {
+	err := d.EachBatch(o, func(b *rowset.ScanBatch) {
 		values := &b.Columns[0]
 		for i, row := range b.Numbers {
 			f := &next.blocks[row/floorRows]
@@ -138,5 +119,5 @@ func (s *Scanner) raiseFloors(d *diskRowSet, old *liveFloors, o rowset.ScanOptio
 			}
 		}
 	})
-	return next, cmp.Or(dead.err, err)
+	return next, cmp.Or(dead.Err, err)
 }

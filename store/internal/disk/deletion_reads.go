@@ -1,4 +1,4 @@
-package store
+package disk
 
 // Reads a DiskRowSet's deletions from its runs, through the cache.
 
@@ -37,7 +37,7 @@ var noRows chunkBitmap
 
 // readRun returns n bytes of a run, whose checksum from position checked on must be crc. It falls
 // back to another replica.
-func (d *diskRowSet) readRun(run *manifest.Run, off int64, n, checked int, crc uint32) ([]byte, error) {
+func (d *RowSet) readRun(run *manifest.Run, off int64, n, checked int, crc uint32) ([]byte, error) {
 	b := make([]byte, n)
 	name := run.In.Name()
 	check := func(err error) error {
@@ -45,12 +45,12 @@ func (d *diskRowSet) readRun(run *manifest.Run, off int64, n, checked int, crc u
 			err = fmt.Errorf("got crc %08x, want %08x: %w", got, crc, rowset.ErrCorrupt)
 		}
 		if err != nil {
-			return fmt.Errorf("store: %s at %d: %w", path.Join(d.source.dir, name), run.Offset+off, err)
+			return fmt.Errorf("store: %s at %d: %w", path.Join(d.source.Dir, name), run.Offset+off, err)
 		}
 		return nil
 	}
 	err := check(d.source.readAt(name, b, run.Offset+off))
-	if other := d.source.otherCopy(name); err != nil && other != nil {
+	if other := d.source.OtherCopy(name); err != nil && other != nil {
 		if otherErr := check(other(b, run.Offset+off, err)); otherErr == nil {
 			return b, nil
 		}
@@ -59,7 +59,7 @@ func (d *diskRowSet) readRun(run *manifest.Run, off int64, n, checked int, crc u
 }
 
 // indexOf reads the index of run i, unless it is cached.
-func (d *diskRowSet) indexOf(i int) (*runIndex, error) {
+func (d *RowSet) indexOf(i int) (*runIndex, error) {
 	if x := d.indexes[i].Get(); x != nil {
 		return x, nil
 	}
@@ -78,9 +78,9 @@ func (d *diskRowSet) indexOf(i int) (*runIndex, error) {
 		x.data = b
 	}
 	if x.entries, err = parseIndex(run, b[start:], d.Rows); err != nil {
-		return nil, fmt.Errorf("store: %s: run at %d: %w", path.Join(d.source.dir, run.In.Name()), run.Offset, err)
+		return nil, fmt.Errorf("store: %s: run at %d: %w", path.Join(d.source.Dir, run.In.Name()), run.Offset, err)
 	}
-	d.indexes[i].Put(d.source.cache.Shared(), x, n+2*run.IndexBytes(), cache.Index)
+	d.indexes[i].Put(d.source.Cache.Shared(), x, n+2*run.IndexBytes(), cache.Index)
 	return x, nil
 }
 
@@ -94,7 +94,7 @@ func (x *runIndex) find(chunk uint32) *chunkEntry {
 }
 
 // readChunk returns the first n bytes of a chunk of run i, whose checksum is crc.
-func (d *diskRowSet) readChunk(i int, x *runIndex, e *chunkEntry, n int, crc uint32) ([]byte, error) {
+func (d *RowSet) readChunk(i int, x *runIndex, e *chunkEntry, n int, crc uint32) ([]byte, error) {
 	if x.data != nil && crc32.Checksum(x.data[e.off:][:n], castagnoli) == crc {
 		return x.data[e.off:][:n], nil
 	}
@@ -102,7 +102,7 @@ func (d *diskRowSet) readChunk(i int, x *runIndex, e *chunkEntry, n int, crc uin
 }
 
 // eachStored visits the deletions that run i has in a chunk, in row order.
-func (d *diskRowSet) eachStored(i int, chunk uint32, visit func(row uint32, at Timestamp)) error {
+func (d *RowSet) eachStored(i int, chunk uint32, visit func(row uint32, at Timestamp)) error {
 	x, err := d.indexOf(i)
 	if err != nil {
 		return err
@@ -119,26 +119,37 @@ func (d *diskRowSet) eachStored(i int, chunk uint32, visit func(row uint32, at T
 }
 
 // cachedDead is like storedDead, but returns nil instead of reading a file.
-func (d *diskRowSet) cachedDead(chunk uint32, at Timestamp) *chunkBitmap {
+func (d *RowSet) cachedDead(chunk uint32, at Timestamp) *chunkBitmap {
 	if len(d.Runs) == 0 || at < d.Runs[0].Earliest {
 		return &noRows
 	}
-	if known := d.chunk(chunk).dead.Get(); known != nil && known.at == min(at, d.storedUpTo()) {
+	if known := d.chunk(chunk).dead.Get(); known != nil && known.at == min(at, d.StoredUpTo()) {
 		return known.rows
 	}
 	return nil
 }
 
+// HasCachedDeletions reports whether a DeadCursor at a time can pass the rows [first, end) without
+// reading a file.
+func (d *RowSet) HasCachedDeletions(first, end int, at Timestamp) bool {
+	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
+		if d.cachedDead(uint32(chunk), at) == nil {
+			return false
+		}
+	}
+	return true
+}
+
 // storedDead returns the rows of a chunk that were dead at a time according to the runs. The caller
 // must not modify them.
-func (d *diskRowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error) {
+func (d *RowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error) {
 	if rows := d.cachedDead(chunk, at); rows != nil {
 		return rows, nil
 	}
 	slot := &d.chunk(chunk).dead
 	base := deadRows{rows: &noRows}
 	cached := slot.Get()
-	at = min(at, d.storedUpTo())
+	at = min(at, d.StoredUpTo())
 	superseded := cached != nil && cached.at > at
 	if cached != nil && !superseded {
 		base = *cached
@@ -152,14 +163,14 @@ func (d *diskRowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error
 			return nil, err
 		}
 	}
-	if at == d.storedUpTo() && !superseded {
-		slot.Put(d.source.cache.Shared(), &deadRows{rows, at}, chunkRows/8, cache.Index)
+	if at == d.StoredUpTo() && !superseded {
+		slot.Put(d.source.Cache.Shared(), &deadRows{rows, at}, chunkRows/8, cache.Index)
 	}
 	return rows, nil
 }
 
 // addDead adds the rows of a chunk that run i had deleted by a time.
-func (d *diskRowSet) addDead(i int, chunk uint32, at Timestamp, to *chunkBitmap) error {
+func (d *RowSet) addDead(i int, chunk uint32, at Timestamp, to *chunkBitmap) error {
 	x, err := d.indexOf(i)
 	if err != nil {
 		return err
@@ -182,37 +193,39 @@ func (d *diskRowSet) addDead(i int, chunk uint32, at Timestamp, to *chunkBitmap)
 	return err
 }
 
-// deadCursor reports which rows of a DiskRowSet were dead at a time. It holds one chunk, so rows
+// DeadCursor reports which rows of a DiskRowSet were dead at a time. It holds one chunk, so rows
 // should ascend. Its results are meaningless once err is set, which the caller must check.
-type deadCursor struct {
-	disk  *diskRowSet
+type DeadCursor struct {
+	disk  *RowSet
 	at    Timestamp
 	chunk uint32
 	rows  *chunkBitmap // nil before the first seek
-	err   error
+	Err   error
 }
 
-func (d *diskRowSet) deadAt(at Timestamp) *deadCursor { return &deadCursor{disk: d, at: at} }
+// DeadAt returns a cursor over the rows that were dead at a time.
+func (d *RowSet) DeadAt(at Timestamp) *DeadCursor { return &DeadCursor{disk: d, at: at} }
 
-func (c *deadCursor) seek(chunk uint32) {
+func (c *DeadCursor) seek(chunk uint32) {
 	c.chunk = chunk
-	if c.err == nil {
-		c.rows, c.err = c.disk.storedDead(chunk, c.at)
+	if c.Err == nil {
+		c.rows, c.Err = c.disk.storedDead(chunk, c.at)
 	}
-	if c.err != nil {
+	if c.Err != nil {
 		c.rows = &noRows
 	}
 }
 
 // stored returns the rows of a chunk that are dead according to the runs.
-func (c *deadCursor) stored(chunk uint32) *chunkBitmap {
+func (c *DeadCursor) stored(chunk uint32) *chunkBitmap {
 	if c.rows == nil || c.chunk != chunk {
 		c.seek(chunk)
 	}
 	return c.rows
 }
 
-func (c *deadCursor) has(row uint32) bool {
+// Has reports whether a row was dead.
+func (c *DeadCursor) Has(row uint32) bool {
 	if c.stored(row / chunkRows).has(row) {
 		return true
 	}
@@ -223,8 +236,8 @@ func (c *deadCursor) has(row uint32) bool {
 	return c.at == deletion.EndOfTime || recent.At(row) <= c.at
 }
 
-// mask clears the bits of the dead rows; bit i of selection is row first+i.
-func (c *deadCursor) mask(first int, selection []uint64) {
+// Mask clears the bits of the dead rows; bit i of selection is row first+i.
+func (c *DeadCursor) Mask(first int, selection []uint64) {
 	c.disk.Recent.Mask(first, selection, c.at)
 	end := min(first+64*len(selection), int(c.disk.Rows))
 	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
@@ -241,7 +254,7 @@ type chunkTimes struct {
 }
 
 // load replaces the content with the deletions that d's runs from this one on have in a chunk.
-func (c *chunkTimes) load(d *diskRowSet, from int, chunk uint32) error {
+func (c *chunkTimes) load(d *RowSet, from int, chunk uint32) error {
 	clear(c.rows[:])
 	if n := int(min(d.Rows, chunkRows)); len(c.times) < n {
 		c.times = make([]Timestamp, n)
@@ -272,7 +285,7 @@ func (c *chunkTimes) at(row uint32) Timestamp {
 
 // eachDeletion visits the deletions of a chunk up to a time with the rows' insert times, in row
 // order.
-func (d *diskRowSet) eachDeletion(chunk uint32, upTo Timestamp, visit func(row uint32, inserted, deleted Timestamp)) error {
+func (d *RowSet) eachDeletion(chunk uint32, upTo Timestamp, visit func(row uint32, inserted, deleted Timestamp)) error {
 	var dead chunkTimes
 	if err := dead.load(d, 0, chunk); err != nil {
 		return err

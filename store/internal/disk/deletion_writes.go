@@ -1,4 +1,4 @@
-package store
+package disk
 
 // Moves deletions from memory to a deletion file, and keeps the runs of each rowset few.
 
@@ -9,27 +9,29 @@ import (
 
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/manifest"
+	"nyala/store/vfs"
 )
 
-// deletionJob writes the deletion file of one Commit or Compact. Each replica writes it itself. Its
+// DeletionJob writes the deletion file of one Commit or Compact. Each replica writes it itself. Its
 // bytes depend only on the previous manifest and the log, so replicas can repair each other's, and
-// a change of the rules below needs a new deletionsVersion.
+// a change of the rules below needs a new DeletionsVersion.
 //
 // A flush adds one run to each rowset with new deletions. Rewriting a rowset's complete bitmap would
 // be simpler, but scattered updates would then rewrite those of the entire tablet with each flush.
 //
 // Delete times stay until their rows are compacted away, even below the horizon: a Compact may reach
 // the log after later flushes, and every replica must then know which rows were dead at its horizon.
-type deletionJob struct {
+type DeletionJob struct {
 	deletionWriter
-	upTo    Timestamp                      // the timestamp of the new manifest
-	changed map[*diskRowSet][]manifest.Run // the new runs of the rowsets that need a new version
+	upTo    Timestamp                  // the timestamp of the new manifest
+	changed map[*RowSet][]manifest.Run // the new runs of the rowsets that need a new version
 	times   chunkTimes
 }
 
+// DeletionsVersion is the version of the writer, which a Commit names.
+const DeletionsVersion = 1
+
 const (
-	// deletionsVersion is the version of the writer, which a Commit names.
-	deletionsVersion = 1
 	// A new run absorbs the previous one unless that is more than runGrowth times as large. A rowset
 	// therefore has a logarithmic number of runs.
 	runGrowth = 2
@@ -38,15 +40,19 @@ const (
 	rewritesMin, rewritesPerDeletion = 1 << 22, 16
 )
 
-func (t *Tablet) newDeletionJob(index uint64, upTo Timestamp) *deletionJob {
-	name := path.Join(t.dir, manifest.BaseName(index)+flushSuffix+manifest.DeletionsSuffix)
-	return &deletionJob{deletionWriter: deletionWriter{fs: t.fs, name: name, id: index}, upTo: upTo,
-		changed: map[*diskRowSet][]manifest.Run{}}
+// NewDeletionJob returns the job for the command at index, which stores the deletions up to a time.
+// It writes to the path temporary, and renames that file within its directory. It must be closed.
+func NewDeletionJob(fsys vfs.FS, temporary string, index uint64, upTo Timestamp) *DeletionJob {
+	return &DeletionJob{
+		deletionWriter: deletionWriter{fs: fsys, name: temporary, id: index},
+		upTo:           upTo,
+		changed:        map[*RowSet][]manifest.Run{},
+	}
 }
 
-// store writes the recent deletions of disks up to j.upTo, and moves runs out of the files that are
+// Store writes the recent deletions of disks up to j.upTo, and moves runs out of the files that are
 // mostly unused.
-func (j *deletionJob) store(disks []*diskRowSet) error {
+func (j *DeletionJob) Store(disks []*RowSet) error {
 	used := map[uint64]int64{}
 	for _, d := range disks {
 		for _, run := range d.Runs {
@@ -54,7 +60,7 @@ func (j *deletionJob) store(disks []*diskRowSet) error {
 		}
 	}
 	allowance := int64(rewritesMin)
-	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return len(b.Runs) - len(a.Runs) }) {
+	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *RowSet) int { return len(b.Runs) - len(a.Runs) }) {
 		fresh := d.recentBy(j.upTo)
 		kept := len(d.Runs)
 		allowance += rewritesPerDeletion * fresh
@@ -86,7 +92,7 @@ func keptRuns(runs []manifest.Run, fresh int64, used map[uint64]int64) int {
 }
 
 // writeRun writes one run with the recent deletions of d, and those of the runs after the kept ones.
-func (j *deletionJob) writeRun(d *diskRowSet, kept int) (err error) {
+func (j *DeletionJob) writeRun(d *RowSet, kept int) (err error) {
 	for chunk := range d.chunks() {
 		if err := j.times.load(d, kept, chunk); err != nil {
 			return err
@@ -109,8 +115,8 @@ func (j *deletionJob) writeRun(d *diskRowSet, kept int) (err error) {
 	return nil
 }
 
-// commit gives the file its final name, durably.
-func (j *deletionJob) commit() error {
+// Commit gives the file its final name, durably.
+func (j *DeletionJob) Commit() error {
 	written, err := j.finish()
 	if err != nil || written.Size == 0 {
 		return err
@@ -130,15 +136,15 @@ func (j *deletionJob) commit() error {
 	return nil
 }
 
-// versions returns the rowsets with their new runs, which the caller must release. They share the
+// Versions returns the rowsets with their new runs, which the caller must release. They share the
 // recent deletions of disks until swapRowSets.
-func (j *deletionJob) versions(disks []*diskRowSet) []*diskRowSet {
-	out := make([]*diskRowSet, len(disks))
+func (j *DeletionJob) Versions(disks []*RowSet) []*RowSet {
+	out := make([]*RowSet, len(disks))
 	for i, d := range disks {
 		if runs, ok := j.changed[d]; ok {
 			out[i] = d.withRuns(runs)
 		} else {
-			out[i] = d.hold()
+			out[i] = d.Hold()
 		}
 	}
 	return out
