@@ -109,8 +109,8 @@ func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor
 
 	// The command records where the outputs are split, so that any replica can write the same
 	// files.
-	if p := t.policy(pending.horizon); p.splits {
-		pending.fileRows = p.outputRows(disks)
+	if p := t.policy(pending.horizon); p.Splits {
+		pending.fileRows = p.OutputRows(disks)
 	}
 
 	// No command names the outputs yet, so each needs a user before it is created, or a sweep would

@@ -1,10 +1,8 @@
 package store
 
 import (
-	"math/rand/v2"
 	"testing"
 
-	"nyala/store/internal/manifest"
 	"nyala/store/vfs"
 )
 
@@ -24,39 +22,5 @@ func TestLateRowLeavesADroppedColumnInColdFiles(t *testing.T) {
 	}
 	if s.Purged() != 0 {
 		t.Error("nyala tablet compact would skip the tablet")
-	}
-}
-
-// A tablet may have moved when it was one file short of a compaction.
-func TestLateRowsCombineOnlyTheirOwnFiles(t *testing.T) {
-	const rowBytes, bulkRows, days = 1 << 10, 4000, 200
-	for _, bulkFiles := range []int{1, heightDue - 1} {
-		rng, l := rand.New(rand.NewPCG(1, 2)), newTabletHistory(rowBytes)
-		add := func(rows int) {
-			keys := make([]int64, rows)
-			for i := range keys {
-				keys[i] = rng.Int64()
-			}
-			l.add(keys)
-		}
-		offload := func() {
-			for _, d := range l.disks {
-				d.Cold = &manifest.ColdCopy{}
-			}
-		}
-		for range bulkFiles {
-			add(bulkRows)
-		}
-		offload()
-		for day := range days {
-			add(1 + day%3)
-			if height := l.settle(); height > heightMax {
-				t.Fatalf("%d large files: got the height %d on day %d, want at most %d", bulkFiles, height, day, heightMax)
-			}
-			offload()
-		}
-		if l.written >= bulkRows {
-			t.Errorf("%d large files: %d late rows have rewritten %d rows", bulkFiles, 2*days, l.written)
-		}
 	}
 }

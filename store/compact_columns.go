@@ -1,9 +1,9 @@
 package store
 
-// Selects the rowsets to rewrite after a change of columns.
+// Decides which changes of columns a compaction may apply.
 
 import (
-	"nyala/store/internal/disk"
+	"nyala/store/internal/policy"
 	"nyala/store/schema"
 )
 
@@ -11,7 +11,7 @@ import (
 // column, and otherwise 0.
 func (t *Tablet) Purged() uint32 {
 	s := t.stateNow()
-	if pickDropped(s.disks, s.schema) != nil {
+	if policy.PickDropped(s.disks, s.schema) != nil {
 		return 0
 	}
 	return s.schema.LastDrop()
@@ -29,26 +29,4 @@ func (s *state) durableSchema() *schema.Schema {
 // durableBloomChange returns the version whose Bloom filters a compaction writes, or 0.
 func (s *state) durableBloomChange() uint32 {
 	return s.schema.At(s.saved.SchemaVersion).LastBloomChange()
-}
-
-// pickOlder selects one rowset that was written before a schema version, or returns nil.
-func pickOlder(disks []*disk.RowSet, version uint32) []*disk.RowSet {
-	for _, d := range disks {
-		if d.Summary.SchemaVersion < version {
-			return []*disk.RowSet{d}
-		}
-	}
-	return nil
-}
-
-// pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.
-func pickDropped(disks []*disk.RowSet, s *schema.Schema) []*disk.RowSet {
-	for c := range s.AllDropped() {
-		for _, d := range disks {
-			if d.Summary.SchemaVersion < c.Until && s.At(d.Summary.SchemaVersion).ByID(c.ID) != nil {
-				return []*disk.RowSet{d}
-			}
-		}
-	}
-	return nil
 }

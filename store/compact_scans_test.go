@@ -1,7 +1,6 @@
 package store
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"nyala/store/batch"
@@ -40,39 +39,5 @@ func TestShortScansPayForACompaction(t *testing.T) {
 	s.rewrite(due)
 	if due := dueAfter(short); len(due) > 0 || len(s.mu.disks) != 2 {
 		t.Errorf("after the compaction, %d of %d files are due", len(due), len(s.mu.disks))
-	}
-}
-
-// However many scans there are, their compactions end, and stay within the size of any other.
-func TestCompactionsForScansEnd(t *testing.T) {
-	const flushes, flushRows = 60, 32
-	for _, tenants := range []bool{false, true} {
-		l, rng := newTabletHistory(1<<20), rand.New(rand.NewPCG(1, 2))
-		for flush := range int64(flushes) {
-			keys := make([]int64, flushRows)
-			for i := range keys {
-				keys[i] = rng.Int64()
-				if tenants {
-					keys[i] = int64(i)<<32 + flush*100 + rng.Int64N(400)
-				}
-			}
-			l.add(keys)
-			l.settle()
-		}
-		for l.written = 0; l.written < 2*flushes*flushRows; {
-			for i, d := range l.disks {
-				d.ID = uint64(i)
-				d.Seeks.Store(1 << 40)
-			}
-			ids := testPolicy.shapeOf(l.disks).pickScanned(l.disks)
-			if ids == nil {
-				break
-			}
-			l.compact((&state{disks: l.disks}).rowSets(ids))
-		}
-		height := l.settle()
-		if tenants && l.written > 0 || !tenants && height >= scannedHeight || l.largest > fanIn*testPolicy.fileBytes {
-			t.Errorf("tenants %v: got height %d after rewriting %d rows, at most %d bytes at a time", tenants, height, l.written, l.largest)
-		}
 	}
 }

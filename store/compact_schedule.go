@@ -10,6 +10,7 @@ import (
 
 	"nyala/internal/wait"
 	"nyala/store/internal/disk"
+	"nyala/store/internal/policy"
 	"nyala/store/vfs"
 )
 
@@ -95,7 +96,7 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 // debt. Inherited debt counts as 1, or it would take every turn while other tablets' writes are slowed.
 func (t *Tablet) urgency(s *state) float64 {
 	const purge, stalled = 1e9, 2e9
-	debt := t.shapeOf(s).debt()
+	debt := t.shapeOf(s).Debt()
 	th := t.throttle.Load()
 	switch {
 	case th != nil && t.isStalled(s):
@@ -127,10 +128,10 @@ func (t *Tablet) dueCompaction(s *state) []*disk.RowSet {
 	}
 	disks := t.pick(s, t.isFinal(s))
 	if len(disks) == 0 {
-		disks = s.rowSets(t.shapeOf(s).pickScanned(s.disks))
+		disks = s.rowSets(t.shapeOf(s).PickScanned(s.disks))
 	}
 	if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
-		disks = t.policy(s.saved.Horizon).pickDead(s.disks) // which frees space
+		disks = t.policy(s.saved.Horizon).PickDead(s.disks) // which frees space
 		if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
 			return nil
 		}
@@ -152,14 +153,13 @@ func (t *Tablet) pick(s *state, final bool) []*disk.RowSet {
 		return []*disk.RowSet{s.anyCold}
 	}
 	sh := t.shapeOf(s)
-	sh.picked.Do(func() { sh.next = disk.IDs(sh.policy.pick(s.disks, sh)) })
-	if sh.next != nil || !final {
-		return s.rowSets(sh.next)
+	if ids := sh.Next(s.disks); ids != nil || !final {
+		return s.rowSets(ids)
 	}
-	if disks := sh.policy.pickFinal(s.disks); disks != nil {
+	if disks := sh.Policy.PickFinal(s.disks); disks != nil {
 		return disks
 	}
-	return pickDropped(disk.Warm(s.disks), s.durableSchema())
+	return policy.PickDropped(disk.Warm(s.disks), s.durableSchema())
 }
 
 // hasSpaceFor reports whether the disk has twice the size of a compaction's outputs free. The old and
@@ -172,6 +172,9 @@ func (t *Tablet) hasSpaceFor(disks []*disk.RowSet, horizon Timestamp) bool {
 	space, err := vfs.SpaceOf(t.fs, t.dir)
 	return err != nil || space.Free >= 2*size
 }
+
+// finalAfter is the time without writes after which a tablet is final.
+const finalAfter = time.Hour
 
 // isFinal reports whether the tablet is closed or has had no writes for finalAfter.
 func (t *Tablet) isFinal(s *state) bool {

@@ -279,3 +279,12 @@ func TestLeaderServesFilesAroundACompaction(t *testing.T) {
 	s.compactAll()
 	serves(input)
 }
+
+// The thresholds of package policy that tests of whole tablets have to reach.
+const (
+	fanIn         = 8
+	mergeAtLeast  = 4
+	rowBytesMin   = 32
+	scannedHeight = 3
+	seeksMin      = 1 << 13
+)

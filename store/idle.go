@@ -9,6 +9,7 @@ import (
 
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
+	"nyala/store/internal/policy"
 )
 
 // A tablet with no rows in memory has all its rows on disk, up to the last entry. Its manifest ends
@@ -85,7 +86,9 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 // advances the horizon past its deletions.
 func (t *Tablet) hasExpiredDeletions(s *state) bool {
 	horizon := t.horizonNow()
-	return slices.ContainsFunc(s.disks, func(d *disk.RowSet) bool { return worthRewriting(d, horizon) && !worthRewriting(d, s.saved.Horizon) })
+	return slices.ContainsFunc(s.disks, func(d *disk.RowSet) bool {
+		return policy.WorthRewriting(d, horizon) && !policy.WorthRewriting(d, s.saved.Horizon)
+	})
 }
 
 // saveIdle makes the tablet durable up to its last entry, including any later entries that tablets

@@ -12,6 +12,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/policy"
 )
 
 // Files summarizes a tablet's files on disk.
@@ -74,8 +75,8 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (change FileChange, err
 	s := t.stateNow()
 	change.Before = filesOf(s.disks)
 	change.After = change.Before
-	if s.onDisk() && len(s.disks) < 2 && change.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil &&
-		pickOlder(s.disks, s.schema.LastBloomChange()) == nil && t.pickOtherFormat(s.disks) == nil {
+	if s.onDisk() && len(s.disks) < 2 && change.Before.DeadRows == 0 && policy.PickDropped(s.disks, s.schema) == nil &&
+		policy.PickOlder(s.disks, s.schema.LastBloomChange()) == nil && t.pickOtherFormat(s.disks) == nil {
 		return change, nil
 	}
 
@@ -140,12 +141,12 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 	// Small files and dead rows come first. Their outputs have the current columns, filters and
 	// format, so fewer files remain to be rewritten for those reasons alone.
 	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(rowSet *disk.RowSet) bool { return !eligible[manifest.LogIndexOf(rowSet.ID)] })
-	inputs := t.policy(s.saved.Horizon).pickAll(candidates)
+	inputs := t.policy(s.saved.Horizon).PickAll(candidates)
 	if len(inputs) == 0 {
-		inputs = pickDropped(candidates, s.durableSchema())
+		inputs = policy.PickDropped(candidates, s.durableSchema())
 	}
 	if len(inputs) == 0 {
-		inputs = pickOlder(candidates, s.durableBloomChange())
+		inputs = policy.PickOlder(candidates, s.durableBloomChange())
 	}
 	if len(inputs) == 0 {
 		inputs = t.pickOtherFormat(candidates)
@@ -167,20 +168,6 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 
 	// The caller looks at the new rowsets next, which exist only once the Compact is executed.
 	return result.Index, t.awaitFiles(ctx, result.Index)
-}
-
-// pickAll selects the next inputs of a manual compaction: the small rowsets until only one remains,
-// then each rowset with rows that were dead at the horizon.
-func (p policy) pickAll(disks []*disk.RowSet) []*disk.RowSet {
-	if small := p.pickFinal(disks); small != nil {
-		return small
-	}
-	for _, d := range disks {
-		if d.AnyDeadBy(p.horizon) {
-			return []*disk.RowSet{d}
-		}
-	}
-	return nil
 }
 
 // awaitCapacity waits for enough disk space to compact disks.

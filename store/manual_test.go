@@ -47,26 +47,6 @@ func TestManualCompaction(t *testing.T) {
 	})
 }
 
-// A manual compaction combines any number of small files into one, and rewrites large ones only for
-// their dead rows.
-func TestPickAll(t *testing.T) {
-	l := newTabletHistory(1 << 20)
-	for range 30 {
-		l.addRandom(1)
-	}
-	l.addRandom(50)
-	l.addRandom(50)
-	l.disks[31].Recent.Set(7, 1)
-	merges := 0
-	for picked := testPolicy.pickAll(l.disks); picked != nil; picked = testPolicy.pickAll(l.disks) {
-		l.compact(picked)
-		merges++
-	}
-	if len(l.disks) != 3 || merges > 6 || l.written > 50+50 {
-		t.Errorf("%d files are left, after %d merges that wrote %d MiB", len(l.disks), merges, l.written)
-	}
-}
-
 // A manual compaction reports a lack of disk space to its caller.
 func TestManualCompactionReportsLackOfCapacity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -166,7 +167,7 @@ func TestDroppedFieldLeavesTheFiles(t *testing.T) {
 		}
 		return n
 	}
-	picked := pickDropped(s.diskRowSets(), next)
+	picked := policy.PickDropped(s.diskRowSets(), next)
 	if withAddress() != 1 || picked == nil || s.Purged() != 0 {
 		t.Fatalf("got %d files with the field, purged up to version %d", withAddress(), s.Purged())
 	}

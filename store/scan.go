@@ -18,6 +18,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
+	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -295,7 +296,7 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	for _, frozen := range t.mu.frozen {
 		s.mems = append(s.mems, memView{batches: frozen.batches, deletions: &frozen.deletions, of: frozen.memRowSet})
 	}
-	s.disks = make([]*disk.RowSet, 0, min(len(t.mu.disks), heightMax))
+	s.disks = make([]*disk.RowSet, 0, min(len(t.mu.disks), policy.HeightMax))
 	for _, rowSet := range t.mu.disks {
 		if s.keys.Overlaps(rowSet.Summary.Least, rowSet.Summary.Greatest) {
 			s.disks = append(s.disks, rowSet.Hold())

@@ -60,7 +60,7 @@ func (t *Tablet) Brief() Status {
 
 func (t *Tablet) statusOf(s *state) Status {
 	out := Status{
-		ID: t.spec.ID, Table: t.spec.Table, MemBytes: s.mem.bytes.Load(), RowSets: len(s.disks), Height: t.shapeOf(s).height,
+		ID: t.spec.ID, Table: t.spec.Table, MemBytes: s.mem.bytes.Load(), RowSets: len(s.disks), Height: t.shapeOf(s).Height,
 		Frozen: len(s.frozen), Applied: s.applied, Durable: s.durable.Index, Committed: s.committed, Last: s.last, Horizon: s.horizon,
 		Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
 	}

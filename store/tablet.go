@@ -19,6 +19,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -118,10 +119,10 @@ type Tablet struct {
 	compactFault atomic.Pointer[compactFault] // error of this replica's last compaction, or nil
 	quiet        time.Time                    // time of the last write; guarded by mu
 	hash         savedHash
-	served       atomic.Pointer[time.Time] // when another replica last opened a file, or nil
-	shape        atomic.Pointer[shape]     // of the rowsets, as of a recent manifest
-	throttle     atomic.Pointer[throttle]  // set by the Manager
-	expects      bool                      // no write has arrived since the last Open; guarded by mu
+	served       atomic.Pointer[time.Time]    // when another replica last opened a file, or nil
+	shape        atomic.Pointer[policy.Shape] // of the rowsets, as of a recent manifest
+	throttle     atomic.Pointer[throttle]     // set by the Manager
+	expects      bool                         // no write has arrived since the last Open; guarded by mu
 
 	mu struct {
 		sync.RWMutex

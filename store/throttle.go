@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/policy"
 )
 
 const (
@@ -38,7 +39,7 @@ type throttle struct {
 func (th *throttle) next(debt float64) *throttle {
 	next := &throttle{debt: debt}
 	switch {
-	case th == nil && debt > heightDebt(heightLimit):
+	case th == nil && debt > policy.HeightDebt(heightLimit):
 		next.inherited = debt
 	case th != nil && debt > 1:
 		next.inherited = min(th.inherited, debt)
@@ -60,7 +61,7 @@ func (th *throttle) rate() float64 {
 // isStalled reports whether the tablet reaches heightLimit once all its MemRowSets are flushed.
 func (t *Tablet) isStalled(s *state) bool {
 	th := t.throttle.Load()
-	return th != nil && heightDebt(t.shapeOf(s).height+len(s.frozen)+1)-th.inherited >= heightDebt(heightLimit)
+	return th != nil && policy.HeightDebt(t.shapeOf(s).Height+len(s.frozen)+1)-th.inherited >= policy.HeightDebt(heightLimit)
 }
 
 // Throttle returns how long the leader should wait before it proposes an entry, or an error if it

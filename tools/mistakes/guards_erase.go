@@ -32,7 +32,7 @@ func eraseGuards() []guard {
 		one("a purge by value exempts remnants", erase+"exempt.go", `remnants.Horizon != 0`, never, remnants, left),
 		one("a purge by value keeps an export's deleted rows", lake+"purge.go", `p.DropsDeleted(tablet)`, never,
 			"TestPurgeByValueRemovesDeletedRowsFromExports", left),
-		one("a few dead rows stay forever", "store/compact_policy.go", `hasAgedRows(oldest, p.horizon)`, never, deadline, stays),
+		one("a few dead rows stay forever", "store/internal/policy/policy.go", `hasAgedRows(oldest, p.Horizon)`, never, deadline, stays),
 		one("dead rows stay in a sleeping tablet", "connector/catalog/sleep.go", `tablet.Asleep.hasAgedRows(horizon)`, never, deadline,
 			stays),
 		one("dead rows stay in the manifest", "store/compact_commit.go", `d.AnyDeadBy(commit.compact.horizon)`, never,

@@ -1,4 +1,4 @@
-package store
+package policy
 
 // The compaction policy: which DiskRowSets to compact next.
 
@@ -6,14 +6,16 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 	"nyala/store/schema"
 )
 
-// policy selects compactions from the manifest alone, and keeps no state. There are four reasons to
+// Timestamp is store.Timestamp.
+type Timestamp = int64
+
+// Policy selects compactions from the manifest alone, and keeps no state. There are four reasons to
 // compact:
 //
 //   - Many files cover one key. Those of similar density are merged, the sparsest first, as in
@@ -27,23 +29,23 @@ import (
 //   - There are many small files, as when keys arrive in order. Neighbours are combined. Cold files
 //     do not count, or each late row would bring one back.
 //
-// All sizes derive from fileBytes. Short scans add a reason that is not in the manifest (compact_scans.go).
-type policy struct {
-	fileBytes int64
-	horizon   Timestamp
-	splits    bool // a compaction may have several outputs
+// All sizes derive from FileBytes. Short scans add a reason that is not in the manifest (compact_scans.go).
+type Policy struct {
+	FileBytes int64
+	Horizon   Timestamp
+	Splits    bool // a compaction may have several outputs
 }
 
 const (
 	heightDue = 8  // from this height, files of similar density are merged
-	heightMax = 14 // above this height, dissimilar ones are merged too
+	HeightMax = 14 // above this height, dissimilar ones are merged too
 
 	mergeAtLeast = 4
 	similar      = 2.5 // the greatest ratio of densities in a merge
 	inputsMax    = 16
 	fanIn        = 8 // small files that are combined; also the most weight in a compaction
 
-	// A file of weight 1 has fileBytes, or one row for each rowBytesMin of them. The memory of writing
+	// A file of weight 1 has FileBytes, or one row for each rowBytesMin of them. The memory of writing
 	// it grows with its rows.
 	rowBytesMin = 32
 	smallWeight = 0.25
@@ -52,22 +54,16 @@ const (
 
 	lateShare = 8 // the files of late rows are taken to have at most this fraction of a stack's cold bytes
 
-	deadShare  = 0.3       // share of reclaimable space at which a rowset is rewritten
-	finalAfter = time.Hour // a tablet is final after this long without writes
+	deadShare = 0.3 // share of reclaimable space at which a rowset is rewritten
 )
 
-func (t *Tablet) policy(horizon Timestamp) policy {
-	o := &t.manager.options
-	return policy{fileBytes: o.FileBytes, horizon: horizon, splits: o.SplitCompactions()}
-}
-
 // weight returns the size of a rowset relative to a full output.
-func (p policy) weight(d *disk.RowSet) float64 {
-	return float64(max(d.FileBytes(), rowBytesMin*int64(d.Rows))) / float64(p.fileBytes)
+func (p Policy) weight(d *disk.RowSet) float64 {
+	return float64(max(d.FileBytes(), rowBytesMin*int64(d.Rows))) / float64(p.FileBytes)
 }
 
-// outputRows returns the number of rows in a full output of these inputs.
-func (p policy) outputRows(disks []*disk.RowSet) uint32 {
+// OutputRows returns the number of rows in a full output of these inputs.
+func (p Policy) OutputRows(disks []*disk.RowSet) uint32 {
 	weight := 0.0
 	for _, d := range disks {
 		weight += p.weight(d)
@@ -77,15 +73,15 @@ func (p policy) outputRows(disks []*disk.RowSet) uint32 {
 
 // pick selects the next inputs, for the reason with the most debt. It returns nil if no compaction is
 // worthwhile.
-func (p policy) pick(disks []*disk.RowSet, of *shape) []*disk.RowSet {
-	dead := p.pickDead(disks)
-	if dead != nil && (dead[0].AllDeadBy(p.horizon) || of.deadDebt() >= of.debt()) {
+func (p Policy) pick(disks []*disk.RowSet, of *Shape) []*disk.RowSet {
+	dead := p.PickDead(disks)
+	if dead != nil && (dead[0].AllDeadBy(p.Horizon) || of.deadDebt() >= of.Debt()) {
 		return dead
 	}
 	live, others := splitByLiveRows(disks)
 	space := newKeySpace(live)
 	small := p.pickSmall(disk.Warm(append(others, space.inOrder()...)))
-	if small != nil && of.smallDebt() >= max(of.debt(), 0) {
+	if small != nil && of.smallDebt() >= max(of.Debt(), 0) {
 		return small
 	}
 	if overlapping := p.pickOverlapping(space); overlapping != nil {
@@ -110,7 +106,7 @@ func splitByLiveRows(disks []*disk.RowSet) (live, dead []*disk.RowSet) {
 }
 
 // pickOverlapping selects rowsets over one key.
-func (p policy) pickOverlapping(space *keySpace) []*disk.RowSet {
+func (p Policy) pickOverlapping(space *keySpace) []*disk.RowSet {
 	// Of all stacks that are due, the group that removes overlap most cheaply is merged.
 	var best, highest []*extent
 	for stack := range space.stacks {
@@ -126,9 +122,9 @@ func (p policy) pickOverlapping(space *keySpace) []*disk.RowSet {
 		}
 	}
 
-	// Without a group of similar files, the height could grow forever. So above heightMax the least
+	// Without a group of similar files, the height could grow forever. So above HeightMax the least
 	// dissimilar ones are merged, and large cold files too if there are not enough others.
-	if best == nil && len(highest) > heightMax {
+	if best == nil && len(highest) > HeightMax {
 		if late := withoutColdBulk(highest); len(late) >= mergeAtLeast-1 {
 			highest = late
 		}
@@ -141,7 +137,7 @@ func (p policy) pickOverlapping(space *keySpace) []*disk.RowSet {
 	weight := 0.0
 	for _, e := range best {
 		if p.weight(e.RowSet) > splitWeight && e.Rows > 2*splitWeight {
-			if !p.splits {
+			if !p.Splits {
 				return nil
 			}
 			return []*disk.RowSet{e.RowSet}
@@ -224,22 +220,22 @@ func mergeCost(group []*extent) float64 {
 	return size / (widths - (to - from))
 }
 
-// pickDead selects the rowsets whose rows were all dead at the horizon, or else the one whose rewrite
+// PickDead selects the rowsets whose rows were all dead at the horizon, or else the one whose rewrite
 // frees the greatest share of its space, or else the one with the oldest dead row if that is due.
-func (p policy) pickDead(disks []*disk.RowSet) (empty []*disk.RowSet) {
+func (p Policy) PickDead(disks []*disk.RowSet) (empty []*disk.RowSet) {
 	var best []*disk.RowSet
 	most := deadShare
 	for _, d := range disks {
-		if d.AllDeadBy(p.horizon) {
+		if d.AllDeadBy(p.Horizon) {
 			empty = append(empty, d)
-		} else if share := reclaimableShare(d, p.horizon); share > most {
+		} else if share := reclaimableShare(d, p.Horizon); share > most {
 			best, most = []*disk.RowSet{d}, share
 		}
 	}
 	if empty != nil {
 		return empty
 	}
-	if oldest := disk.WithOldestDead(disks); best == nil && oldest != nil && hasAgedRows(oldest, p.horizon) {
+	if oldest := disk.WithOldestDead(disks); best == nil && oldest != nil && hasAgedRows(oldest, p.Horizon) {
 		return []*disk.RowSet{oldest}
 	}
 	return best
@@ -254,12 +250,13 @@ func reclaimableShare(d *disk.RowSet, horizon Timestamp) float64 {
 	return float64(d.Reclaimable(horizon)) / float64(d.FileBytes()+d.RunBytes())
 }
 
-func worthRewriting(d *disk.RowSet, horizon Timestamp) bool {
+// WorthRewriting reports whether d would be rewritten for its dead rows at this horizon.
+func WorthRewriting(d *disk.RowSet, horizon Timestamp) bool {
 	return reclaimableShare(d, horizon) > deadShare || hasAgedRows(d, horizon)
 }
 
 // pickSmall selects neighbours among sorted rowsets: tiny ones first, and then other small ones.
-func (p policy) pickSmall(sorted []*disk.RowSet) []*disk.RowSet {
+func (p Policy) pickSmall(sorted []*disk.RowSet) []*disk.RowSet {
 	if tiny := p.withWeight(sorted, 0, smallWeight/fanIn); len(tiny) >= fanIn {
 		return withoutLargest(tiny)
 	}
@@ -269,8 +266,8 @@ func (p policy) pickSmall(sorted []*disk.RowSet) []*disk.RowSet {
 	return nil
 }
 
-// pickFinal selects light rowsets, until only one remains.
-func (p policy) pickFinal(disks []*disk.RowSet) []*disk.RowSet {
+// PickFinal selects light rowsets, until only one remains.
+func (p Policy) PickFinal(disks []*disk.RowSet) []*disk.RowSet {
 	disks = disk.Warm(disks)
 	if len(p.withWeight(disks, 0, finalWeight)) < 2 {
 		return nil
@@ -279,7 +276,7 @@ func (p policy) pickFinal(disks []*disk.RowSet) []*disk.RowSet {
 }
 
 // withWeight returns the first inputsMax rowsets whose weights are in [from, to).
-func (p policy) withWeight(disks []*disk.RowSet, from, to float64) (out []*disk.RowSet) {
+func (p Policy) withWeight(disks []*disk.RowSet, from, to float64) (out []*disk.RowSet) {
 	for _, d := range disks {
 		if w := p.weight(d); from <= w && w < to && len(out) < inputsMax {
 			out = append(out, d)
@@ -301,4 +298,18 @@ func withoutLargest(disks []*disk.RowSet) []*disk.RowSet {
 		sum += d.FileBytes()
 	}
 	return slices.DeleteFunc(disks, func(d *disk.RowSet) bool { return d.FileBytes() > most })
+}
+
+// PickAll selects the next inputs of a manual compaction: the small rowsets until only one remains,
+// then each rowset with rows that were dead at the horizon.
+func (p Policy) PickAll(disks []*disk.RowSet) []*disk.RowSet {
+	if small := p.PickFinal(disks); small != nil {
+		return small
+	}
+	for _, d := range disks {
+		if d.AnyDeadBy(p.Horizon) {
+			return []*disk.RowSet{d}
+		}
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package store
+package policy
 
 // Compactions that short scans have paid for.
 
@@ -17,7 +17,6 @@ const (
 	scannedHeight = 3       // the fewest files that are compacted for scans
 	seekBytes     = 4 << 10 // bytes of a compaction that one page of a short scan pays for
 	seeksMin      = 1 << 13 // pages that pay for the fixed cost of a compaction
-	scannedDebt   = 0.5     // about half of a core, because each scan pays again until the compaction ends
 )
 
 // scannedGroup is a compaction that becomes due when the seeks of its files reach its cost.
@@ -27,12 +26,12 @@ type scannedGroup struct {
 	cost  int64
 }
 
-// pickScanned returns the ids of the rowsets whose compaction scans have overpaid most, or nil.
-func (s *shape) pickScanned(disks []*disk.RowSet) (ids []uint64) {
-	if s.height < scannedHeight || !slices.ContainsFunc(disks, func(d *disk.RowSet) bool { return d.Seeks.Load() > 0 }) {
+// PickScanned returns the ids of the rowsets whose compaction scans have overpaid most, or nil.
+func (s *Shape) PickScanned(disks []*disk.RowSet) (ids []uint64) {
+	if s.Height < scannedHeight || !slices.ContainsFunc(disks, func(d *disk.RowSet) bool { return d.Seeks.Load() > 0 }) {
 		return nil
 	}
-	s.grouped.Do(func() { s.groups = s.policy.scannedGroups(disks) })
+	s.grouped.Do(func() { s.groups = s.Policy.scannedGroups(disks) })
 	most := 1.0
 	for _, g := range s.groups {
 		seeks := int64(0)
@@ -48,10 +47,10 @@ func (s *shape) pickScanned(disks []*disk.RowSet) (ids []uint64) {
 
 // scannedGroups returns the sparsest files of each stack, as many as fit into a compaction. Files that a
 // later key column separates keep their narrow ranges of it.
-func (p policy) scannedGroups(disks []*disk.RowSet) (groups []scannedGroup) {
+func (p Policy) scannedGroups(disks []*disk.RowSet) (groups []scannedGroup) {
 	live, _ := splitByLiveRows(disk.Warm(disks))
 	space := newKeySpace(live)
-	if space.axis != 0 || !p.splits {
+	if space.axis != 0 || !p.Splits {
 		return nil
 	}
 	for stack := range space.stacks {
@@ -64,7 +63,7 @@ func (p policy) scannedGroups(disks []*disk.RowSet) (groups []scannedGroup) {
 				weight = weight + w
 			}
 		}
-		group.cost = seeksMin + int64(weight*float64(p.fileBytes))/seekBytes
+		group.cost = seeksMin + int64(weight*float64(p.FileBytes))/seekBytes
 		if len(group.ids) >= scannedHeight {
 			groups = append(groups, group)
 		}

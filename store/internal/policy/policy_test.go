@@ -1,4 +1,4 @@
-package store
+package policy
 
 import (
 	"fmt"
@@ -30,7 +30,7 @@ type liveRowAt struct {
 	row  uint32
 }
 
-var testPolicy = policy{fileBytes: 64 << 20, horizon: 2, splits: true}
+var testPolicy = Policy{FileBytes: 64 << 20, Horizon: 2, Splits: true}
 
 func newTabletHistory(rowBytes int64) *tabletHistory {
 	source := disk.Source{Owner: disk.NewDirectory(), OtherCopy: func(string) rowset.OtherCopy { return nil }}
@@ -80,7 +80,7 @@ func (l *tabletHistory) compact(picked []*disk.RowSet) {
 	slices.Sort(keys)
 	l.disks = slices.DeleteFunc(l.disks, func(d *disk.RowSet) bool { return slices.Contains(picked, d) })
 	l.written, l.largest = l.written+len(keys), max(l.largest, disk.TotalBytes(picked))
-	rows := int(testPolicy.outputRows(picked))
+	rows := int(testPolicy.OutputRows(picked))
 	for i, n := 0, (len(keys)+rows-1)/rows; i < n; i++ {
 		l.add(keys[i*len(keys)/n : (i+1)*len(keys)/n])
 	}
@@ -89,10 +89,10 @@ func (l *tabletHistory) compact(picked []*disk.RowSet) {
 // settle runs the due compactions, and returns the height after them.
 func (l *tabletHistory) settle() int {
 	for {
-		sh := testPolicy.shapeOf(l.disks)
+		sh := testPolicy.ShapeOf(l.disks)
 		picked := testPolicy.pick(l.disks, sh)
 		if picked == nil {
-			return sh.height
+			return sh.Height
 		}
 		l.compact(picked)
 	}
@@ -119,9 +119,9 @@ func TestCompactionPolicy(t *testing.T) {
 		"times, a trickle":      {timed, 1 << 10, 2000, 50, 2, 2},
 		"times, a day of 8 KiB": {timed, 8, 720, 10, 2, 5},
 		"tenants and times":     {tenants, 4 << 10, 500, 70, 2, 1},
-		"random keys, 4 GiB":    {random, 4 << 10, 1000, 90, heightMax, 5},
+		"random keys, 4 GiB":    {random, 4 << 10, 1000, 90, HeightMax, 5},
 		"few rows, 20 times":    {among(36 * flushRows), 6, 720, 10, 10, 4},
-		"1 GiB, 10 times":       {among(100 * flushRows), 10 << 10, 1000, 50, heightMax, 5.5},
+		"1 GiB, 10 times":       {among(100 * flushRows), 10 << 10, 1000, 50, HeightMax, 5.5},
 	} {
 		rng = rand.New(rand.NewPCG(1, 2))
 		l, files, height := newTabletHistory(c.flushKiB<<10/flushRows), 0, 0
@@ -159,7 +159,95 @@ func TestLargeFilesAreSplitBeforeTheyAreMerged(t *testing.T) {
 	for range 24 {
 		l.addRandom(600)
 	}
-	if height := l.settle(); height > heightMax || l.largest > 600<<20 {
+	if height := l.settle(); height > HeightMax || l.largest > 600<<20 {
 		t.Errorf("got a height of %d, after a compaction of %d MiB", height, l.largest>>20)
+	}
+}
+
+// A tablet may have moved when it was one file short of a compaction.
+func TestLateRowsCombineOnlyTheirOwnFiles(t *testing.T) {
+	const rowBytes, bulkRows, days = 1 << 10, 4000, 200
+	for _, bulkFiles := range []int{1, heightDue - 1} {
+		rng, l := rand.New(rand.NewPCG(1, 2)), newTabletHistory(rowBytes)
+		add := func(rows int) {
+			keys := make([]int64, rows)
+			for i := range keys {
+				keys[i] = rng.Int64()
+			}
+			l.add(keys)
+		}
+		offload := func() {
+			for _, d := range l.disks {
+				d.Cold = &manifest.ColdCopy{}
+			}
+		}
+		for range bulkFiles {
+			add(bulkRows)
+		}
+		offload()
+		for day := range days {
+			add(1 + day%3)
+			if height := l.settle(); height > HeightMax {
+				t.Fatalf("%d large files: got the height %d on day %d, want at most %d", bulkFiles, height, day, HeightMax)
+			}
+			offload()
+		}
+		if l.written >= bulkRows {
+			t.Errorf("%d large files: %d late rows have rewritten %d rows", bulkFiles, 2*days, l.written)
+		}
+	}
+}
+
+// However many scans there are, their compactions end, and stay within the size of any other.
+func TestCompactionsForScansEnd(t *testing.T) {
+	const flushes, flushRows = 60, 32
+	for _, tenants := range []bool{false, true} {
+		l, rng := newTabletHistory(1<<20), rand.New(rand.NewPCG(1, 2))
+		for flush := range int64(flushes) {
+			keys := make([]int64, flushRows)
+			for i := range keys {
+				keys[i] = rng.Int64()
+				if tenants {
+					keys[i] = int64(i)<<32 + flush*100 + rng.Int64N(400)
+				}
+			}
+			l.add(keys)
+			l.settle()
+		}
+		for l.written = 0; l.written < 2*flushes*flushRows; {
+			for i, d := range l.disks {
+				d.ID = uint64(i)
+				d.Seeks.Store(1 << 40)
+			}
+			ids := testPolicy.ShapeOf(l.disks).PickScanned(l.disks)
+			if ids == nil {
+				break
+			}
+			l.compact(slices.DeleteFunc(slices.Clone(l.disks), func(d *disk.RowSet) bool { return !slices.Contains(ids, d.ID) }))
+		}
+		height := l.settle()
+		if tenants && l.written > 0 || !tenants && height >= scannedHeight || l.largest > fanIn*testPolicy.FileBytes {
+			t.Errorf("tenants %v: got height %d after rewriting %d rows, at most %d bytes at a time", tenants, height, l.written, l.largest)
+		}
+	}
+}
+
+// A manual compaction combines any number of small files into one, and rewrites large ones only for
+// their dead rows.
+func TestPickAll(t *testing.T) {
+	l := newTabletHistory(1 << 20)
+	for range 30 {
+		l.addRandom(1)
+	}
+	l.addRandom(50)
+	l.addRandom(50)
+	l.disks[31].Recent.Set(7, 1)
+	merges := 0
+	for picked := testPolicy.PickAll(l.disks); picked != nil; picked = testPolicy.PickAll(l.disks) {
+		l.compact(picked)
+		merges++
+	}
+	if len(l.disks) != 3 || merges > 6 || l.written > 50+50 {
+		t.Errorf("%d files are left, after %d merges that wrote %d MiB", len(l.disks), merges, l.written)
 	}
 }

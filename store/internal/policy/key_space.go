@@ -1,4 +1,4 @@
-package store
+package policy
 
 // Which DiskRowSets cover the same keys.
 
