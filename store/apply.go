@@ -195,13 +195,9 @@ func (t *Tablet) apply(entry Entry) Result {
 	var fresh *memRowSet
 	if header.Kind == batch.KindFreeze {
 		fresh = t.manager.nextMemRowSet(state.schema, int(state.mem.rows))
+		fresh.Follow(&state.mem.keyedRows)
 		fresh.flushAt = t.nextFlush(state.mem)
 		t.scratch.keys = batch.Keys{} // it refers to the last entry
-
-		// Scans have needed the last index, so the first write builds the next one.
-		if state.mem.read.Load() {
-			fresh.counters = nil
-		}
 	}
 
 	// The other commands change only the state in memory. Even a rejected one counts as applied, and

@@ -74,7 +74,7 @@ func BenchmarkApply(b *testing.B) {
 			b.Run(fmt.Sprintf("random=%v/sized=%v", random, sized), func(b *testing.B) {
 				entries := eventEntries(s, rows, per, random)
 				t := benchTablet(b, s)
-				t.manager.pool.limit = 1 << 40
+				t.manager.pool = newMemoryPool(1 << 43)
 				for b.Loop() {
 					b.StopTimer()
 					for k := range entries {
@@ -84,7 +84,7 @@ func BenchmarkApply(b *testing.B) {
 					if sized {
 						hint = rows
 					}
-					t.mu.mem, t.mu.batches = newMemRowSet(s, hint, &t.manager.pool), nil
+					t.mu.mem, t.mu.batches = newMemRowSet(s, hint, t.manager.pool), nil
 					b.StartTimer()
 					t.Apply(entries)
 					b.StopTimer()
@@ -125,7 +125,7 @@ func applyFresh(b *testing.B, t *Tablet, rows int, entries []Entry) {
 	for b.Loop() {
 		b.StopTimer()
 		t.mu.mem.release()
-		t.mu.mem, t.mu.batches = newMemRowSet(t.mu.schema, rows, &t.manager.pool), nil
+		t.mu.mem, t.mu.batches = newMemRowSet(t.mu.schema, rows, t.manager.pool), nil
 		numbered(t, entries)
 		b.StartTimer()
 		t.Apply(entries)

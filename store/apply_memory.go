@@ -10,6 +10,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/internal/budget"
 	"nyala/store/internal/gather"
+	"nyala/store/internal/spill"
 	"nyala/store/schema"
 )
 
@@ -17,7 +18,7 @@ import (
 // rows of 1 MB reads 500 MB, and adds as much to the MemRowSet. Three rules bound its memory:
 //
 //   - Each batch of stored or completed rows is reserved in the Budget. If there is no room, its large
-//     values go to the MemRowSet's spillFile.
+//     values go to the MemRowSet's File.
 //   - Only a few tablets of a node work on large rows at a time, because each needs buffers.
 //   - The leader accepts no further writes while flushes are behind (awaitsFlush).
 //
@@ -93,7 +94,7 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 	}
 	f := t.mu.mem.spill.Load()
 	if f == nil {
-		if f, err = t.createSpillFile(); err != nil {
+		if f, err = spill.Create(t.fs, t.dir, t.files, t.manager.temporaries.Add(1)); err != nil {
 			return nil, err
 		}
 		t.mu.mem.spill.Store(f)
@@ -102,7 +103,7 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 	for i, c := range rows.Columns {
 		if !t.isWorthSpilling(c) {
 			out.Columns[i] = c.Clone()
-		} else if out.Columns[i], err = f.add(&c); err != nil {
+		} else if out.Columns[i], err = f.Add(&c); err != nil {
 			return nil, err
 		}
 	}
@@ -138,4 +139,17 @@ func (t *Tablet) awaitsFlush() bool {
 	m := t.mu.mem
 	t.mu.RUnlock()
 	return (m.spill.Load() != nil && m.full()) || t.manager.budget.IsOverdrawn()
+}
+
+// spillFiles returns the files of the tablet's MemRowSets, without holding them.
+func (s *state) spillFiles() (files spillFiles) {
+	if f := s.mem.spill.Load(); f != nil {
+		files = append(files, f)
+	}
+	for _, frozen := range s.frozen {
+		if f := frozen.spill.Load(); f != nil {
+			files = append(files, f)
+		}
+	}
+	return files
 }

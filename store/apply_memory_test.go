@@ -216,9 +216,9 @@ func TestDamagedSpillFileStopsTheTablet(t *testing.T) {
 	for name, use := range users {
 		d := newDocuments(t, vfs.NewMem(), 20, 8000, "")
 		d.update(1)
-		spill := d.mu.mem.spill.Load()
-		f, _ := d.fs.OpenFile(path.Join(d.dir, spill.name))
-		f.WriteAt([]byte("x"), spill.bytes()-100)
+		file := d.mu.mem.spill.Load()
+		f, _ := d.fs.OpenFile(path.Join(d.dir, file.Name()))
+		f.WriteAt([]byte("x"), file.Bytes()-100)
 		if use(d) == nil {
 			t.Errorf("%s: the damage went unnoticed", name)
 		}
@@ -235,7 +235,7 @@ func TestDamagedSpillFileIsNoDivergence(t *testing.T) {
 	entry := textEntry(d.Schema(), d.count, 1, nil)
 	batch.SetSemantics(entry, batch.SecondSemantics) // the checksums then cover the values
 	d.apply(entry, 0)
-	spill := d.mu.mem.spill.Load()
+	file := d.mu.mem.spill.Load()
 
 	d.apply(freezeCommand{after: d.mu.lastFreeze}.entry(), 0)
 	if err := d.work(); err != nil {
@@ -243,8 +243,8 @@ func TestDamagedSpillFileIsNoDivergence(t *testing.T) {
 	}
 	d.apply(d.commitOf(d.mu.frozen[0]).entry(), 0)
 
-	f, _ := d.fs.OpenFile(path.Join(d.dir, spill.name))
-	f.WriteAt([]byte("x"), spill.bytes()-100)
+	f, _ := d.fs.OpenFile(path.Join(d.dir, file.Name()))
+	f.WriteAt([]byte("x"), file.Bytes()-100)
 	d.work()
 	d.work()
 	if d.mu.differs != nil {

@@ -67,13 +67,13 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	// The rows of a rebuild can raise the timestamp, so this precedes every step that uses it.
 	result.Timestamp = t.setWriteTimes(entry, result.Timestamp)
 
-	// The following steps may allocate the keys and the index, which are sized by the hint.
+	// The following steps may allocate the keys and the index, so they must know how many rows to expect.
 	mem := t.mu.mem
 	first := mem.rows
 	end := uint64(first) + uint64(count)
 	assert.That(end < manifest.RowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, end)
 	footprintBefore := mem.footprint()
-	mem.hint = max(mem.hint, int(first)+max(count, t.rowsAhead(count, entrySize)))
+	mem.Expect(int(first) + max(count, t.rowsAhead(count, entrySize)))
 
 	// Find the rows that the keys have in frozen MemRowSets and in files. Those do not depend on the
 	// order of the entry's rows, so they are looked up together, before resolve locks scans out.
@@ -146,7 +146,7 @@ func (t *Tablet) prepareKeys(entry *batch.Parsed, entrySize int, byCell bool) (k
 	}
 
 	// The index must exist before appendKeys, which reserves its slots for the new keys.
-	allNew = !byCell && mem.counters.add(&entry.Batch, int(mem.rows)+entry.Batch.Rows)
+	allNew = !byCell && mem.ProveNew(&entry.Batch)
 	if !allNew {
 		mem.buildIndex()
 	}
@@ -225,7 +225,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 	count := entry.Batch.Rows
 	first := mem.rows - uint32(count)
 
-	mem.lookups.Lock()
+	mem.LockIndex()
 	for i := range count {
 		row := first + uint32(i)
 		if i%probeGroup == 0 && len(scratch.older) > 0 {
@@ -236,8 +236,8 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		var slot uint64
 		var inMem uint32 // the key's newest row in the MemRowSet plus one, or 0
 		if !allNew {
-			mem.index.prefetch(scratch.hashes, i)
-			slot, inMem = mem.index.find(mem.keys, scratch.hashes[i], keys.At(i))
+			mem.Prefetch(scratch.hashes, i)
+			slot, inMem = mem.Slot(scratch.hashes[i], keys.At(i))
 		} else if assert.Invariants {
 			mem.checkAbsent(keys.At(i), row)
 		}
@@ -310,14 +310,14 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 			scratch.deletes.Unseen = now
 		}
 		if op == batch.Delete {
-			scratch.noteDelete(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markers.rows.Has(row)})
+			scratch.noteDelete(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markerTimes.Has(row)})
 		}
 
 		// The row of a delete is itself never visible, and stays out of the index. It has changed
 		// something only if it has deleted a row, or if admits has made it a marker.
 		if op == batch.Delete || op == batch.Remember {
 			mem.deletions.Set(row, now)
-			if alive || mem.markers.rows.Has(row) {
+			if alive || mem.markerTimes.Has(row) {
 				result.Rows++
 			} else {
 				scratch.ignore(entry, i)
@@ -330,7 +330,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		}
 		result.Rows++
 	}
-	mem.lookups.Unlock()
+	mem.UnlockIndex()
 }
 
 // deleteReplaced deletes the live row of the entry's key i. inMem is its number in the MemRowSet plus
@@ -341,4 +341,31 @@ func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timest
 	} else {
 		t.deleteRow(t.scratch.older[i], at, keys.At(i))
 	}
+}
+
+// appendKeys encodes the keys of the rows that Apply is about to add, from an entry of this many bytes.
+func (t *Tablet) appendKeys(b *batch.Batch, entrySize int) *batch.Keys {
+	active := t.mu.mem
+	if t.wasLeader.Load() || t.mu.schema.VersionColumn() >= 0 { // delete markers refer to keys
+		active.storeKeys()
+	}
+	if active.HasKeys() {
+		return active.AppendKeys(b, func(keyBytes int) int { return t.finalKeyBytes(keyBytes, entrySize) })
+	}
+
+	keys := &t.scratch.keys
+	keys.Begin(t.mu.schema)
+	keys.Append(b, 0, b.Rows)
+	return keys
+}
+
+// finalKeyBytes returns the size of the keys of the active MemRowSet once it is full, or 0 if they should
+// not be allocated yet. A large entry means a backlog that will fill it, so they are if memory is plentiful.
+func (t *Tablet) finalKeyBytes(entryKeyBytes, entrySize int) int {
+	entries := min(t.mu.mem.flushAt, t.manager.budget.Limit()) / int64(entrySize)
+	final := entries * int64(entryKeyBytes)
+	if entrySize >= queuedBytes && t.manager.budget.HasRoomFor(8*final) {
+		return int(final)
+	}
+	return 0
 }

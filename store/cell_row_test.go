@@ -77,11 +77,11 @@ func TestUntouchedCellsChangeNothing(t *testing.T) {
 // mergedValues returns the last row in memory that is alive or a marker.
 func (s *single) mergedValues(at Timestamp) (values []schema.Value) {
 	m, row := s.mu.mem, s.mu.mem.rows-1
-	for !m.alive(row, at) && !m.markers.rows.Has(row) {
+	for !m.alive(row, at) && !m.markerTimes.Has(row) {
 		row--
 	}
-	for _, c := range m.cell(row).rows.Columns {
-		values = append(values, c.Value(m.cell(row).row))
+	for _, c := range cellIn(m, row).rows.Columns {
+		values = append(values, c.Value(cellIn(m, row).row))
 	}
 	return values
 }

@@ -185,12 +185,12 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 			case inMem != 0 && mem.alive(inMem-1, at):
 				row.alive = true
 				row.inMem = inMem
-				row.stored = mem.cell(inMem - 1)
+				row.stored = cellIn(mem, inMem-1)
 			case inMem != 0 || len(scratch.older) == 0 || !scratch.older[i].alive(at):
 				row.stored = t.mu.newestMarker(scratch.hashes[i], keys.At(i))
 			case scratch.older[i].frozen != nil:
 				row.alive = true
-				row.stored = scratch.older[i].frozen.cell(scratch.older[i].row)
+				row.stored = cellIn(scratch.older[i].frozen.memRowSet, scratch.older[i].row)
 			default:
 				row.alive = true
 				onDisk[i] = scratch.older[i]
@@ -359,8 +359,8 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 	mem := t.mu.mem
 	scratch := &t.scratch
 	first := mem.rows - uint32(len(merge.rows))
-	mem.lookups.Lock()
-	defer mem.lookups.Unlock()
+	mem.LockIndex()
+	defer mem.UnlockIndex()
 	for i, row := range merge.rows {
 		number := first + uint32(i)
 
@@ -378,10 +378,10 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 
 		// A row with cells becomes the key's live row. Later family deletes find it by its row key.
 		if row.cells() > 0 {
-			slot, inMem := mem.index.find(mem.keys, scratch.hashes[i], keys.At(i))
+			slot, inMem := mem.Slot(scratch.hashes[i], keys.At(i))
 			mem.setNewest(slot, scratch.hashes[i], number, inMem)
 			if merge.schema.Qualifiers > 0 {
-				mem.families.add(merge.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.highest())})
+				mem.families.add(merge.schema.RowKey(keys.At(i)), number, batch.VersionOf(row.highest()))
 			}
 			continue
 		}
@@ -394,7 +394,7 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 		if merge.entry.Op(i) != batch.Remember {
 			// The earlier semantics also count a marker that only carries on a family delete.
 			uncovered := row.forgotten && merge.entry.Header.Semantics >= batch.FourthSemantics
-			scratch.noteDelete(at, keyDelete{hadRow: row.alive, marked: mem.markers.rows.Has(number) && !uncovered})
+			scratch.noteDelete(at, keyDelete{hadRow: row.alive, marked: mem.markerTimes.Has(number) && !uncovered})
 		}
 	}
 }

@@ -216,7 +216,7 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 	// Releasing these may close files, which Apply need not wait for.
 	disk.ReleaseAll(oldDisks)
 	if flushed != nil {
-		flushed.spill.Load().release()
+		flushed.spill.Load().Release()
 	}
 
 	t.manager.reached(Swapped)
@@ -302,13 +302,13 @@ func (f *frozenRowSet) markDeleted(d *disk.RowSet, deleted deletion.Row, rowOf [
 	}
 
 	insertTime := f.insertTime(deleted.Number)
-	if deleted.At == insertTime && !f.markers.rows.Has(deleted.Number) {
+	if deleted.At == insertTime && !f.markerTimes.Has(deleted.Number) {
 		return nil
 	}
 
 	// The versions of a key are adjacent in the file, in the order of their insert times. A read
 	// error ends both the search and the loop, because no row has EndOfTime.
-	first, count, err := d.Lookup(f.keyOf(deleted.Number))
+	first, count, err := d.Lookup(f.keyOf(deleted.Number, f.schema))
 	if err != nil || count == 0 {
 		return err
 	}

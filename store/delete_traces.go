@@ -78,16 +78,6 @@ func (s *traceSearch) lastGap(key []byte) (last Timestamp, _ error) {
 	return last, nil
 }
 
-// eachVersion visits the rows of a key. It follows inMemRowSet, which builds the index.
-func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, deleted Timestamp)) {
-	if m.rows == 0 {
-		return
-	}
-	for row1 := m.find(xxhash.Sum64(key), key); row1 != 0; row1 = m.previousOf(row1 - 1) {
-		visit(row1-1, m.insertTime(row1-1), m.deletions.At(row1-1))
-	}
-}
-
 // ownMarker returns the highest version in the marker that the delete of a trace's row has left, in a table
 // with cell versions. It returns NoVersion if that delete has left none.
 func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.Version, _ error) {
@@ -97,9 +87,9 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 	}
 
 	// The key may have been deleted again since, so this need not be its newest marker.
-	version = s.mu.mem.markerAt(key, at, s.mu.schema)
+	version = markerVersionIn(s.mu.mem, key, at, s.mu.schema)
 	for _, f := range s.mu.frozen {
-		version = max(version, f.markerAt(key, at, s.mu.schema))
+		version = max(version, markerVersionIn(f.memRowSet, key, at, s.mu.schema))
 	}
 	for _, d := range s.mu.searched {
 		if version != batch.NoVersion {
@@ -118,18 +108,15 @@ func (s *traceSearch) ownMarker(key []byte, trace *deleteTrace) (version batch.V
 	return version, nil
 }
 
-// markerAt returns the highest version in the marker of a key's cells that the entry with a timestamp has
-// left, or NoVersion.
-func (m *memRowSet) markerAt(key []byte, at Timestamp, s *schema.Schema) batch.Version {
-	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
-	for row1 != 0 && m.markers.rows.At(row1-1) > at {
-		row1 = m.previousOf(row1 - 1)
-	}
-	if row1 == 0 || m.markers.rows.At(row1-1) != at {
+// markerVersionIn returns the highest version in the marker of a key's cells that the entry with a timestamp
+// has left in a MemRowSet, or NoVersion.
+func markerVersionIn(m *memRowSet, key []byte, at Timestamp, s *schema.Schema) batch.Version {
+	row1 := m.markerAt(key, at)
+	if row1 == 0 {
 		return batch.NoVersion
 	}
 	position := s.VersionColumn()
-	return batch.VersionOf(m.cell(row1-1).value(position, &s.Columns[position]).Int)
+	return batch.VersionOf(cellIn(m, row1-1).value(position, &s.Columns[position]).Int)
 }
 
 // lowestAdmitted returns the element of Deletes.Versions for a key without a row.
@@ -155,7 +142,7 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 		return
 	}
 	if row1 := m.findMarker(hash, key, s.after); row1 != 0 {
-		trace.marked = max(trace.marked, m.markers.rows.At(row1-1))
+		trace.marked = max(trace.marked, m.markerTimes.At(row1-1))
 		if len(m.versions) > 0 {
 			trace.marker = max(trace.marker, m.versions[row1-1])
 		}
@@ -171,10 +158,10 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 	if deleted := m.deletions.At(row1 - 1); deleted == 0 {
 		trace.alive = true
 		trace.written = m.insertTime(row1 - 1)
-		trace.inMemory = m.cell(row1 - 1)
+		trace.inMemory = cellIn(m, row1-1)
 	} else if deleted > max(s.after, trace.rowDeleted) {
 		trace.rowDeleted = deleted
-		trace.inMemory = m.cell(row1 - 1)
+		trace.inMemory = cellIn(m, row1-1)
 	}
 }
 
@@ -231,4 +218,27 @@ func (trace *deleteTrace) rowVersion(s *schema.Schema) (batch.Version, error) {
 		return batch.VersionOf(v.Int), nil
 	}
 	return batch.NoVersion, nil
+}
+
+// eachVersion visits the rows of a key. It follows inMemRowSet, which builds the index.
+func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, deleted Timestamp)) {
+	if m.rows == 0 {
+		return
+	}
+	for row1 := m.find(xxhash.Sum64(key), key); row1 != 0; row1 = m.previousOf(row1 - 1) {
+		visit(row1-1, m.insertTime(row1-1), m.deletions.At(row1-1))
+	}
+}
+
+// markerAt returns the row of the marker of a key's cells that the entry with a timestamp has left,
+// plus one, or 0.
+func (m *memRowSet) markerAt(key []byte, at Timestamp) uint32 {
+	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
+	for row1 != 0 && m.markerTimes.At(row1-1) > at {
+		row1 = m.previousOf(row1 - 1)
+	}
+	if row1 == 0 || m.markerTimes.At(row1-1) != at {
+		return 0
+	}
+	return row1
 }

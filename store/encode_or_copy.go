@@ -216,7 +216,7 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a manifest.Added) 
 		return nil, err
 	}
 	defer t.manager.returnWorker(w)
-	t.needKeys(f.memRowSet)
+	f.NeedKeys(t.withTurn)
 	rows, rowOf := w.gather(f.schema, f)
 	if uint64(len(rows.Refs)) != a.Rows {
 		return nil, nil
@@ -314,7 +314,7 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) error {
 		return nil
 	}
 	got, want := t.sumsOf(f), w.sums
-	if err := f.spill.Load().err(); err != nil { // the checksums are wrong
+	if err := f.spill.Load().Err(); err != nil { // the checksums are wrong
 		return err
 	}
 

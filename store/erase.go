@@ -235,9 +235,9 @@ func (t *Tablet) readLive(rows []liveRow, columns []schema.Column) ([]cell, erro
 	for i, row := range rows {
 		switch {
 		case row.inMem != 0:
-			stored[i] = t.mu.mem.cell(row.inMem - 1)
+			stored[i] = cellIn(t.mu.mem, row.inMem-1)
 		case row.older.frozen != nil:
-			stored[i] = row.older.frozen.cell(row.older.row)
+			stored[i] = cellIn(row.older.frozen.memRowSet, row.older.row)
 		default:
 			stored[i] = read[row.older]
 		}

@@ -70,7 +70,7 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 		if len(mem.batches) == 0 {
 			continue
 		}
-		t.needKeys(mem.of)
+		mem.of.NeedKeys(t.withTurn)
 		mem.of.eachInRange(&f.set, mem.endAt(scan.at), f.descending, func(row uint32, key []byte) bool {
 			return !mem.of.alive(row, scan.at) || f.offer(key)
 		})

@@ -65,7 +65,7 @@ func TestFirstKeysLeaveExactlyTheLimit(t *testing.T) {
 			t.Fatalf("keys %d to %d, %+v: got %v, want %v", from, to, o, got, want)
 		}
 	}
-	if runs := len(tablets[0].mu.mem.sorted.runs); runs != 3 {
+	if runs := tablets[0].mu.mem.Stats().SortedRuns; runs != 3 {
 		t.Errorf("got %d sorted runs, want 3", runs)
 	}
 }

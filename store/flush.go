@@ -89,7 +89,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	begin := time.Now()
 
 	// A replica that expected to copy the files may not have stored the keys, which the sort needs.
-	t.needKeys(f.memRowSet)
+	f.NeedKeys(t.withTurn)
 	rows, rowOf := encoder.gather(f.schema, f)
 	if len(rows.Refs) == 0 {
 		f.encoded = &encoded{rowOf: rowOf}
@@ -113,7 +113,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 
 	// The writer cannot notice that a spilled value was unreadable. So this check must follow the
 	// write, and precede any use of the files.
-	if err := f.spill.Load().err(); err != nil {
+	if err := f.spill.Load().Err(); err != nil {
 		return err
 	}
 	t.manager.reached(FilesSynced)
@@ -149,7 +149,7 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 		source := &f.batches[i]
 		rows.Batches = append(rows.Batches, withoutDeletes(table, source.rows))
 		rows.Births = append(rows.Births, []int64{source.insertTime})
-		rows.Keys = append(rows.Keys, part(f.keys, int(source.first), source.rows.Rows))
+		rows.Keys = append(rows.Keys, f.KeysOf(source.first, source.rows.Rows))
 		for row := source.first; row < source.end(); row++ {
 			if f.isInvisible(row, source.insertTime) {
 				rowOf = append(rowOf, noRow)
@@ -177,15 +177,7 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
 	deleted := f.deletions.At(row)
 	return deleted != 0 &&
-		((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp
-}
-
-// part returns a view of the n keys starting at base.
-func part(k *batch.Keys, base, n int) *batch.Keys {
-	if k.Width > 0 {
-		return &batch.Keys{Width: k.Width, Data: k.Data[base*k.Width : (base+n)*k.Width]}
-	}
-	return &batch.Keys{Data: k.Data, Offsets: k.Offsets[base : base+n+1]}
+		((deleted == insertTime && !f.markerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp
 }
 
 // withoutDeletes returns a view of b that hides the nulls of its delete operations in non-nullable

@@ -72,12 +72,13 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 				applyNow(t, tablet, entry)
 			}
 			if c.read {
-				key := (&frozenRowSet{memRowSet: m, schema: tablet.Schema()}).keyOf(5)
+				key := m.keyOf(5, tablet.Schema())
 				if got := count(t, tablet, [][]byte{key}); got != 1 {
 					t.Errorf("a get found %d rows, want 1", got)
 				}
 				applyNow(t, tablet, freeze())
-				if tablet.mu.mem.counters != nil {
+				applyNow(t, tablet, positionsEntry(4000, 1, 1)) // its keys are new to that MemRowSet
+				if !tablet.mu.mem.indexed() {
 					t.Error("the MemRowSet after a get defers its index")
 				}
 			}
@@ -90,8 +91,9 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 			if stored := cap(m.keys.Data) > 0; stored != c.indexed {
 				t.Errorf("keys stored by a follower: got %v, want %v", stored, c.indexed)
 			}
-			if u := tablet.mu.usage(); memory.Used()-others != u.Rows+u.Resident || u.Rows < m.base+m.footprint() {
-				t.Errorf("the budget has %d bytes, the tablet %+v, its first MemRowSet %d", memory.Used()-others, u, m.base+m.footprint())
+			least := m.totalBytes() - m.bytes.Load() + m.footprint()
+			if u := tablet.mu.usage(); memory.Used()-others != u.Rows+u.Resident || u.Rows < least {
+				t.Errorf("the budget has %d bytes, the tablet %+v, its first MemRowSet %d", memory.Used()-others, u, least)
 			}
 		})
 	}

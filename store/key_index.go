@@ -23,10 +23,10 @@ type keyIndex struct {
 	used  int
 }
 
-const (
-	indexSlotsMin = 1 << 10
-	probeGroup    = 64 // keys whose slots are prefetched together, so that their cache misses overlap
-)
+const indexSlotsMin = 1 << 10
+
+// probeGroup is the number of keys whose slots are prefetched together, so that their cache misses overlap.
+const probeGroup = 64
 
 // newKeyIndex returns an index with capacity for rows keys.
 func newKeyIndex(rows int, s *memoryPool) keyIndex {

@@ -12,37 +12,6 @@ import (
 	"nyala/store/vfs"
 )
 
-// BenchmarkKeyIndex measures hashing, finding and inserting a new key in the index of a full
-// MemRowSet.
-func BenchmarkKeyIndex(b *testing.B) {
-	s := eventSchema()
-	const rows, per = 1 << 18, 4096
-	entries := eventEntries(s, rows, per, false)
-	keys := batch.NewKeys(s)
-	for _, e := range entries {
-		p, err := batch.ParseWrite(e.Data)
-		if err != nil {
-			b.Fatal(err)
-		}
-		keys.Append(&p.Batch, 0, per)
-	}
-	from := &memoryPool{limit: 1 << 30}
-	var hashes []uint64
-	for b.Loop() {
-		x := newKeyIndex(rows, from)
-		for base := 0; base < rows; base += per {
-			hashes = hashKeys(part(keys, base, per), 0, hashes[:0])
-			for i, h := range hashes {
-				x.prefetch(hashes, i)
-				slot, _ := x.find(keys, h, keys.At(base+i))
-				x.put(slot, h, uint32(base+i))
-			}
-		}
-		x.release()
-	}
-	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
-}
-
 var upsertRows = flag.Int("upsert.rows", 1<<17, "rows of each DiskRowSet in BenchmarkUpsertStored; a multiple of 4096")
 
 // BenchmarkUpsertStored measures replacing a row that is in a file, with random keys from eight
@@ -72,7 +41,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()
 		t.mu.mem.release()
-		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, &t.manager.pool), nil
+		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, t.manager.pool), nil
 		for _, d := range t.mu.disks {
 			d.Recent = &deletion.Vector{} // undelete the rows
 		}

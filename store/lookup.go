@@ -79,7 +79,7 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 
 // findFrozen looks up the keys that are not marked in skip.
 func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) {
-	f.counters.exclude(b, x.skip)
+	f.ExcludeAbsent(b, x.skip)
 	for i := 0; assert.Invariants && i < b.Rows; i++ {
 		if x.skip[i] && !x.found[i] {
 			f.checkAbsent(keys.At(i), f.rows)
@@ -93,7 +93,7 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 	x.hash(keys)
 	for i, h := range x.hashes {
 		if 4*left > int64(b.Rows) { // otherwise most of the loads would be wasted
-			f.index.prefetch(x.hashes, i)
+			f.Prefetch(x.hashes, i)
 		}
 		if x.skip[i] {
 			continue
@@ -188,13 +188,7 @@ func (x *scratch) findNewest(m *memRowSet, keys *batch.Keys) []uint32 {
 		return x.newest
 	}
 	x.hash(keys)
-	for i, h := range x.hashes {
-		m.index.prefetch(x.hashes, i)
-		if i%probeGroup == 0 {
-			m.index.touchKeys(m.keys, x.hashes[i:min(i+probeGroup, len(x.hashes))])
-		}
-		x.newest[i] = m.find(h, keys.At(i))
-	}
+	m.FindAll(keys, x.hashes, x.newest)
 	return x.newest
 }
 

@@ -104,7 +104,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() { // flushes are committed in the order of their Freezes
 			t.manager.reached(CommitProposing)
 			commit := t.commitOf(f)
-			if err := f.spill.Load().err(); err != nil { // the checksums are wrong
+			if err := f.spill.Load().Err(); err != nil { // the checksums are wrong
 				return false, err
 			}
 			return false, t.proposeOwn(ctx, commit.entry())

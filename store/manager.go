@@ -192,7 +192,7 @@ type Manager struct {
 	waiting     context.Context // done when no Apply may wait for cold storage
 	stopWaiting context.CancelFunc
 
-	pool         memoryPool
+	pool         *memoryPool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
 
@@ -222,7 +222,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	for range o.Workers {
 		m.workers <- newWorker(&m.options)
 	}
-	m.pool.limit = o.MemoryBytes / poolShare
+	m.pool = newMemoryPool(o.MemoryBytes)
 	m.mu.tablets = map[ID]*Tablet{}
 	m.mu.spares = map[ID]string{}
 	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.CacheOfFiles().Shared(), Memory: o.MemoryBytes,
@@ -616,9 +616,9 @@ func (t *Tablet) awaitState(ctx context.Context, reached func(*state) bool) erro
 // MemRowSet will stay small.
 func (m *Manager) nextMemRowSet(s *schema.Schema, rows int) *memRowSet {
 	if m.budget.UnderPressure() {
-		return newMemRowSet(s, 0, &m.pool)
+		return newMemRowSet(s, 0, m.pool)
 	}
-	return newMemRowSet(s, rows+rows/8, &m.pool)
+	return newMemRowSet(s, rows+rows/8, m.pool)
 }
 
 func (m *Manager) takeWorker(ctx context.Context) (*worker, error) {

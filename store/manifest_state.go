@@ -63,7 +63,7 @@ func (t *Tablet) stateOf(m *manifest.Manifest) (*state, error) {
 
 	// The state is as of the durable index. Replaying the log adds the rest.
 	s := &state{
-		schema: table, mem: newMemRowSet(table, 0, &t.manager.pool), ledger: m.Ledger.Clone(),
+		schema: table, mem: newMemRowSet(table, 0, t.manager.pool), ledger: m.Ledger.Clone(),
 		applied: m.Durable.Index, term: m.Durable.Term,
 		last: m.Timestamp, horizon: m.Horizon, purge: m.Purge, members: m.Durable.Members, membersAt: m.Durable.MembersIndex,
 		Openness: m.Openness, lastFreeze: m.Freeze, committed: m.Committed, durable: m.Durable, saved: m.WithoutRowSets(),

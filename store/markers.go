@@ -14,30 +14,8 @@ import (
 	"slices"
 
 	"nyala/store/batch"
-	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 )
-
-// memMarkers are the delete markers of a MemRowSet.
-type memMarkers struct {
-	rows   deletion.Vector // with their times
-	newest keyIndex        // without slots until the first marker; guarded by turn
-}
-
-// addMarker returns the row of the key's preceding marker plus one, or 0 if it has none.
-func (m *memRowSet) addMarker(row uint32, hash uint64, at Timestamp) (old1 uint32) {
-	index := &m.markers.newest
-	if index.slots == nil {
-		*index = newKeyIndex(0, nil)
-	}
-	index.reserve(1)
-	slot, old1 := index.find(m.keys, hash, m.keys.At(int(row)))
-	index.put(slot, hash, row)
-	m.markers.rows.Set(row, at)
-	return old1
-}
-
-func (m *memMarkers) bytes() int64 { return m.rows.Bytes() + 8*int64(len(m.newest.slots)) }
 
 // markerInMemory returns the highest version of a key's markers in all MemRowSets.
 func (s *state) markerInMemory(hash uint64, key []byte) batch.Version {
@@ -48,28 +26,11 @@ func (s *state) markerInMemory(hash uint64, key []byte) batch.Version {
 	return version
 }
 
-func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.Version {
-	if row1 := m.findMarker(hash, key, horizon); row1 != 0 {
-		return m.versions[row1-1]
-	}
-	return batch.NoVersion
-}
-
-// findMarker returns the row of a key's newest marker plus one, or 0 if it has none that counts.
-func (m *memRowSet) findMarker(hash uint64, key []byte, horizon Timestamp) uint32 {
-	if index := &m.markers.newest; index.slots != nil {
-		if _, row1 := index.find(m.keys, hash, key); row1 != 0 && m.markers.rows.At(row1-1) > horizon {
-			return row1
-		}
-	}
-	return 0
-}
-
 // newestMarker locates a key's newest marker in all MemRowSets. It returns the zero cell if none counts.
 func (s *state) newestMarker(hash uint64, key []byte) cell {
 	for m, older := s.mem, len(s.frozen); ; older-- {
 		if row1 := m.findMarker(hash, key, s.horizon); row1 != 0 {
-			return m.cell(row1 - 1)
+			return cellIn(m, row1-1)
 		} else if older == 0 {
 			return cell{}
 		}
@@ -80,7 +41,7 @@ func (s *state) newestMarker(hash uint64, key []byte) cell {
 // findMarkers fills v.deleted. It includes the keys that have a live row, because the entry itself
 // may delete that row without a version.
 func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
-	keys := part(t.mu.mem.keys, int(v.base), b.Rows)
+	keys := t.mu.mem.KeysOf(v.base, b.Rows)
 	t.scratch.hash(keys) // also for admits
 	mayLose := func(i int, d *disk.RowSet) bool { return v.given[i] < d.VersionMax }
 	return t.eachMarkerOnDisk(keys, slices.Min(v.given), mayLose, func(i int, _ *disk.RowSet, m disk.Marker) {
@@ -141,4 +102,12 @@ func (x *scratch) findNewestMarkers(d *disk.RowSet, keys *batch.Keys) (newest []
 		newest = append(newest, markers.Newest(int(h.Row), int(h.Row+h.Count)))
 	}
 	return newest, markers.Err
+}
+
+// markerOf returns the version of a key's newest marker, or NoVersion if none counts.
+func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.Version {
+	if row1 := m.findMarker(hash, key, horizon); row1 != 0 {
+		return m.versions[row1-1]
+	}
+	return batch.NoVersion
 }

@@ -6,46 +6,40 @@ package store
 // and nobody reads them, it never needs the keys, which are a quarter of the memory of narrow rows. A leader
 // stores them as they arrive, because its flush would otherwise block Apply to encode them.
 
-import "nyala/store/batch"
+import (
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
 
-// appendKeys encodes the keys of the rows that Apply is about to add, from an entry of this many bytes.
-func (t *Tablet) appendKeys(b *batch.Batch, bytes int) *batch.Keys {
-	m := t.mu.mem
-	if t.wasLeader.Load() || t.mu.schema.VersionColumn() >= 0 { // delete markers refer to keys
-		m.storeKeys()
-	}
-	if m.keyless.Load() {
-		keys := &t.scratch.keys
-		keys.Begin(t.mu.schema)
-		keys.Append(b, 0, b.Rows)
-		return keys
-	}
+// HasKeys reports whether m stores the keys of its rows.
+func (m *keyedRows) HasKeys() bool { return !m.keyless.Load() }
+
+// AppendKeys encodes and returns the keys of the rows that are appended next. m must have its keys.
+//
+// If their memory must grow, it is doubled, so that each key is moved about once. final gets the size
+// of the new keys, and may return a size to allocate at once, or 0.
+func (m *keyedRows) AppendKeys(b *batch.Batch, final func(keyBytes int) int) *batch.Keys {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
-	if need := len(m.keys.Data) + b.Rows*m.keys.Width; cap(m.keys.Data) < need {
-		t.makeRoomForKeys(need, b.Rows, bytes)
+
+	keyBytes := b.Rows * m.keys.Width
+	if need := len(m.keys.Data) + keyBytes; cap(m.keys.Data) < need {
+		m.growKeys(max(need, final(keyBytes)))
 	}
 	if m.indexed() {
 		m.index.reserve(b.Rows)
 	}
+
 	m.keys.Append(b, 0, b.Rows)
-	return part(m.keys, int(m.rows), b.Rows)
+	return m.KeysOf(m.rows, b.Rows)
 }
 
-// makeRoomForKeys doubles the capacity, so that each key is moved about once. A large entry means a backlog
-// that will fill the MemRowSet, so then it allocates the final size at once, if memory is plentiful.
-func (t *Tablet) makeRoomForKeys(need, entryRows, entryBytes int) {
-	m := t.mu.mem
-	final := min(m.flushAt, t.manager.budget.Limit()) / int64(entryBytes) * int64(entryRows*m.keys.Width)
-	if entryBytes >= queuedBytes && t.manager.budget.HasRoomFor(8*final) {
-		need = max(need, int(final))
-	}
-	m.growKeys(need)
-}
+// KeysOf returns a view of the keys of n consecutive rows. m must have its keys.
+func (m *keyedRows) KeysOf(first uint32, n int) *batch.Keys { return part(m.keys, int(first), n) }
 
 // growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
 // grow by append. The piece does not count towards the flush, so that all replicas are full together.
-func (m *memRowSet) growKeys(bytes int) {
+func (m *keyedRows) growKeys(bytes int) {
 	old := m.piece
 	m.piece, _ = m.pool.take((bytes + 7) / 8)
 	data := batch.BytesOf(m.piece)
@@ -55,7 +49,7 @@ func (m *memRowSet) growKeys(bytes int) {
 }
 
 // storeKeys encodes the keys of all rows, unless m has them. The caller holds turn, and updates the Budget.
-func (m *memRowSet) storeKeys() {
+func (m *keyedRows) storeKeys() {
 	if !m.keyless.Load() || m.released {
 		return
 	}
@@ -70,29 +64,29 @@ func (m *memRowSet) storeKeys() {
 	m.keyless.Store(false)
 }
 
-// needKeys is storeKeys for a caller that does not hold turn.
-func (t *Tablet) needKeys(m *memRowSet) {
+// NeedKeys is StoreKeys for a caller that does not hold turn. If necessary, it calls withTurn, which must
+// run a function while Apply is blocked, and account for the memory that it adds.
+func (m *keyedRows) NeedKeys(withTurn func(grow func())) {
 	if m.keyless.Load() {
-		t.withTurn(m.storeKeys)
+		withTurn(m.storeKeys)
 	}
 }
 
-// withTurn calls grow while Apply is blocked, and charges the Budget for what it adds to a MemRowSet.
-func (t *Tablet) withTurn(grow func()) {
-	t.lockTurn()
-	defer t.unlockTurn()
-	before := t.mu.usage()
-	grow()
-	t.manager.budget.Add(t.mu.usage().Minus(before))
-}
-
-// keyOf returns the key of a row, whether or not f stores its keys.
-func (f *frozenRowSet) keyOf(row uint32) []byte {
-	if !f.keyless.Load() {
-		return f.keys.At(int(row))
+// keyOf returns the key of a row, whether or not m stores its keys.
+func (m *keyedRows) keyOf(row uint32, table *schema.Schema) []byte {
+	if m.HasKeys() {
+		return m.keys.At(int(row))
 	}
-	keys := batch.NewKeys(f.schema)
-	at := f.cell(row)
-	keys.Append(at.rows, at.row, at.row+1)
+	keys := batch.NewKeys(table)
+	rows, at := m.Locate(row)
+	keys.Append(rows, at, at+1)
 	return keys.At(0)
+}
+
+// part returns a view of the n keys starting at base.
+func part(k *batch.Keys, base, n int) *batch.Keys {
+	if k.Width > 0 {
+		return &batch.Keys{Width: k.Width, Data: k.Data[base*k.Width : (base+n)*k.Width]}
+	}
+	return &batch.Keys{Data: k.Data, Offsets: k.Offsets[base : base+n+1]}
 }

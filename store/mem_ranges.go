@@ -1,6 +1,6 @@
 package store
 
-// Finds the rows of a MemRowSet whose keys are in a range.
+// Finds the rows of a MemRowSet whose keys are in a range or a list.
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+
+	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/internal/keyrange"
 	"nyala/store/rowset"
@@ -17,7 +19,7 @@ import (
 // ingestion pays nothing for it. Sorting a run costs as much as sortShare passes over it. Each scan
 // therefore sorts only that share of what it passes over, and a single scan is never slow.
 type sortedRuns struct {
-	sync.Mutex // ordered after memRowSet.lookups
+	sync.Mutex // ordered after RowSet.lookups
 	runs       []*[sortedRows]uint16
 }
 
@@ -29,7 +31,7 @@ const (
 // eachInRange visits the rows below end whose keys are in [set.From, set.To). visit may narrow set.
 // Once it returns false, some of the keys that follow in the given order are skipped. eachInRange fails if
 // the keys have been released. It is safe for concurrent use.
-func (m *memRowSet) eachInRange(set *rowset.KeySet, end uint32, descending bool, visit func(row uint32, key []byte) bool) (ok bool) {
+func (m *keyedRows) eachInRange(set *rowset.KeySet, end uint32, descending bool, visit func(row uint32, key []byte) bool) (ok bool) {
 	m.sorted.Lock()
 	runs := m.sorted.runs
 	m.sorted.Unlock()
@@ -60,7 +62,7 @@ func (m *memRowSet) eachInRange(set *rowset.KeySet, end uint32, descending bool,
 }
 
 // withKeys calls use, unless the keys have been released.
-func (m *memRowSet) withKeys(use func()) (ok bool) {
+func (m *keyedRows) withKeys(use func()) (ok bool) {
 	m.lookups.RLock()
 	defer m.lookups.RUnlock()
 	if !m.released {
@@ -70,7 +72,7 @@ func (m *memRowSet) withKeys(use func()) (ok bool) {
 }
 
 // sortRun sorts run i, unless another scan has, and returns all sorted runs.
-func (m *memRowSet) sortRun(i int) []*[sortedRows]uint16 {
+func (m *keyedRows) sortRun(i int) []*[sortedRows]uint16 {
 	m.sorted.Lock()
 	defer m.sorted.Unlock()
 	if i == len(m.sorted.runs) {
@@ -85,7 +87,7 @@ func (m *memRowSet) sortRun(i int) []*[sortedRows]uint16 {
 	return m.sorted.runs
 }
 
-func (m *memRowSet) searchRun(first int, order []uint16, set *rowset.KeySet, descending bool, visit func(uint32, []byte) bool) {
+func (m *keyedRows) searchRun(first int, order []uint16, set *rowset.KeySet, descending bool, visit func(uint32, []byte) bool) {
 	below := func(bound []byte) int {
 		return sort.Search(len(order), func(i int) bool { return bytes.Compare(m.keys.At(first+int(order[i])), bound) >= 0 })
 	}
@@ -103,7 +105,7 @@ func (m *memRowSet) searchRun(first int, order []uint16, set *rowset.KeySet, des
 	}
 }
 
-func (m *memRowSet) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
+func (m *keyedRows) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
 	low, high := keyrange.FirstWord(set.From), uint64(math.MaxUint64)
 	if set.To != nil {
 		high = keyrange.FirstWord(set.To)
@@ -113,4 +115,55 @@ func (m *memRowSet) filterRows(first, next int, set *rowset.KeySet, visit func(u
 			visit(uint32(row), key)
 		}
 	}
+}
+
+// keysPerLock is the number of keys that a scan examines before it lets Apply run.
+const keysPerLock = 4096
+
+// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
+// set, it uses the index, and returns only the newest such row of each key. It fails if the keys
+// have been released. It is safe for concurrent use.
+func (m *keyedRows) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
+	if set.Keys == nil {
+		ok = m.eachInRange(set, end, false, func(row uint32, _ []byte) bool {
+			rows = append(rows, row)
+			return true
+		})
+		slices.Sort(rows)
+		return rows, ok
+	}
+
+	// The loop runs over the wanted keys if it has the index, and otherwise over all rows. It
+	// releases the lock regularly so that Apply can run, and a flush may release the keys
+	// meanwhile.
+	keys := set.Between(nil, nil)
+	count := int(end)
+	if indexed {
+		count = len(keys)
+	}
+	for at := 0; at < count; at += keysPerLock {
+		m.lookups.RLock()
+		if m.released {
+			m.lookups.RUnlock()
+			return nil, false
+		}
+		for i := at; i < min(at+keysPerLock, count); i++ {
+			if indexed {
+				// The index has the newest row, which may have arrived after the scan's time.
+				row1 := m.find(xxhash.Sum64(keys[i]), keys[i])
+				for row1 > end {
+					row1 = m.previousOf(row1 - 1)
+				}
+				if row1 != 0 { // older versions were dead by this row's insert time
+					rows = append(rows, row1-1)
+				}
+			} else if set.Contains(m.keys.At(i)) {
+				rows = append(rows, uint32(i))
+			}
+		}
+		m.lookups.RUnlock()
+	}
+
+	slices.Sort(rows)
+	return rows, true
 }

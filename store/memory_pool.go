@@ -30,6 +30,16 @@ type memoryPool struct {
 	}
 }
 
+// newMemoryPool returns an empty pool for a node whose Budget has this limit.
+func newMemoryPool(budgetBytes int64) *memoryPool { return &memoryPool{limit: budgetBytes / poolShare} }
+
+// Bytes returns the size of the pieces in the pool.
+func (p *memoryPool) Bytes() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.bytes
+}
+
 // take returns a piece of 2^n words that has at least the requested size. It is zeroed only if
 // fresh is true. A nil pool always allocates.
 func (p *memoryPool) take(words int) (piece []uint64, fresh bool) {

@@ -134,3 +134,5 @@ func (s *spoolBlock) decode(columns []schema.Column) (*batch.Batch, error) {
 	}
 	return out, err
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -71,13 +71,6 @@ func (s *Scanner) newestVersion() (version uint32) {
 	return version
 }
 
-func (m memView) newestVersion() (version uint32) {
-	for _, b := range m.batches {
-		version = max(version, b.version)
-	}
-	return version
-}
-
 // checkReadable returns an error if the part may lack a value that a reader's schema promises.
 func (p *Part) checkReadable(reader *schema.Schema) error {
 	version := p.mem.newestVersion()

@@ -182,9 +182,10 @@ func (c *completion) find(row, column int) (_ cell, patches [][]byte) {
 	return cell{&c.entry.Batch, row}, patches
 }
 
-func (m *memRowSet) cell(row uint32) cell {
-	b := &m.batches[batchOf(m.batches, row)]
-	return cell{b.rows, int(row - b.first)}
+// cellIn locates a row of a MemRowSet.
+func cellIn(m *memRowSet, row uint32) cell {
+	rows, at := m.Locate(row)
+	return cell{rows: rows, row: at}
 }
 
 // wantedOnDisk returns the live rows of the entry's keys that are in files, and which of their columns

@@ -149,28 +149,6 @@ func withoutRecent(batches []memBatch) (n int) {
 	return n
 }
 
-// insertedIn returns the batches of m with insert times in [first, last].
-func (m memView) insertedIn(first, last Timestamp) memView {
-	for len(m.batches) > 0 && m.batches[0].insertTime < first {
-		m.batches = m.batches[1:]
-	}
-	for n := len(m.batches); n > 0 && m.batches[n-1].insertTime > last; n-- {
-		m.batches = m.batches[:n-1]
-	}
-	return m
-}
-
-// rows iterates over the rows that were ever visible.
-func (m memView) rows(yield func(batch.Ref) bool) {
-	for i, b := range m.batches {
-		for row := range uint32(b.rows.Rows) {
-			if m.deletions.At(b.first+row) != b.insertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
-				return
-			}
-		}
-	}
-}
-
 // inOrder returns the rows of an in-memory run in file order. Senders sort their entries by key,
 // but a tablet accepts any order.
 func (p *Part) inOrder() []batch.Ref {

@@ -47,7 +47,7 @@ func TestBudgetCoversManySources(t *testing.T) {
 			t.Fatalf("got %+v", r)
 		}
 	}
-	heap, used = liveHeap()-heap-s.manager.pool.mu.bytes, s.manager.budget.Used()-used // the pool has a limit of its own
+	heap, used = liveHeap()-heap-s.manager.pool.Bytes(), s.manager.budget.Used()-used // the pool has a limit of its own
 	if heap > used+used/10 {
 		t.Errorf("the tablet retains %d bytes, but the budget counts %d", heap, used)
 	}

@@ -22,47 +22,6 @@ import (
 // familyDeletes has, by encoded row key, the version up to which its rows are deleted.
 type familyDeletes map[string]batch.Version
 
-// familyRows lists the rows of a MemRowSet by row key, including some dead ones. Guarded by turn.
-type familyRows struct {
-	byRowKey map[string][]versionedRow
-	bytes    int64
-}
-
-type versionedRow struct {
-	row     uint32
-	version batch.Version
-}
-
-// Estimates of the memory of familyRows, with spare capacity.
-const (
-	familyBytes       = 64
-	versionedRowBytes = 24
-)
-
-func (f *familyRows) add(rowKey []byte, r versionedRow) {
-	if f.byRowKey == nil {
-		f.byRowKey = map[string][]versionedRow{}
-	}
-	rows, listed := f.byRowKey[string(rowKey)]
-	if !listed {
-		f.bytes += familyBytes + int64(len(rowKey))
-	}
-	f.byRowKey[string(rowKey)] = append(rows, r)
-	f.bytes += versionedRowBytes
-}
-
-// remove visits and forgets the rows of a row key up to a version.
-func (f *familyRows) remove(rowKey string, upTo batch.Version, visit func(row uint32)) {
-	if rows := f.byRowKey[rowKey]; rows != nil {
-		f.byRowKey[rowKey] = slices.DeleteFunc(rows, func(r versionedRow) bool {
-			if r.version <= upTo {
-				visit(r.row)
-			}
-			return r.version <= upTo
-		})
-	}
-}
-
 // applyFamilyDeletes deletes the stored rows that the entry's family deletes cover. It returns those
 // deletes together with the earlier ones of the entry's row keys.
 func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Timestamp) (familyDeletes, error) {
@@ -174,4 +133,46 @@ func (t *Tablet) deleteFamiliesOnDisk(d *disk.RowSet, rows rowset.Spans, deletes
 		}
 	})
 	return cmp.Or(err, dead.Err)
+}
+
+// familyRows lists the rows of a MemRowSet by row key, including some dead ones. Guarded by turn.
+type familyRows struct {
+	byRowKey map[string][]versionedRow
+	bytes    int64
+}
+
+type versionedRow struct {
+	row     uint32
+	version batch.Version
+}
+
+// Estimates of the memory of familyRows, with spare capacity.
+const (
+	familyBytes       = 64
+	versionedRowBytes = 24
+)
+
+// add lists a row under its row key.
+func (f *familyRows) add(rowKey []byte, row uint32, version batch.Version) {
+	if f.byRowKey == nil {
+		f.byRowKey = map[string][]versionedRow{}
+	}
+	rows, listed := f.byRowKey[string(rowKey)]
+	if !listed {
+		f.bytes += familyBytes + int64(len(rowKey))
+	}
+	f.byRowKey[string(rowKey)] = append(rows, versionedRow{row: row, version: version})
+	f.bytes += versionedRowBytes
+}
+
+// remove visits and forgets the rows of a row key up to a version.
+func (f *familyRows) remove(rowKey string, upTo batch.Version, visit func(row uint32)) {
+	if rows := f.byRowKey[rowKey]; rows != nil {
+		f.byRowKey[rowKey] = slices.DeleteFunc(rows, func(r versionedRow) bool {
+			if r.version <= upTo {
+				visit(r.row)
+			}
+			return r.version <= upTo
+		})
+	}
 }

@@ -90,24 +90,6 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	return bytes, nil
 }
 
-// fullRows estimates how many values each column of a batch has after its completion. A row that is already
-// deleted keeps only the values that it has, which are few in a wide table.
-func (m *memRowSet) fullRows(b *memBatch, columns int) int {
-	seen := batch.CountBits(m.visibleRows(b))
-	values := 0
-	for i := range b.rows.Columns {
-		values += b.rows.Rows - b.rows.Columns[i].Nulls
-	}
-	return max(seen, values/columns)
-}
-
-// visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
-func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
-	visible := batch.SelectAll(nil, b.rows.Rows)
-	m.deletions.Mask(int(b.first), visible, b.insertTime)
-	return visible
-}
-
 // largeRowsBytes is the size from which a batch of completed rows is given its final memory. Growing it by
 // append would copy each value five times.
 const largeRowsBytes = 64 << 10
@@ -134,4 +116,22 @@ func takeBuilder(columns []schema.Column, rows int) *batch.Builder {
 		return b
 	}
 	return batch.NewBuilder(columns, rows)
+}
+
+// fullRows estimates how many values each column of a batch has after its completion. A row that is already
+// deleted keeps only the values that it has, which are few in a wide table.
+func (m *memRowSet) fullRows(b *memBatch, columns int) int {
+	seen := batch.CountBits(m.visibleRows(b))
+	values := 0
+	for i := range b.rows.Columns {
+		values += b.rows.Rows - b.rows.Columns[i].Nulls
+	}
+	return max(seen, values/columns)
+}
+
+// visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
+func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
+	visible := batch.SelectAll(nil, b.rows.Rows)
+	m.deletions.Mask(int(b.first), visible, b.insertTime)
+	return visible
 }

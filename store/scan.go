@@ -10,7 +10,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"sort"
 	"sync/atomic"
 
 	"nyala/store/batch"
@@ -108,21 +107,6 @@ type Scanner struct {
 	pending   []batch.Ref  // its remaining rows
 }
 
-// memView is a MemRowSet as of the start of the scan.
-type memView struct {
-	batches   []memBatch
-	deletions *deletion.Vector
-	of        *memRowSet
-}
-
-// endAt returns the number of rows that were inserted by a time.
-func (m *memView) endAt(at Timestamp) uint32 {
-	if n := sort.Search(len(m.batches), func(i int) bool { return m.batches[i].insertTime > at }); n > 0 {
-		return m.batches[n-1].end()
-	}
-	return 0
-}
-
 // Scan starts a scan, which the caller must close.
 func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if err := t.checkNotWaiting(); err != nil {
@@ -162,7 +146,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 		// In memory, the markers take the place of the deletions, so only they count as dead rows.
 		scan.markers, scan.dead = true, true
 		for i, mem := range scan.mems {
-			scan.mems[i].deletions = &mem.of.markers.rows
+			scan.mems[i].deletions = &mem.of.markerTimes
 		}
 	}
 

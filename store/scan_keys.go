@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
 	"nyala/store/internal/disk"
@@ -165,35 +164,25 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 		// If the filter rejects the other rows anyway, a long scan of large batches is faster
 		// without comparing keys.
 		mem := &s.mems[i]
-		visible := mem.batches
 		end := mem.endAt(s.at)
-		if s.implied && !s.short && int(end) > smallBatchRows*len(visible) {
+		if s.implied && !s.short && int(end) > smallBatchRows*len(mem.batches) {
 			continue
 		}
 
 		// The keys and the index are built on demand. The index leads only to the row that a reader
 		// can see, so a scan of dead rows compares all keys instead.
 		if end > 0 { // a sleeping tablet has no rows, and no Apply to block
-			t.needKeys(mem.of)
+			mem.of.NeedKeys(t.withTurn)
 		}
 		indexed := s.keys.Keys != nil && !s.dead && end > 0
 		if indexed {
-			t.indexForRead(mem.of)
+			mem.of.NeedIndex(t.withTurn)
 		}
 		rows, ok := mem.of.rowsWith(&s.keys, end, indexed)
 		if !ok {
 			return false
 		}
-
-		// The scan keeps copies of the batches that have such rows, because other scans share the
-		// originals.
-		for mem.batches = nil; len(rows) > 0; {
-			visible = visible[batchOf(visible, rows[0]):]
-			narrowed := visible[0]
-			n, _ := slices.BinarySearch(rows, narrowed.end())
-			narrowed.only, rows = rows[:n], rows[n:]
-			mem.batches = append(mem.batches, narrowed)
-		}
+		mem.narrow(rows)
 	}
 
 	s.dropRowSets(func(rowSet *disk.RowSet) bool {
@@ -204,71 +193,6 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 		return !slices.ContainsFunc(keys, func(key []byte) bool { return rowSet.Ranges.MayContain(t.spec.Schema, key) })
 	})
 	return true
-}
-
-// indexForRead ensures that m has its index, unless it is released.
-func (t *Tablet) indexForRead(m *memRowSet) {
-	if m.read.Load() {
-		return
-	}
-	m.lookups.RLock()
-	indexed := m.indexed()
-	m.lookups.RUnlock()
-	if !indexed {
-		t.withTurn(m.buildIndex)
-	}
-	m.read.Store(true)
-}
-
-// keysPerLock is the number of keys that a scan examines before it lets Apply run.
-const keysPerLock = 4096
-
-// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
-// set, it uses the index, and returns only the newest such row of each key. It fails if the keys
-// have been released. It is safe for concurrent use.
-func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
-	if set.Keys == nil {
-		ok = m.eachInRange(set, end, false, func(row uint32, _ []byte) bool {
-			rows = append(rows, row)
-			return true
-		})
-		slices.Sort(rows)
-		return rows, ok
-	}
-
-	// The loop runs over the wanted keys if it has the index, and otherwise over all rows. It
-	// releases the lock regularly so that Apply can run, and a flush may release the keys
-	// meanwhile.
-	keys := set.Between(nil, nil)
-	count := int(end)
-	if indexed {
-		count = len(keys)
-	}
-	for at := 0; at < count; at += keysPerLock {
-		m.lookups.RLock()
-		if m.released {
-			m.lookups.RUnlock()
-			return nil, false
-		}
-		for i := at; i < min(at+keysPerLock, count); i++ {
-			if indexed {
-				// The index has the newest row, which may have arrived after the scan's time.
-				row1 := m.find(xxhash.Sum64(keys[i]), keys[i])
-				for row1 > end {
-					row1 = m.previousOf(row1 - 1)
-				}
-				if row1 != 0 { // older versions were dead by this row's insert time
-					rows = append(rows, row1-1)
-				}
-			} else if set.Contains(m.keys.At(i)) {
-				rows = append(rows, uint32(i))
-			}
-		}
-		m.lookups.RUnlock()
-	}
-
-	slices.Sort(rows)
-	return rows, true
 }
 
 // locate returns the rows of d that have the scan's keys. An ordered scan remembers them, because

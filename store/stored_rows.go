@@ -22,10 +22,10 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 	for i, old := range x.findNewest(m, keys) {
 		switch {
 		case old != 0 && m.alive(old-1, at):
-			live[i] = m.cell(old - 1)
+			live[i] = cellIn(m, old-1)
 		case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
 		case x.older[i].frozen != nil:
-			live[i] = x.older[i].frozen.cell(x.older[i].row)
+			live[i] = cellIn(x.older[i].frozen.memRowSet, x.older[i].row)
 		default:
 			live[i] = read[x.older[i]]
 		}

@@ -366,9 +366,18 @@ func (t *Tablet) wake() {
 
 // usage returns the memory of s that the budget counts.
 func (s *state) usage() budget.Share {
-	u := budget.Share{Rows: s.mem.base + s.mem.bytes.Load(), Resident: s.resident + s.progress.bytes}
+	u := budget.Share{Rows: s.mem.totalBytes(), Resident: s.resident + s.progress.bytes}
 	for _, f := range s.frozen {
-		u.Rows += f.base + f.bytes.Load()
+		u.Rows += f.totalBytes()
 	}
 	return u
+}
+
+// withTurn calls grow while Apply is blocked, and charges the Budget for what it adds to a MemRowSet.
+func (t *Tablet) withTurn(grow func()) {
+	t.lockTurn()
+	defer t.unlockTurn()
+	before := t.mu.usage()
+	grow()
+	t.manager.budget.Add(t.mu.usage().Minus(before))
 }

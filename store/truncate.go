@@ -73,17 +73,6 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 	return r, nil
 }
 
-func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, visit func(row uint32)) {
-	for _, b := range m.batches {
-		rows := rowset.Fill(b.rows, columns)
-		for i := range rows.Rows {
-			if scope.Covers(rows, i) {
-				visit(b.first + uint32(i))
-			}
-		}
-	}
-}
-
 // truncateDisk also reads the keys if d is being compacted, because the compaction finds deleted
 // rows by key.
 func (t *Tablet) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
@@ -110,4 +99,16 @@ func (t *Tablet) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []sche
 		}
 	})
 	return cmp.Or(err, dead.Err)
+}
+
+// eachInScope visits the rows that a scope covers, including dead ones. columns are those of the scope.
+func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, visit func(row uint32)) {
+	for _, b := range m.batches {
+		rows := rowset.Fill(b.rows, columns)
+		for i := range rows.Rows {
+			if scope.Covers(rows, i) {
+				visit(b.first + uint32(i))
+			}
+		}
+	}
 }

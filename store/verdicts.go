@@ -21,13 +21,6 @@ type verdicts struct {
 	reportedRows
 }
 
-// reportedRows is batch.Report.Rows. The active MemRowSet keeps those of each source's last entry, so
-// that a new leader can respond to a resend. They are not in the ledger, which a purge does not reach.
-type reportedRows struct {
-	rows  map[int64]string
-	bytes int
-}
-
 func (v *verdicts) reject(row int, sum schema.ColumnID) {
 	if v.rejected == nil {
 		v.rejected = map[int]schema.ColumnID{}
@@ -111,15 +104,28 @@ func (t *Tablet) reportLocked(p *batch.Parsed) string {
 		if g.Next > t.scratch.floors[0] {
 			mem.keepReported(g.Source, v.reportedRows)
 		}
-		report.Rows = mem.reported[g.Source].rows
+		report.Rows = mem.reportedTo(g.Source)
 	}
 	return report.Encode()
 }
 
+// reportedRows is batch.Report.Rows. The active MemRowSet keeps those of each source's last entry, so
+// that a new leader can respond to a resend. They are not in the ledger, which a purge does not reach.
+type reportedRows struct {
+	rows  map[int64]string
+	bytes int
+}
+
+// keepReported replaces the rows that were reported to a source.
 func (m *memRowSet) keepReported(source offsets.Source, rows reportedRows) {
 	if m.reported == nil {
 		m.reported = map[offsets.Source]reportedRows{}
 	}
 	m.bytes.Add(int64(rows.bytes - m.reported[source].bytes))
 	m.reported[source] = rows
+}
+
+// reportedTo returns the rows that KeepReported has kept for a source.
+func (m *memRowSet) reportedTo(source offsets.Source) map[int64]string {
+	return m.reported[source].rows
 }

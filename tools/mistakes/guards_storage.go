@@ -33,7 +33,7 @@ func storageGuards() []guard {
 		one("writes never stall", "throttle.go", `t.isStalled(&s)`, never, "TestCompactionBehind", "want stalled"),
 		one("expanding writes do not wait for the flush", "throttle.go", `t.awaitsFlush()`, never,
 			"TestExpandingWritesWaitForTheFlush", "want the write to wait"),
-		one("spilled values are not verified", "spill_file.go", `got != v.sums[row]`, never,
+		one("spilled values are not verified", "internal/spill/file.go", `got != v.sums[row]`, never,
 			"TestDamagedSpillFileStopsTheTablet", "went unnoticed|and the document"),
 		one("a merge returns a file's whole batch for a part of it", "merge.go", `len(t.refs) == first.Rows`, `($code || $broken)`,
 			"TestMergeIsASort", "got"),

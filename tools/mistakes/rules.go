@@ -265,7 +265,7 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`((deleted == insertTime && !f.markers.rows.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp`,
+		`((deleted == insertTime && !f.markerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp`,
 		`($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code

@@ -1,4 +1,4 @@
-package store
+package spill
 
 // The temporary file for the large values of a MemRowSet that do not fit in memory.
 
@@ -15,13 +15,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// spillFile holds values back to back, without a header: their offsets and checksums stay in memory. It
+// File holds values back to back, without a header: their offsets and checksums stay in memory. It
 // is never synced, because a restart deletes it and replays the log.
 //
 // A column reads its values deep inside loops that cannot fail. So the file remembers its first read
 // error, as a bufio.Writer does. Apply, a flush, a Scanner and a Part check it before they return a
 // result, and the tablet then stops.
-type spillFile struct {
+type File struct {
 	name   string
 	owner  *disk.Directory
 	file   vfs.File
@@ -30,12 +30,12 @@ type spillFile struct {
 	failed atomic.Pointer[error]
 }
 
-// createSpillFile returns a file with one user.
-func (t *Tablet) createSpillFile() (*spillFile, error) {
-	f := &spillFile{name: fmt.Sprintf("spilled-%d", t.manager.temporaries.Add(1)), owner: t.files}
+// Create returns a file with one user, in a tablet's directory. The number makes its name unique.
+func Create(fsys vfs.FS, dir string, owner *disk.Directory, number uint64) (*File, error) {
+	f := &File{name: fmt.Sprintf("spilled-%d", number), owner: owner}
 	f.owner.Use(f.name)
 	var err error
-	if f.file, err = t.fs.Create(path.Join(t.dir, f.name)); err != nil {
+	if f.file, err = fsys.Create(path.Join(dir, f.name)); err != nil {
 		f.owner.Release(f.name)
 		return nil, err
 	}
@@ -43,8 +43,11 @@ func (t *Tablet) createSpillFile() (*spillFile, error) {
 	return f, nil
 }
 
-// add writes the values of a variable-length column, and returns a column that reads them back.
-func (f *spillFile) add(c *batch.Column) (batch.Column, error) {
+// Name returns the file's name in the tablet's directory.
+func (f *File) Name() string { return f.name }
+
+// Add writes the values of a variable-length column, and returns a column that reads them back.
+func (f *File) Add(c *batch.Column) (batch.Column, error) {
 	c = c.Dense()
 	v := &spilledValues{file: f, start: f.size.Load(), sums: make([]uint32, c.Rows)}
 	n, err := f.file.WriteAt(c.Values[:c.Offsets[c.Rows]], v.start)
@@ -60,24 +63,24 @@ func (f *spillFile) add(c *batch.Column) (batch.Column, error) {
 	return spilled, nil
 }
 
-// bytes returns the size of the file. f may be nil.
-func (f *spillFile) bytes() int64 {
+// Bytes returns the size of the file. f may be nil.
+func (f *File) Bytes() int64 {
 	if f == nil {
 		return 0
 	}
 	return f.size.Load()
 }
 
-// err returns the first error of a read. f may be nil.
-func (f *spillFile) err() error {
+// Err returns the first error of a read. f may be nil.
+func (f *File) Err() error {
 	if f == nil || f.failed.Load() == nil {
 		return nil
 	}
 	return fmt.Errorf("store: read temporary file %s: %w", f.name, *f.failed.Load())
 }
 
-// tryHold adds a user, unless the last one has left.
-func (f *spillFile) tryHold() bool {
+// TryHold adds a user, unless the last one has left.
+func (f *File) TryHold() bool {
 	for n := f.users.Load(); n > 0; n = f.users.Load() {
 		if f.users.CompareAndSwap(n, n+1) {
 			return true
@@ -86,8 +89,8 @@ func (f *spillFile) tryHold() bool {
 	return false
 }
 
-// release removes a user. After the last one, the sweep deletes the file. f may be nil.
-func (f *spillFile) release() {
+// Release removes a user. After the last one, the sweep deletes the file. f may be nil.
+func (f *File) Release() {
 	if f != nil && f.users.Add(-1) == 0 {
 		f.file.Close() // an error would concern only values that nobody needs
 		f.owner.Release(f.name)
@@ -96,7 +99,7 @@ func (f *spillFile) release() {
 
 // spilledValues are the values of one column of one batch.
 type spilledValues struct {
-	file    *spillFile
+	file    *File
 	start   int64
 	offsets []int32  // by row, from start
 	sums    []uint32 // by row
@@ -126,54 +129,6 @@ func (v *spilledValues) read(first, end int) ([]byte, error) {
 		}
 	}
 	return values, nil
-}
-
-// spillFiles are the files of several MemRowSets.
-type spillFiles []*spillFile
-
-// holdSpillFiles holds the files of a reader's MemRowSets. It fails if one of these has been flushed since
-// the snapshot.
-func holdSpillFiles(mems ...memView) (held spillFiles, ok bool) {
-	for _, m := range mems {
-		f := m.of.spill.Load()
-		if f == nil {
-			continue
-		}
-		if !f.tryHold() {
-			held.release()
-			return nil, false
-		}
-		held = append(held, f)
-	}
-	return held, true
-}
-
-// spillFiles returns the files of the tablet's MemRowSets, without holding them.
-func (s *state) spillFiles() (files spillFiles) {
-	if f := s.mem.spill.Load(); f != nil {
-		files = append(files, f)
-	}
-	for _, frozen := range s.frozen {
-		if f := frozen.spill.Load(); f != nil {
-			files = append(files, f)
-		}
-	}
-	return files
-}
-
-func (files spillFiles) err() error {
-	for _, f := range files {
-		if err := f.err(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (files spillFiles) release() {
-	for _, f := range files {
-		f.release()
-	}
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
