@@ -194,8 +194,8 @@ func (t *Tablet) apply(entry Entry) Result {
 	// A Freeze needs a new MemRowSet, which is allocated before readers are locked out.
 	var fresh *memRowSet
 	if header.Kind == batch.KindFreeze {
-		fresh = t.manager.nextMemRowSet(state.schema, int(state.mem.rows))
-		fresh.Follow(&state.mem.keyedRows)
+		fresh = t.manager.nextMemRowSet(state.schema, int(state.mem.Rows))
+		fresh.Follow(&state.mem.RowSet)
 		fresh.flushAt = t.nextFlush(state.mem)
 		t.scratch.keys = batch.Keys{} // it refers to the last entry
 	}
@@ -411,7 +411,7 @@ func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
 			// Completed rows replace the entry in memory, and are counted already. If the entry is
 			// larger, it still counts, because that bounds the log that a restart replays.
 			state.mem.bytes.Add(max(entryBytes(data, &parsed.Batch)-t.entryMemory.completed, 0))
-			state.batches = state.mem.batches
+			state.batches = state.mem.Batches
 		}
 
 		// A large entry shows that rows are queuing, so compactions yield (compact_pace.go).

@@ -8,6 +8,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/mem"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -74,7 +75,7 @@ func BenchmarkApply(b *testing.B) {
 			b.Run(fmt.Sprintf("random=%v/sized=%v", random, sized), func(b *testing.B) {
 				entries := eventEntries(s, rows, per, random)
 				t := benchTablet(b, s)
-				t.manager.pool = newMemoryPool(1 << 43)
+				t.manager.pool = mem.NewPool(1 << 43)
 				for b.Loop() {
 					b.StopTimer()
 					for k := range entries {
@@ -88,7 +89,7 @@ func BenchmarkApply(b *testing.B) {
 					b.StartTimer()
 					t.Apply(entries)
 					b.StopTimer()
-					t.mu.mem.release()
+					t.mu.mem.Release()
 					b.StartTimer()
 				}
 				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
@@ -124,7 +125,7 @@ func numbered(t *Tablet, entries []Entry) []Entry {
 func applyFresh(b *testing.B, t *Tablet, rows int, entries []Entry) {
 	for b.Loop() {
 		b.StopTimer()
-		t.mu.mem.release()
+		t.mu.mem.Release()
 		t.mu.mem, t.mu.batches = newMemRowSet(t.mu.schema, rows, t.manager.pool), nil
 		numbered(t, entries)
 		b.StartTimer()

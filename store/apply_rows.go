@@ -6,6 +6,7 @@ import (
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/mem"
 )
 
 // rowsAhead estimates, from the size of the current entry, how many rows the log still holds for
@@ -20,7 +21,7 @@ func (t *Tablet) rowsAhead(rows, bytes int) int {
 // hash fills hashes for the keys of the entry, unless it has done so.
 func (x *scratch) hash(keys *batch.Keys) {
 	if len(x.hashes) == 0 {
-		x.hashes = hashKeys(keys, 0, x.hashes)
+		x.hashes = mem.HashKeys(keys, 0, x.hashes)
 	}
 }
 
@@ -68,12 +69,12 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	result.Timestamp = t.setWriteTimes(entry, result.Timestamp)
 
 	// The following steps may allocate the keys and the index, so they must know how many rows to expect.
-	mem := t.mu.mem
-	first := mem.rows
+	active := t.mu.mem
+	first := active.Rows
 	end := uint64(first) + uint64(count)
 	assert.That(end < manifest.RowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, end)
-	footprintBefore := mem.footprint()
-	mem.Expect(int(first) + max(count, t.rowsAhead(count, entrySize)))
+	footprintBefore := active.footprint()
+	active.Expect(int(first) + max(count, t.rowsAhead(count, entrySize)))
 
 	// Find the rows that the keys have in frozen MemRowSets and in files. Those do not depend on the
 	// order of the entry's rows, so they are looked up together, before resolve locks scans out.
@@ -95,12 +96,12 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	}
 
 	// Append all rows. Readers do not see them until the caller publishes the MemRowSet's batches.
-	mem.ranges.Join(scratch.ranges)
+	active.ranges.Join(scratch.ranges)
 	rows := entry.Batch // a pointer into entry would retain its segments, which can be larger than the rows
-	mem.batches = append(mem.batches, memBatch{
-		rows: &rows, first: first, insertTime: result.Timestamp, sum: entry.Sum, version: entry.Header.SchemaVersion,
+	active.Batches = append(active.Batches, mem.Batch{
+		Rows: &rows, First: first, InsertTime: result.Timestamp, Sum: entry.Sum, Version: entry.Header.SchemaVersion,
 	})
-	mem.rows += uint32(count)
+	active.Rows += uint32(count)
 
 	// Decide the effect of each row. Rows that keep stored values are replaced with complete ones.
 	var completedMemory int64
@@ -115,7 +116,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	// this size includes the values that were spilled.
 	completedSize := t.entryMemory.completed
 	if completedSize > 0 {
-		mem.largestEntry.Store(max(mem.largestEntry.Load(), completedSize))
+		active.largestEntry.Store(max(active.largestEntry.Load(), completedSize))
 		t.expands.Store(completedSize > expansionMin*int64(entrySize))
 	}
 	if entry.Has(batch.Merge) {
@@ -128,7 +129,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	scratch.versions.end()
 	clear(scratch.older)
 
-	mem.bytes.Add(mem.footprint() - footprintBefore + completedMemory)
+	active.bytes.Add(active.footprint() - footprintBefore + completedMemory)
 	return result, err
 }
 
@@ -136,19 +137,19 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 // allNew means that the keys differ from each other and from all keys of the MemRowSet, so that its
 // index is not needed. That is the usual case if the key contains a Kafka offset (key_counters.go).
 func (t *Tablet) prepareKeys(entry *batch.Parsed, entrySize int, byCell bool) (keys *batch.Keys, allNew bool) {
-	mem := t.mu.mem
+	active := t.mu.mem
 	scratch := &t.scratch
 
 	// These entries start a traceSearch, which builds the index. If it did so after allNew is decided,
 	// resolve would leave the entry's rows out of that index. Building it first makes allNew false.
 	if entry.UnlessDeleted != nil || entry.UnlessWritten != nil || t.needsDeletedVersions(entry) {
-		mem.buildIndex()
+		active.BuildIndex()
 	}
 
 	// The index must exist before appendKeys, which reserves its slots for the new keys.
-	allNew = !byCell && mem.ProveNew(&entry.Batch)
+	allNew = !byCell && active.ProveNew(&entry.Batch)
 	if !allNew {
-		mem.buildIndex()
+		active.BuildIndex()
 	}
 	keys = t.appendKeys(&entry.Batch, entrySize)
 
@@ -219,16 +220,16 @@ func (t *Tablet) mergeRows(entry *batch.Parsed, result *Result, keys *batch.Keys
 // is nil without a version column, and partial is nil if no row needs the values of the row that it
 // replaces. The steps are not functions of their own, because every ingested row passes through them.
 func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, allNew bool, versions *versionCheck, partial *completion) {
-	mem := t.mu.mem
+	active := t.mu.mem
 	scratch := &t.scratch
 	now := result.Timestamp
 	count := entry.Batch.Rows
-	first := mem.rows - uint32(count)
+	first := active.Rows - uint32(count)
 
-	mem.LockIndex()
+	active.LockIndex()
 	for i := range count {
 		row := first + uint32(i)
-		if i%probeGroup == 0 && len(scratch.older) > 0 {
+		if i%mem.ProbeGroup == 0 && len(scratch.older) > 0 {
 			scratch.prefetchDeletions(i)
 		}
 
@@ -236,16 +237,16 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		var slot uint64
 		var inMem uint32 // the key's newest row in the MemRowSet plus one, or 0
 		if !allNew {
-			mem.Prefetch(scratch.hashes, i)
-			slot, inMem = mem.Slot(scratch.hashes[i], keys.At(i))
+			active.Prefetch(scratch.hashes, i)
+			slot, inMem = active.Slot(scratch.hashes[i], keys.At(i))
 		} else if assert.Invariants {
-			mem.checkAbsent(keys.At(i), row)
+			active.CheckAbsent(keys.At(i), row)
 		}
 
 		// A duplicate was decided when it first arrived. Deciding it again could undo a later write,
 		// or add to a sum twice.
 		if scratch.isDuplicate(entry, i) {
-			mem.deletions.Set(row, now)
+			active.Deletions.Set(row, now)
 			result.Dropped++
 			continue
 		}
@@ -255,7 +256,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// because its version still counts and it has yet to be deleted.
 		var alive, expired bool
 		if inMem != 0 {
-			alive = mem.alive(inMem-1, now)
+			alive = active.Alive(inMem-1, now)
 		} else if len(scratch.older) > 0 {
 			alive = scratch.older[i].alive(now)
 		}
@@ -269,7 +270,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// of versions, which would leave a marker for a rejected delete.
 		op := entry.Op(i)
 		if op.Ignores(alive && !expired) || scratch.verdicts.rejects(i) {
-			mem.deletions.Set(row, now)
+			active.Deletions.Set(row, now)
 			scratch.ignore(entry, i)
 			if expired { // its writer has learned that there is no row, so a read must not find one
 				t.deleteReplaced(i, inMem, keys, now)
@@ -281,7 +282,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		// A late write must not replace a higher version, or revive a key that one has deleted. If it
 		// has a first version, its source may have recreated the key, so it is also counted apart.
 		if versions != nil && !versions.admits(t, i, op, inMem, alive, expired, now) {
-			mem.deletions.Set(row, now)
+			active.Deletions.Set(row, now)
 			scratch.ignore(entry, i)
 			result.Outdated++
 			if !alive && op != batch.Delete && entry.Header.Semantics >= batch.FourthSemantics && versions.isFirst(i) {
@@ -295,7 +296,7 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		if partial != nil {
 			partial.replaced[i].isOlder = versions != nil && versions.higher
 			if overflowed := partial.combine(i); overflowed != 0 {
-				mem.deletions.Set(row, now)
+				active.Deletions.Set(row, now)
 				scratch.verdicts.reject(i, overflowed)
 				continue
 			}
@@ -310,14 +311,14 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 			scratch.deletes.Unseen = now
 		}
 		if op == batch.Delete {
-			scratch.noteDelete(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: mem.markerTimes.Has(row)})
+			scratch.noteDelete(now, keyDelete{hadRow: alive, unseen: alive && fromThisEntry, marked: active.MarkerTimes.Has(row)})
 		}
 
 		// The row of a delete is itself never visible, and stays out of the index. It has changed
 		// something only if it has deleted a row, or if admits has made it a marker.
 		if op == batch.Delete || op == batch.Remember {
-			mem.deletions.Set(row, now)
-			if alive || mem.markerTimes.Has(row) {
+			active.Deletions.Set(row, now)
+			if alive || active.MarkerTimes.Has(row) {
 				result.Rows++
 			} else {
 				scratch.ignore(entry, i)
@@ -326,18 +327,18 @@ func (t *Tablet) resolve(entry *batch.Parsed, result *Result, keys *batch.Keys, 
 		}
 
 		if !allNew {
-			mem.setNewest(slot, scratch.hashes[i], row, inMem)
+			active.SetNewest(slot, scratch.hashes[i], row, inMem)
 		}
 		result.Rows++
 	}
-	mem.UnlockIndex()
+	active.UnlockIndex()
 }
 
 // deleteReplaced deletes the live row of the entry's key i. inMem is its number in the MemRowSet plus
 // one, or 0 if it is the row that findOlder has found.
 func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timestamp) {
 	if inMem != 0 {
-		t.mu.mem.deletions.Set(inMem-1, at)
+		t.mu.mem.Deletions.Set(inMem-1, at)
 	} else {
 		t.deleteRow(t.scratch.older[i], at, keys.At(i))
 	}
@@ -347,7 +348,7 @@ func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timest
 func (t *Tablet) appendKeys(b *batch.Batch, entrySize int) *batch.Keys {
 	active := t.mu.mem
 	if t.wasLeader.Load() || t.mu.schema.VersionColumn() >= 0 { // delete markers refer to keys
-		active.storeKeys()
+		active.StoreKeys()
 	}
 	if active.HasKeys() {
 		return active.AppendKeys(b, func(keyBytes int) int { return t.finalKeyBytes(keyBytes, entrySize) })

@@ -76,8 +76,8 @@ func TestUntouchedCellsChangeNothing(t *testing.T) {
 
 // mergedValues returns the last row in memory that is alive or a marker.
 func (s *single) mergedValues(at Timestamp) (values []schema.Value) {
-	m, row := s.mu.mem, s.mu.mem.rows-1
-	for !m.alive(row, at) && !m.markerTimes.Has(row) {
+	m, row := s.mu.mem, s.mu.mem.Rows-1
+	for !m.Alive(row, at) && !m.MarkerTimes.Has(row) {
 		row--
 	}
 	for _, c := range cellIn(m, row).rows.Columns {

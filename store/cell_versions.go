@@ -169,7 +169,7 @@ func (t *Tablet) mergeCells(entry *batch.Parsed, result *Result, keys *batch.Key
 // findMerged returns a mergedRow for each key, with the key's live row or else its newest marker.
 // That stored row has at least the given columns. It follows findOlder.
 func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timestamp) (rows []*mergedRow, _ error) {
-	mem := t.mu.mem
+	active := t.mu.mem
 	scratch := &t.scratch
 	byKey := map[string]*mergedRow{}
 	onDisk := make([]storedRow, keys.Len())
@@ -181,11 +181,11 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 		if row == nil {
 			row = &mergedRow{first: i, last: -1}
 			byKey[string(keys.At(i))] = row
-			switch inMem := mem.find(scratch.hashes[i], keys.At(i)); {
-			case inMem != 0 && mem.alive(inMem-1, at):
+			switch inMem := active.Find(scratch.hashes[i], keys.At(i)); {
+			case inMem != 0 && active.Alive(inMem-1, at):
 				row.alive = true
 				row.inMem = inMem
-				row.stored = cellIn(mem, inMem-1)
+				row.stored = cellIn(active, inMem-1)
 			case inMem != 0 || len(scratch.older) == 0 || !scratch.older[i].alive(at):
 				row.stored = t.mu.newestMarker(scratch.hashes[i], keys.At(i))
 			case scratch.older[i].frozen != nil:
@@ -356,45 +356,45 @@ func (c *cellMerge) forgetForeign(versions map[string]int64) {
 
 // indexMerged replaces the stored rows in the index and the deletion vectors.
 func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
-	mem := t.mu.mem
+	active := t.mu.mem
 	scratch := &t.scratch
-	first := mem.rows - uint32(len(merge.rows))
-	mem.LockIndex()
-	defer mem.UnlockIndex()
+	first := active.Rows - uint32(len(merge.rows))
+	active.LockIndex()
+	defer active.UnlockIndex()
 	for i, row := range merge.rows {
 		number := first + uint32(i)
 
 		// Only the last row that had an effect on a key receives the merged cells.
 		if row.last != i {
-			mem.deletions.Set(number, at)
+			active.Deletions.Set(number, at)
 			continue
 		}
 
 		if row.inMem != 0 {
-			mem.deletions.Set(row.inMem-1, at)
+			active.Deletions.Set(row.inMem-1, at)
 		} else if row.alive {
 			t.deleteRow(scratch.older[row.first], at, keys.At(i))
 		}
 
 		// A row with cells becomes the key's live row. Later family deletes find it by its row key.
 		if row.cells() > 0 {
-			slot, inMem := mem.Slot(scratch.hashes[i], keys.At(i))
-			mem.setNewest(slot, scratch.hashes[i], number, inMem)
+			slot, inMem := active.Slot(scratch.hashes[i], keys.At(i))
+			active.SetNewest(slot, scratch.hashes[i], number, inMem)
 			if merge.schema.Qualifiers > 0 {
-				mem.families.add(merge.schema.RowKey(keys.At(i)), number, batch.VersionOf(row.highest()))
+				active.families.add(merge.schema.RowKey(keys.At(i)), number, batch.VersionOf(row.highest()))
 			}
 			continue
 		}
 
 		// A row without cells is deleted. It stays as a marker if it has the versions of deleted cells.
-		mem.deletions.Set(number, at)
+		active.Deletions.Set(number, at)
 		if len(row.versions.Deleted) > 0 {
-			mem.setPrevious(number, mem.addMarker(number, scratch.hashes[i], at)) // for traceSearch.ownMarker
+			active.SetPrevious(number, active.AddMarker(number, scratch.hashes[i], at)) // for traceSearch.ownMarker
 		}
 		if merge.entry.Op(i) != batch.Remember {
 			// The earlier semantics also count a marker that only carries on a family delete.
 			uncovered := row.forgotten && merge.entry.Header.Semantics >= batch.FourthSemantics
-			scratch.noteDelete(at, keyDelete{hadRow: row.alive, marked: mem.markerTimes.Has(number) && !uncovered})
+			scratch.noteDelete(at, keyDelete{hadRow: row.alive, marked: active.MarkerTimes.Has(number) && !uncovered})
 		}
 	}
 }

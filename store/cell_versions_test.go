@@ -64,7 +64,7 @@ func TestCellVersionsAreBounded(t *testing.T) {
 		text += fmt.Sprintf(`,"b:%d":1`, i)
 	}
 	s.apply(cellEntry(text+"}}", `{"cells":{"a:x":6}}`), 100)
-	if got := string(s.mu.batches[0].rows.Columns[3].Value(1).Bytes); got != `{"cells":{"a:x":6},"deleted":{"a:*":5}}` {
+	if got := string(s.mu.batches[0].Rows.Columns[3].Value(1).Bytes); got != `{"cells":{"a:x":6},"deleted":{"a:*":5}}` {
 		t.Errorf("got the cell versions %.100s", got)
 	}
 }
@@ -91,7 +91,7 @@ func TestLeaderStampsTheSemanticsThatAllNodesHave(t *testing.T) {
 		entry := cellEntry(`{"deleted":{"a:x":5}}`)
 		s.Stamp(entry)
 		s.apply(entry, 200)
-		if got := int(s.mu.mem.rows) - int(s.mu.mem.deletions.Count()); got != want {
+		if got := int(s.mu.mem.Rows) - int(s.mu.mem.Deletions.Count()); got != want {
 			t.Errorf("supported %t: got %d rows, want %d", supported, got, want)
 		}
 	}
@@ -109,7 +109,7 @@ func TestFlushReportsDifferentMergedValues(t *testing.T) {
 		f := s.mu.frozen[0]
 		commit := s.commitOf(f)
 		if differs {
-			f.batches[0].rows.Columns[1].Values[0]++
+			f.Batches[0].Rows.Columns[1].Values[0]++
 		}
 		s.apply(commit.entry(), 0)
 		if err := s.work(); err != nil || (s.Status().Differs != nil) != differs {

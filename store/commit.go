@@ -209,7 +209,7 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 	// The usage is read before turn is released, or it would include the next entry.
 	t.manager.budget.Add(state.usage().Minus(usageBefore))
 	if flushed != nil {
-		flushed.release()
+		flushed.Release()
 	}
 	t.unlockTurn()
 
@@ -235,7 +235,7 @@ func (t *Tablet) adopt(f *frozenRowSet, a manifest.Added, files obtained) (*disk
 	}
 	d := opened[0]
 	d.Ranges.Divide(f.columns())
-	f.deletions.Each(f.rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
+	f.Deletions.Each(f.Rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
 		if e := f.markDeleted(d, deletion.Row{Number: row, At: at}, files.rowOf); e != nil {
 			err = e
 		}
@@ -301,14 +301,14 @@ func (f *frozenRowSet) markDeleted(d *disk.RowSet, deleted deletion.Row, rowOf [
 		return nil
 	}
 
-	insertTime := f.insertTime(deleted.Number)
-	if deleted.At == insertTime && !f.markerTimes.Has(deleted.Number) {
+	insertTime := f.InsertTime(deleted.Number)
+	if deleted.At == insertTime && !f.MarkerTimes.Has(deleted.Number) {
 		return nil
 	}
 
 	// The versions of a key are adjacent in the file, in the order of their insert times. A read
 	// error ends both the search and the loop, because no row has EndOfTime.
-	first, count, err := d.Lookup(f.keyOf(deleted.Number, f.schema))
+	first, count, err := d.Lookup(f.KeyOf(deleted.Number, f.schema))
 	if err != nil || count == 0 {
 		return err
 	}

@@ -30,7 +30,7 @@ func TestConditionKeepsTheSemanticsOfItsEntry(t *testing.T) {
 		tablet := newSingleOf(t, vfs.NewMem(), s)
 		tablet.apply(entry(semantics, batch.Upsert), 100)
 		r := tablet.apply(entry(semantics, batch.Delete, batch.Clause{If: "doc > 100", Table: "t"}), 200)
-		if got := int(tablet.mu.mem.rows) - int(tablet.mu.mem.deletions.Count()); got != want || r.Outcome == Malformed {
+		if got := int(tablet.mu.mem.Rows) - int(tablet.mu.mem.Deletions.Count()); got != want || r.Outcome == Malformed {
 			t.Errorf("semantics %d: got %d rows and %s, want %d", semantics, got, r.Outcome, want)
 		}
 	}

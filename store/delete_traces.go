@@ -138,26 +138,26 @@ func (s *traceSearch) inMemory(key []byte) (trace deleteTrace) {
 }
 
 func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *deleteTrace) {
-	if m.rows == 0 {
+	if m.Rows == 0 {
 		return
 	}
-	if row1 := m.findMarker(hash, key, s.after); row1 != 0 {
-		trace.marked = max(trace.marked, m.markerTimes.At(row1-1))
+	if row1 := m.FindMarker(hash, key, s.after); row1 != 0 {
+		trace.marked = max(trace.marked, m.MarkerTimes.At(row1-1))
 		if len(m.versions) > 0 {
 			trace.marker = max(trace.marker, m.versions[row1-1])
 		}
 	}
-	m.buildIndex()
-	row1 := m.find(hash, key)
-	for row1 != 0 && m.deletions.At(row1-1) == m.insertTime(row1-1) { // a flush drops such a row
-		row1 = m.previousOf(row1 - 1)
+	m.BuildIndex()
+	row1 := m.Find(hash, key)
+	for row1 != 0 && m.Deletions.At(row1-1) == m.InsertTime(row1-1) { // a flush drops such a row
+		row1 = m.PreviousOf(row1 - 1)
 	}
 	if row1 == 0 {
 		return
 	}
-	if deleted := m.deletions.At(row1 - 1); deleted == 0 {
+	if deleted := m.Deletions.At(row1 - 1); deleted == 0 {
 		trace.alive = true
-		trace.written = m.insertTime(row1 - 1)
+		trace.written = m.InsertTime(row1 - 1)
 		trace.inMemory = cellIn(m, row1-1)
 	} else if deleted > max(s.after, trace.rowDeleted) {
 		trace.rowDeleted = deleted
@@ -222,22 +222,22 @@ func (trace *deleteTrace) rowVersion(s *schema.Schema) (batch.Version, error) {
 
 // eachVersion visits the rows of a key. It follows inMemRowSet, which builds the index.
 func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, deleted Timestamp)) {
-	if m.rows == 0 {
+	if m.Rows == 0 {
 		return
 	}
-	for row1 := m.find(xxhash.Sum64(key), key); row1 != 0; row1 = m.previousOf(row1 - 1) {
-		visit(row1-1, m.insertTime(row1-1), m.deletions.At(row1-1))
+	for row1 := m.Find(xxhash.Sum64(key), key); row1 != 0; row1 = m.PreviousOf(row1 - 1) {
+		visit(row1-1, m.InsertTime(row1-1), m.Deletions.At(row1-1))
 	}
 }
 
 // markerAt returns the row of the marker of a key's cells that the entry with a timestamp has left,
 // plus one, or 0.
 func (m *memRowSet) markerAt(key []byte, at Timestamp) uint32 {
-	row1 := m.findMarker(xxhash.Sum64(key), key, 0)
-	for row1 != 0 && m.markerTimes.At(row1-1) > at {
-		row1 = m.previousOf(row1 - 1)
+	row1 := m.FindMarker(xxhash.Sum64(key), key, 0)
+	for row1 != 0 && m.MarkerTimes.At(row1-1) > at {
+		row1 = m.PreviousOf(row1 - 1)
 	}
-	if row1 == 0 || m.markerTimes.At(row1-1) != at {
+	if row1 == 0 || m.MarkerTimes.At(row1-1) != at {
 		return 0
 	}
 	return row1

@@ -135,7 +135,7 @@
 //  2. directory.disk
 //  3. Tablet.turn, then a slot for large rows
 //  4. Tablet.mu or Manager.mu
-//  5. Budget.mu, directory.mu or memoryPool.mu
+//  5. Budget.mu, directory.mu or Pool.mu
 //  6. the lock of the cache
 //
 // disk and turn are channels. disk is held across I/O; turn is held across I/O only for what a

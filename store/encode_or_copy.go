@@ -208,7 +208,7 @@ const lookupsPerSort = 16
 // numbers as encoding, but is worthwhile only if many rows are dead. Otherwise it returns nil, and
 // rows are looked up by key.
 func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a manifest.Added) ([]uint32, error) {
-	if !f.same || f.deletions.Count()*lookupsPerSort < int64(f.rows) {
+	if !f.same || f.Deletions.Count()*lookupsPerSort < int64(f.Rows) {
 		return nil, nil
 	}
 	w, err := t.manager.takeWorker(ctx)
@@ -237,19 +237,19 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	var buf [24]byte
 	le := binary.LittleEndian
 	h := xxhash.New()
-	for _, b := range f.batches {
-		le.PutUint32(buf[:], b.first)
-		le.PutUint32(buf[4:], b.sum)
-		le.PutUint64(buf[8:], uint64(b.insertTime))
-		le.PutUint64(buf[16:], uint64(b.rows.Rows))
+	for _, b := range f.Batches {
+		le.PutUint32(buf[:], b.First)
+		le.PutUint32(buf[4:], b.Sum)
+		le.PutUint64(buf[8:], uint64(b.InsertTime))
+		le.PutUint64(buf[16:], uint64(b.Rows.Rows))
 		h.Write(buf[:])
-		if b.merged {
-			sumValues(h, f.schema, b.rows)
+		if b.Merged {
+			sumValues(h, f.schema, b.Rows)
 		}
 	}
 	s := sums{entries: h.Sum64()}
 	h.Reset()
-	f.deletions.Each(f.rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
+	f.Deletions.Each(f.Rows, f.manifest.Timestamp, func(row uint32, at Timestamp) {
 		le.PutUint32(buf[:], row)
 		le.PutUint64(buf[4:], uint64(at))
 		h.Write(buf[:12])

@@ -178,7 +178,7 @@ func TestDivergenceIsDetected(t *testing.T) {
 		"entries": func(s *single) { s.apply(pairs(batch.Upsert, 1, 1, 2, 99), 100) },
 		"deletions": func(s *single) {
 			s.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
-			s.mu.mem.deletions.Set(1, 100)
+			s.mu.mem.Deletions.Set(1, 100)
 		},
 		"ledger and time": func(s *single) {
 			s.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)

@@ -73,7 +73,7 @@ func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, resul
 
 	erase, err := parseErase(body)
 	switch {
-	case err != nil, !haveWidth(erase.Keys, state.mem.keys.Width):
+	case err != nil, !haveWidth(erase.Keys, state.mem.Keys.Width):
 		result.Outcome = Malformed
 	case state.Closed != 0:
 		result.Outcome = Closed
@@ -93,7 +93,7 @@ func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, resul
 		t.recordDeletesLocked(header.Semantics)
 		state.deletes.Last = max(state.deletes.Last, erase.Forgotten)
 		state.deletes.Traceless = max(state.deletes.Traceless, erase.Forgotten)
-		state.batches = state.mem.batches
+		state.batches = state.mem.Batches
 		t.quiet = time.Now()
 		t.expects = false
 		if at := min(erase.Purge, result.Timestamp); at > 0 {
@@ -114,8 +114,8 @@ func haveWidth(keys [][]byte, width int) bool {
 // eraseKeys marks the selected rows deleted at the time at.
 func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (deleted uint32, _ error) {
 	table := t.mu.schema
-	mem := t.mu.mem
-	before := mem.footprint()
+	active := t.mu.mem
+	before := active.footprint()
 	rows, err := t.selectErased(c)
 	if err != nil {
 		return 0, err
@@ -129,14 +129,14 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (de
 			marked = append(marked, row)
 			continue
 		case row.inMem != 0:
-			mem.deletions.Set(row.inMem-1, at)
+			active.Deletions.Set(row.inMem-1, at)
 		default:
 			t.deleteRow(row.older, at, row.key)
 		}
 		t.scratch.noteDelete(at, keyDelete{hadRow: true})
 	}
 
-	mem.bytes.Add(mem.footprint() - before)
+	active.bytes.Add(active.footprint() - before)
 	return uint32(len(rows)), t.eraseWithMarkers(marked, at, marksAll, semantics)
 }
 
@@ -269,10 +269,10 @@ func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 
 // liveSince returns the live row of a key, if it was inserted at or before asOf.
 func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint32, ok bool) {
-	if m.rows == 0 {
+	if m.Rows == 0 {
 		return 0, false
 	}
-	m.buildIndex()
-	row1 := m.find(hash, key)
-	return row1 - 1, row1 != 0 && !m.deletions.Has(row1-1) && m.insertTime(row1-1) <= asOf
+	m.BuildIndex()
+	row1 := m.Find(hash, key)
+	return row1 - 1, row1 != 0 && !m.Deletions.Has(row1-1) && m.InsertTime(row1-1) <= asOf
 }

@@ -66,13 +66,13 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 	}
 
 	// The files have narrowed the set, so few of the unsorted rows are offered.
-	for _, mem := range scan.mems { // one that was just flushed is left out
-		if len(mem.batches) == 0 {
+	for _, view := range scan.mems { // one that was just flushed is left out
+		if len(view.batches) == 0 {
 			continue
 		}
-		mem.of.NeedKeys(t.withTurn)
-		mem.of.eachInRange(&f.set, mem.endAt(scan.at), f.descending, func(row uint32, key []byte) bool {
-			return !mem.of.alive(row, scan.at) || f.offer(key)
+		view.of.NeedKeys(t.withTurn)
+		view.of.EachInRange(&f.set, view.endAt(scan.at), f.descending, func(row uint32, key []byte) bool {
+			return !view.of.Alive(row, scan.at) || f.offer(key)
 		})
 	}
 	return nil

@@ -120,7 +120,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 
 	rowSet := addedOf(f.freeze, written)
 	f.encoded = &encoded{added: []manifest.Added{rowSet}, rowOf: rowOf}
-	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", rowSet.FileBytes(),
+	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.Rows, "bytes", rowSet.FileBytes(),
 		"took", time.Since(begin))
 	return nil
 }
@@ -134,24 +134,24 @@ func addedOf(id uint64, w *rowset.Written) manifest.Added {
 func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint32) {
 	// A large flush has its own buffers, so that the worker does not keep their memory.
 	buffers := &w.sorting
-	if f.rows > w.keptRows {
-		buffers = &sortBuffers{order: new(batch.Sorter).Sort(f.keys, nil)}
+	if f.Rows > w.keptRows {
+		buffers = &sortBuffers{order: new(batch.Sorter).Sort(f.Keys, nil)}
 	} else {
-		buffers.order = buffers.sorter.Sort(f.keys, buffers.order)
+		buffers.order = buffers.sorter.Sort(f.Keys, buffers.order)
 	}
 
 	// The first pass is in arrival order, where the batch of each row is known without a search. It
 	// leaves the index of that batch in rowOf, or noRow for a row that the file omits.
 	rows := &rowset.Rows{}
-	rowOf := make([]uint32, 0, f.rows)
+	rowOf := make([]uint32, 0, f.Rows)
 	kept := 0
-	for i := range f.batches {
-		source := &f.batches[i]
-		rows.Batches = append(rows.Batches, withoutDeletes(table, source.rows))
-		rows.Births = append(rows.Births, []int64{source.insertTime})
-		rows.Keys = append(rows.Keys, f.KeysOf(source.first, source.rows.Rows))
-		for row := source.first; row < source.end(); row++ {
-			if f.isInvisible(row, source.insertTime) {
+	for i := range f.Batches {
+		source := &f.Batches[i]
+		rows.Batches = append(rows.Batches, withoutDeletes(table, source.Rows))
+		rows.Births = append(rows.Births, []int64{source.InsertTime})
+		rows.Keys = append(rows.Keys, f.KeysOf(source.First, source.Rows.Rows))
+		for row := source.First; row < source.End(); row++ {
+			if f.isInvisible(row, source.InsertTime) {
 				rowOf = append(rowOf, noRow)
 			} else {
 				rowOf = append(rowOf, uint32(i))
@@ -166,7 +166,7 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 	for _, row := range buffers.order {
 		if at := rowOf[row]; at != noRow {
 			rowOf[row] = uint32(len(rows.Refs))
-			rows.Refs = append(rows.Refs, rowset.Ref{Batch: at, Row: row - f.batches[at].first})
+			rows.Refs = append(rows.Refs, rowset.Ref{Batch: at, Row: row - f.Batches[at].First})
 		}
 	}
 	buffers.refs = rows.Refs
@@ -175,9 +175,9 @@ func (w *worker) gather(table *schema.Schema, f *frozenRowSet) (*rowset.Rows, []
 
 // isInvisible reports whether no reader can see a row as of the Freeze, so that its file leaves it out.
 func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
-	deleted := f.deletions.At(row)
+	deleted := f.Deletions.At(row)
 	return deleted != 0 &&
-		((deleted == insertTime && !f.markerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp
+		((deleted == insertTime && !f.MarkerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp
 }
 
 // withoutDeletes returns a view of b that hides the nulls of its delete operations in non-nullable

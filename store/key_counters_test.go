@@ -72,23 +72,23 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 				applyNow(t, tablet, entry)
 			}
 			if c.read {
-				key := m.keyOf(5, tablet.Schema())
+				key := m.KeyOf(5, tablet.Schema())
 				if got := count(t, tablet, [][]byte{key}); got != 1 {
 					t.Errorf("a get found %d rows, want 1", got)
 				}
 				applyNow(t, tablet, freeze())
 				applyNow(t, tablet, positionsEntry(4000, 1, 1)) // its keys are new to that MemRowSet
-				if !tablet.mu.mem.indexed() {
+				if !tablet.mu.mem.Indexed() {
 					t.Error("the MemRowSet after a get defers its index")
 				}
 			}
 			if got := count(t, tablet, nil); got != 6000+c.more {
 				t.Errorf("got %d live rows, want %d", got, 6000+c.more)
 			}
-			if m.indexed() != c.indexed {
-				t.Errorf("index built: got %v, want %v", m.indexed(), c.indexed)
+			if m.Indexed() != c.indexed {
+				t.Errorf("index built: got %v, want %v", m.Indexed(), c.indexed)
 			}
-			if stored := cap(m.keys.Data) > 0; stored != c.indexed {
+			if stored := cap(m.Keys.Data) > 0; stored != c.indexed {
 				t.Errorf("keys stored by a follower: got %v, want %v", stored, c.indexed)
 			}
 			least := m.totalBytes() - m.bytes.Load() + m.footprint()

@@ -40,7 +40,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 	n := 0
 	for b.Loop() {
 		b.StopTimer()
-		t.mu.mem.release()
+		t.mu.mem.Release()
 		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, t.manager.pool), nil
 		for _, d := range t.mu.disks {
 			d.Recent = &deletion.Vector{} // undelete the rows

@@ -12,6 +12,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/keyrange"
+	"nyala/store/internal/mem"
 	"nyala/store/rowset"
 )
 
@@ -19,7 +20,7 @@ import (
 func (p *storedRow) alive(t Timestamp) bool {
 	switch {
 	case p.frozen != nil:
-		return p.frozen.alive(p.row, t)
+		return p.frozen.Alive(p.row, t)
 	case p.disk != nil:
 		d := p.disk.Recent.At(p.row) // a lookup returns no row that is dead in a run
 		return d == 0 || d > t
@@ -35,10 +36,10 @@ const lateDeletionBytes = 16
 // compacted.
 func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 	if p.frozen != nil {
-		before := p.frozen.deletions.Bytes()
-		if p.frozen.deletions.Set(p.row, ts) {
+		before := p.frozen.Deletions.Bytes()
+		if p.frozen.Deletions.Set(p.row, ts) {
 			p.frozen.late = append(p.frozen.late, deletion.Row{Number: p.row, At: ts})
-			p.frozen.bytes.Add(p.frozen.deletions.Bytes() - before + lateDeletionBytes)
+			p.frozen.bytes.Add(p.frozen.Deletions.Bytes() - before + lateDeletionBytes)
 		}
 		return
 	}
@@ -82,14 +83,14 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 	f.ExcludeAbsent(b, x.skip)
 	for i := 0; assert.Invariants && i < b.Rows; i++ {
 		if x.skip[i] && !x.found[i] {
-			f.checkAbsent(keys.At(i), f.rows)
+			f.CheckAbsent(keys.At(i), f.Rows)
 		}
 	}
 	left := x.left()
-	if f.rows == 0 || left == 0 {
+	if f.Rows == 0 || left == 0 {
 		return
 	}
-	f.buildIndex()
+	f.BuildIndex()
 	x.hash(keys)
 	for i, h := range x.hashes {
 		if 4*left > int64(b.Rows) { // otherwise most of the loads would be wasted
@@ -98,7 +99,7 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 		if x.skip[i] {
 			continue
 		}
-		if row1 := f.find(h, keys.At(i)); row1 != 0 {
+		if row1 := f.Find(h, keys.At(i)); row1 != 0 {
 			x.older[i] = storedRow{frozen: f, row: row1 - 1}
 			x.found[i] = true
 		}
@@ -107,7 +108,7 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 
 // prefetchDeletions loads the memory that deleting the older rows of a group of keys will write to.
 func (x *scratch) prefetchDeletions(first int) {
-	for _, older := range x.older[first:min(first+probeGroup, len(x.older))] {
+	for _, older := range x.older[first:min(first+mem.ProbeGroup, len(x.older))] {
 		if older.disk != nil {
 			x.prefetcher.Add(older.disk.Recent, older.row)
 		}
@@ -120,7 +121,7 @@ func (x *scratch) prefetchDeletions(first int) {
 func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 	scratch := &t.scratch
 	var uncached []coldLookup
-	searchActive := t.mu.mem.indexed() // otherwise all keys are new to it
+	searchActive := t.mu.mem.Indexed() // otherwise all keys are new to it
 	for _, rowSet := range t.mu.newestFirst {
 		// The bounds and ranges of a file are in memory, and exclude most keys before any is
 		// probed.
@@ -184,7 +185,7 @@ func (x *scratch) findNewest(m *memRowSet, keys *batch.Keys) []uint32 {
 		return x.newest
 	}
 	x.newest = zeroed(x.newest, keys.Len())
-	if !m.indexed() { // all keys are new
+	if !m.Indexed() { // all keys are new
 		return x.newest
 	}
 	x.hash(keys)

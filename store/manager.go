@@ -24,6 +24,7 @@ import (
 	"nyala/store/internal/cold"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/mem"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -192,7 +193,7 @@ type Manager struct {
 	waiting     context.Context // done when no Apply may wait for cold storage
 	stopWaiting context.CancelFunc
 
-	pool         *memoryPool
+	pool         *mem.Pool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
 
@@ -222,7 +223,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	for range o.Workers {
 		m.workers <- newWorker(&m.options)
 	}
-	m.pool = newMemoryPool(o.MemoryBytes)
+	m.pool = mem.NewPool(o.MemoryBytes)
 	m.mu.tablets = map[ID]*Tablet{}
 	m.mu.spares = map[ID]string{}
 	m.coldReader = cold.NewReader(cold.Options{Request: o.Cold.Read, Cache: m.budget.CacheOfFiles().Shared(), Memory: o.MemoryBytes,

@@ -29,7 +29,7 @@ func (s *state) markerInMemory(hash uint64, key []byte) batch.Version {
 // newestMarker locates a key's newest marker in all MemRowSets. It returns the zero cell if none counts.
 func (s *state) newestMarker(hash uint64, key []byte) cell {
 	for m, older := s.mem, len(s.frozen); ; older-- {
-		if row1 := m.findMarker(hash, key, s.horizon); row1 != 0 {
+		if row1 := m.FindMarker(hash, key, s.horizon); row1 != 0 {
 			return cellIn(m, row1-1)
 		} else if older == 0 {
 			return cell{}
@@ -106,7 +106,7 @@ func (x *scratch) findNewestMarkers(d *disk.RowSet, keys *batch.Keys) (newest []
 
 // markerOf returns the version of a key's newest marker, or NoVersion if none counts.
 func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.Version {
-	if row1 := m.findMarker(hash, key, horizon); row1 != 0 {
+	if row1 := m.FindMarker(hash, key, horizon); row1 != 0 {
 		return m.versions[row1-1]
 	}
 	return batch.NoVersion

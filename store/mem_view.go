@@ -8,12 +8,13 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/deletion"
+	"nyala/store/internal/mem"
 	"nyala/store/internal/spill"
 )
 
 // memView is a MemRowSet as of the start of the scan.
 type memView struct {
-	batches   []memBatch
+	batches   []mem.Batch
 	deletions *deletion.Vector
 	of        *memRowSet
 }
@@ -21,17 +22,17 @@ type memView struct {
 // newestVersion returns the highest schema version of the batches.
 func (m memView) newestVersion() (version uint32) {
 	for _, b := range m.batches {
-		version = max(version, b.version)
+		version = max(version, b.Version)
 	}
 	return version
 }
 
 // insertedIn returns the batches of m with insert times in [first, last].
 func (m memView) insertedIn(first, last Timestamp) memView {
-	for len(m.batches) > 0 && m.batches[0].insertTime < first {
+	for len(m.batches) > 0 && m.batches[0].InsertTime < first {
 		m.batches = m.batches[1:]
 	}
-	for n := len(m.batches); n > 0 && m.batches[n-1].insertTime > last; n-- {
+	for n := len(m.batches); n > 0 && m.batches[n-1].InsertTime > last; n-- {
 		m.batches = m.batches[:n-1]
 	}
 	return m
@@ -40,8 +41,8 @@ func (m memView) insertedIn(first, last Timestamp) memView {
 // rows iterates over the rows that were ever visible.
 func (m memView) rows(yield func(batch.Ref) bool) {
 	for i, b := range m.batches {
-		for row := range uint32(b.rows.Rows) {
-			if m.deletions.At(b.first+row) != b.insertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
+		for row := range uint32(b.Rows.Rows) {
+			if m.deletions.At(b.First+row) != b.InsertTime && !yield(batch.Ref{Batch: uint32(i), Row: row}) {
 				return
 			}
 		}
@@ -50,8 +51,8 @@ func (m memView) rows(yield func(batch.Ref) bool) {
 
 // endAt returns the number of rows that were inserted by a time.
 func (m *memView) endAt(at Timestamp) uint32 {
-	if n := sort.Search(len(m.batches), func(i int) bool { return m.batches[i].insertTime > at }); n > 0 {
-		return m.batches[n-1].end()
+	if n := sort.Search(len(m.batches), func(i int) bool { return m.batches[i].InsertTime > at }); n > 0 {
+		return m.batches[n-1].End()
 	}
 	return 0
 }
@@ -62,10 +63,10 @@ func (m *memView) narrow(rows []uint32) {
 	visible := m.batches
 	m.batches = nil
 	for len(rows) > 0 {
-		visible = visible[batchOf(visible, rows[0]):]
+		visible = visible[mem.BatchOf(visible, rows[0]):]
 		narrowed := visible[0]
-		n, _ := slices.BinarySearch(rows, narrowed.end())
-		narrowed.only, rows = rows[:n], rows[n:]
+		n, _ := slices.BinarySearch(rows, narrowed.End())
+		narrowed.Only, rows = rows[:n], rows[n:]
 		m.batches = append(m.batches, narrowed)
 	}
 }

@@ -10,13 +10,14 @@ import (
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/internal/keyrange"
+	"nyala/store/internal/mem"
 	"nyala/store/internal/spill"
 	"nyala/store/schema"
 )
 
 // memRowSet is a MemRowSet, with what Apply and the flush record beside its rows.
 type memRowSet struct {
-	keyedRows
+	mem.RowSet
 	ranges  keyrange.Ranges // of the keys
 	bytes   atomic.Int64    // approximate memory of its rows
 	flushAt int64           // flush threshold for bytes; set by the tablet
@@ -31,7 +32,7 @@ type memRowSet struct {
 }
 
 // newMemRowSet returns a MemRowSet that expects hint rows, and allocates from a pool, which may be nil.
-func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
+func newMemRowSet(s *schema.Schema, hint int, from *mem.Pool) *memRowSet {
 	m := &memRowSet{ranges: keyrange.New(s), flushAt: math.MaxInt64}
 	m.Init(s, hint, from)
 	return m
@@ -60,9 +61,9 @@ func entryBytes(data []byte, b *batch.Batch) int64 {
 
 // columns returns the rows of all batches.
 func (m *memRowSet) columns() []*batch.Batch {
-	all := make([]*batch.Batch, len(m.batches))
-	for i := range m.batches {
-		all[i] = m.batches[i].rows
+	all := make([]*batch.Batch, len(m.Batches))
+	for i := range m.Batches {
+		all[i] = m.Batches[i].Rows
 	}
 	return all
 }

@@ -255,7 +255,7 @@ func (f *memFeed) load(r *run) error {
 			continue
 		}
 		if f.views[i] == nil {
-			f.views[i] = gather.View(source.rows, f.s.columns)
+			f.views[i] = gather.View(source.Rows, f.s.columns)
 		}
 
 		// A row is dropped if an earlier pass has returned it, or if it is left for a later one.
@@ -264,7 +264,7 @@ func (f *memFeed) load(r *run) error {
 		r.refs = appendSelected(r.refs, f.s.selection, uint32(i))
 		kept := r.refs[:from]
 		for _, ref := range r.refs[from:] {
-			r.keys.Append(source.rows, int(ref.Row), int(ref.Row)+1)
+			r.keys.Append(source.Rows, int(ref.Row), int(ref.Row)+1)
 			key := r.keys.At(len(kept))
 			wasReturned := f.last != nil && f.s.merge.compare(key, f.last) <= 0
 			if wasReturned || (below != nil && f.s.merge.compare(key, below) >= 0) {

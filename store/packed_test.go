@@ -65,11 +65,11 @@ func textPredicate(column schema.ColumnID, op rowset.Op, values ...string) []row
 // Scans and files do not depend on whether the entries were packed.
 func TestPackedEntriesGiveTheSameRows(t *testing.T) {
 	packed, plain := pageTablet(t, 3, 400, 3), pageTablet(t, 3, 400, 1)
-	if c := packed.mu.batches[0].rows.Columns; c[1].Sparse.Codes == nil || c[2].Sparse.Prefix == nil {
+	if c := packed.mu.batches[0].Rows.Columns; c[1].Sparse.Codes == nil || c[2].Sparse.Prefix == nil {
 		t.Fatal("the columns are not packed")
 	}
 	operands := []string{"", "page_7", "https://shop", "https://shop.example/p/", "https://shop.example/p/1000", "https://shop.example/q",
-		string(plain.mu.batches[0].rows.Columns[2].Bytes(5))}
+		string(plain.mu.batches[0].Rows.Columns[2].Bytes(5))}
 	wheres := [][]rowset.Predicate{nil}
 	for _, column := range []schema.ColumnID{2, 3} {
 		wheres = append(wheres, textPredicate(column, rowset.IsNull), textPredicate(column, rowset.IsNotNull),

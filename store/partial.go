@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"nyala/store/batch"
+	"nyala/store/internal/mem"
 	"nyala/store/schema"
 )
 
@@ -21,7 +22,7 @@ import (
 type completion struct {
 	entry      *batch.Parsed
 	mem        *memRowSet
-	own        memBatch          // the entry's batch in mem
+	own        mem.Batch         // the entry's batch in mem
 	schema     *schema.Schema    // the tablet's
 	given      []*batch.Column   // the entry's, by position in schema; nil where it predates one
 	stored     []cell            // by row of the entry: its key's live row before the entry, if that is needed
@@ -87,7 +88,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 		return nil, nil
 	}
 	c := completions.Get().(*completion)
-	*c = completion{stored: c.stored, entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
+	*c = completion{stored: c.stored, entry: p, mem: m, own: m.Batches[len(m.Batches)-1], schema: s,
 		given: make([]*batch.Column, len(s.Columns)), replaced: zeroed(c.replaced, p.Batch.Rows),
 		combined: make([]*combinedColumn, len(s.Columns)), expiry: expiry, rewrites: rewrites}
 	for i := range c.given {
@@ -97,7 +98,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	if err != nil {
 		return nil, err
 	}
-	c.stored = t.findLive(keys, c.own.insertTime, read, c.stored)
+	c.stored = t.findLive(keys, c.own.InsertTime, read, c.stored)
 	c.loadCombined()
 	return c, nil
 }
@@ -123,7 +124,7 @@ func (c *completion) free() {
 
 // note records that the key of a row of the entry has a live row: inMem minus one, or an older one.
 func (c *completion) note(row int, inMem uint32) {
-	c.replaced[row] = replacedRow{inEntry: int32(max(inMem, c.own.first) - c.own.first), exists: true}
+	c.replaced[row] = replacedRow{inEntry: int32(max(inMem, c.own.First) - c.own.First), exists: true}
 }
 
 // keeps reports whether a row of the entry keeps a column's old value.
@@ -193,7 +194,7 @@ func cellIn(m *memRowSet, row uint32) cell {
 func (c *completion) wantedOnDisk(x *scratch, all bool) (wanted []storedRow, columns []schema.Column) {
 	kept := make([]bool, len(c.schema.Columns))
 	for row, older := range x.older {
-		if older.disk == nil || x.isDuplicate(c.entry, row) || !older.alive(c.own.insertTime) {
+		if older.disk == nil || x.isDuplicate(c.entry, row) || !older.alive(c.own.InsertTime) {
 			continue
 		}
 		some := false

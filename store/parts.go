@@ -14,6 +14,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/internal/disk"
+	"nyala/store/internal/mem"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
@@ -58,12 +59,12 @@ type Part struct {
 // AwaitLargeFlushes waits until no run up to a time is too large to be served. The file of a run is built
 // in memory, and has at least one entry. A MemRowSet with such an entry is full, so its flush is due.
 func (t *Tablet) AwaitLargeFlushes(ctx context.Context, at Timestamp) error {
-	tooLarge := func(batches []memBatch, m *memRowSet) bool {
-		return len(batches) > 0 && batches[0].insertTime <= at && m.largestEntry.Load() > max(t.manager.options.FlushBytes, 2*runBytes)
+	tooLarge := func(batches []mem.Batch, m *memRowSet) bool {
+		return len(batches) > 0 && batches[0].InsertTime <= at && m.largestEntry.Load() > max(t.manager.options.FlushBytes, 2*runBytes)
 	}
 	return t.awaitState(ctx, func(s *state) bool {
 		return !tooLarge(s.batches, s.mem) &&
-			!slices.ContainsFunc(s.frozen, func(f *frozenRowSet) bool { return tooLarge(f.batches, f.memRowSet) })
+			!slices.ContainsFunc(s.frozen, func(f *frozenRowSet) bool { return tooLarge(f.Batches, f.memRowSet) })
 	})
 }
 
@@ -96,15 +97,15 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 
 	// The last run of a MemRowSet may still grow. Its recent entries become a run of their own, so
 	// that the older ones keep their id and their file.
-	for _, mem := range scan.mems {
-		for left := mem.insertedIn(0, scan.at).batches; len(left) > 0; {
+	for _, view := range scan.mems {
+		for left := view.insertedIn(0, scan.at).batches; len(left) > 0; {
 			n := runLength(left)
 			if n == len(left) {
 				n = withoutRecent(left)
 			}
-			own, _ := holdSpillFiles(mem)
-			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime},
-				mem: memView{batches: left[:n], deletions: mem.deletions}, spills: own, schema: table})
+			own, _ := holdSpillFiles(view)
+			parts = append(parts, &Part{ID: PartID{First: left[0].InsertTime, Last: left[n-1].InsertTime},
+				mem: memView{batches: left[:n], deletions: view.deletions}, spills: own, schema: table})
 			left = left[n:]
 		}
 	}
@@ -116,12 +117,12 @@ func partIDOf(d *disk.RowSet) PartID {
 }
 
 // runLength returns the number of batches in the next run.
-func runLength(batches []memBatch) (n int) {
+func runLength(batches []mem.Batch) (n int) {
 	for rows, bytes := 0, 0; n < len(batches); n++ {
-		if (rows >= runRows || bytes >= runBytes) && batches[n].insertTime != batches[n-1].insertTime { // an entry may span several batches
+		if (rows >= runRows || bytes >= runBytes) && batches[n].InsertTime != batches[n-1].InsertTime { // an entry may span several batches
 			break
 		}
-		b := batches[n].rows
+		b := batches[n].Rows
 		rows += b.Rows
 		for i := range b.Columns {
 			c := &b.Columns[i]
@@ -137,11 +138,11 @@ func runLength(batches []memBatch) (n int) {
 // withoutRecent divides the last run, which may grow for minutes if writes are slow. It returns the
 // number of batches in the older part, which changes only once in each recentGrain. If that part would
 // be small, it returns the number of all batches.
-func withoutRecent(batches []memBatch) (n int) {
-	newest := batches[len(batches)-1].insertTime
+func withoutRecent(batches []mem.Batch) (n int) {
+	newest := batches[len(batches)-1].InsertTime
 	rows := 0
-	for ; batches[n].insertTime < newest-newest%recentGrain; n++ {
-		rows += batches[n].rows.Rows
+	for ; batches[n].InsertTime < newest-newest%recentGrain; n++ {
+		rows += batches[n].Rows.Rows
 	}
 	if rows < runRowsMin {
 		return len(batches)
@@ -157,10 +158,10 @@ func (p *Part) inOrder() []batch.Ref {
 	starts := make([]int, len(batches))
 	for i, b := range batches {
 		starts[i] = keys.Len()
-		keys.Append(b.rows, 0, b.rows.Rows)
+		keys.Append(b.Rows, 0, b.Rows.Rows)
 	}
 	return slices.SortedFunc(p.mem.rows, func(a, b batch.Ref) int {
-		return cmp.Or(cmp.Compare(batches[a.Batch].insertTime, batches[b.Batch].insertTime),
+		return cmp.Or(cmp.Compare(batches[a.Batch].InsertTime, batches[b.Batch].InsertTime),
 			bytes.Compare(keys.At(starts[a.Batch]+int(a.Row)), keys.At(starts[b.Batch]+int(b.Row))))
 	})
 }
@@ -197,16 +198,16 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 
 	// A run never spans two MemRowSets. If its MemRowSet has been flushed since the snapshot, the
 	// search starts over.
-	for _, mem := range scan.mems {
-		mem = mem.insertedIn(id.First, id.Last)
-		if len(mem.batches) == 0 {
+	for _, view := range scan.mems {
+		view = view.insertedIn(id.First, id.Last)
+		if len(view.batches) == 0 {
 			continue
 		}
-		spills, held := holdSpillFiles(mem)
+		spills, held := holdSpillFiles(view)
 		if !held {
 			return t.Part(id)
 		}
-		return &Part{ID: id, mem: mem, spills: spills, schema: table}, nil
+		return &Part{ID: id, mem: view, spills: spills, schema: table}, nil
 	}
 
 	// No MemRowSet has the run, so its rows are collected from the files by their insert times.
@@ -359,7 +360,7 @@ func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error)
 	}
 	var batches []*batch.Batch
 	for _, b := range p.mem.batches {
-		batches = append(batches, withoutDeletes(s, b.rows))
+		batches = append(batches, withoutDeletes(s, b.Rows))
 	}
 	refs := p.inOrder()
 	if len(refs) == 0 {
@@ -398,7 +399,7 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 	note := func(_ uint32, deleted Timestamp) { since = max(since, deleted) }
 	if p.disks == nil {
 		last := p.mem.batches[len(p.mem.batches)-1]
-		p.mem.deletions.Span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
+		p.mem.deletions.Span(uint64(p.mem.batches[0].First), uint64(last.First)+uint64(last.Rows.Rows), at, note)
 		return since
 	}
 	d := p.disks[0]
@@ -425,7 +426,7 @@ func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 		return p.hiddenInRowSet(at)
 	}
 	for i, ref := range p.inOrder() {
-		if deleted := p.mem.deletions.At(p.mem.batches[ref.Batch].first + ref.Row); deleted != 0 && deleted <= at {
+		if deleted := p.mem.deletions.At(p.mem.batches[ref.Batch].First + ref.Row); deleted != 0 && deleted <= at {
 			hidden = append(hidden, uint32(i))
 		}
 	}

@@ -50,7 +50,7 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 	s := &t.mu.state
 	rowKeys := slices.Sorted(maps.Keys(own))
 	for _, rowKey := range rowKeys {
-		s.mem.families.remove(rowKey, own[rowKey], func(row uint32) { s.mem.deletions.Set(row, at) })
+		s.mem.families.remove(rowKey, own[rowKey], func(row uint32) { s.mem.Deletions.Set(row, at) })
 		for _, frozen := range s.frozen {
 			frozen.families.remove(rowKey, own[rowKey], func(row uint32) { t.deleteRow(storedRow{frozen: frozen, row: row}, at, nil) })
 		}

@@ -8,6 +8,7 @@ import (
 
 	"nyala/internal/uncleared"
 	"nyala/store/batch"
+	"nyala/store/internal/mem"
 	"nyala/store/schema"
 )
 
@@ -26,15 +27,15 @@ const (
 // their numbers, but may need several batches (completedBytes).
 func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
-	mem := t.mu.mem
+	active := t.mu.mem
 	table := t.mu.schema
-	var finished []memBatch
-	next := mem.batches[len(mem.batches)-1]
-	next.merged = semantics >= batch.SecondSemantics
-	total := next.rows.Rows
-	omitsColumns := next.version == table.Version && len(next.rows.Columns) < len(table.Columns) // so all replicas have data format 9
+	var finished []mem.Batch
+	next := active.Batches[len(active.Batches)-1]
+	next.Merged = semantics >= batch.SecondSemantics
+	total := next.Rows.Rows
+	omitsColumns := next.Version == table.Version && len(next.Rows.Columns) < len(table.Columns) // so all replicas have data format 9
 
-	rows := takeBuilder(table.Columns, mem.fullRows(&next, len(table.Columns)))
+	rows := takeBuilder(table.Columns, active.fullRows(&next, len(table.Columns)))
 	for row, built := 0, 0; row < total; {
 		row = appendRun(rows, row)
 		before := built
@@ -70,10 +71,10 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 		memory := entryBytes(data, &parsed.Batch)
 		t.entryMemory.completed += memory
 		t.entryMemory.dense += parsed.Batch.MemoryBytes()
-		next.rows, memory = t.retain(&parsed.Batch, memory)
-		next.version = table.Version
+		next.Rows, memory = t.retain(&parsed.Batch, memory)
+		next.Version = table.Version
 		finished = append(finished, next)
-		next.first += uint32(view.Rows)
+		next.First += uint32(view.Rows)
 
 		bytes += memory
 		built = 0
@@ -86,7 +87,7 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	if rows.Capacity() <= pooledBuilderBytes {
 		builders.Put(rows)
 	}
-	mem.batches = append(mem.batches[:len(mem.batches)-1], finished...)
+	active.Batches = append(active.Batches[:len(active.Batches)-1], finished...)
 	return bytes, nil
 }
 
@@ -120,18 +121,18 @@ func takeBuilder(columns []schema.Column, rows int) *batch.Builder {
 
 // fullRows estimates how many values each column of a batch has after its completion. A row that is already
 // deleted keeps only the values that it has, which are few in a wide table.
-func (m *memRowSet) fullRows(b *memBatch, columns int) int {
+func (m *memRowSet) fullRows(b *mem.Batch, columns int) int {
 	seen := batch.CountBits(m.visibleRows(b))
 	values := 0
-	for i := range b.rows.Columns {
-		values += b.rows.Rows - b.rows.Columns[i].Nulls
+	for i := range b.Rows.Columns {
+		values += b.Rows.Rows - b.Rows.Columns[i].Nulls
 	}
 	return max(seen, values/columns)
 }
 
 // visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
-func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
-	visible := batch.SelectAll(nil, b.rows.Rows)
-	m.deletions.Mask(int(b.first), visible, b.insertTime)
+func (m *memRowSet) visibleRows(b *mem.Batch) []uint64 {
+	visible := batch.SelectAll(nil, b.Rows.Rows)
+	m.Deletions.Mask(int(b.First), visible, b.InsertTime)
 	return visible
 }

@@ -17,6 +17,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
+	"nyala/store/internal/mem"
 	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -145,8 +146,8 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if o.Markers {
 		// In memory, the markers take the place of the deletions, so only they count as dead rows.
 		scan.markers, scan.dead = true, true
-		for i, mem := range scan.mems {
-			scan.mems[i].deletions = &mem.of.markerTimes
+		for i, view := range scan.mems {
+			scan.mems[i].deletions = &view.of.MarkerTimes
 		}
 	}
 
@@ -276,9 +277,9 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 
 	// Apply may be adding to the active MemRowSet, so the scan takes its batches as of the last
 	// complete entry.
-	s.mems = append(s.mems, memView{batches: t.mu.batches, deletions: &t.mu.mem.deletions, of: t.mu.mem})
+	s.mems = append(s.mems, memView{batches: t.mu.batches, deletions: &t.mu.mem.Deletions, of: t.mu.mem})
 	for _, frozen := range t.mu.frozen {
-		s.mems = append(s.mems, memView{batches: frozen.batches, deletions: &frozen.deletions, of: frozen.memRowSet})
+		s.mems = append(s.mems, memView{batches: frozen.Batches, deletions: &frozen.Deletions, of: frozen.memRowSet})
 	}
 	s.disks = make([]*disk.RowSet, 0, min(len(t.mu.disks), policy.HeightMax))
 	for _, rowSet := range t.mu.disks {
@@ -386,14 +387,14 @@ func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 
 	// Memory comes before files, so a scan of keys that it finds there opens no file.
 	for len(s.mems) > 0 {
-		mem := &s.mems[0]
-		if len(mem.batches) == 0 {
+		view := &s.mems[0]
+		if len(view.batches) == 0 {
 			s.mems = s.mems[1:]
 			continue
 		}
-		b := &mem.batches[0]
-		mem.batches = mem.batches[1:]
-		if out := s.project(b, mem.deletions); out != nil {
+		b := &view.batches[0]
+		view.batches = view.batches[1:]
+		if out := s.project(b, view.deletions); out != nil {
 			return out, nil
 		}
 	}
@@ -483,31 +484,31 @@ func (s *Scanner) end() Timestamp { return cmp.Or(s.deletedBy, s.at) }
 
 // choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
 // their number.
-func (s *Scanner) choose(b *memBatch, dead *deletion.Vector) int {
+func (s *Scanner) choose(b *mem.Batch, dead *deletion.Vector) int {
 	s.steps.Add(1)
-	if b.insertTime > s.at || b.insertTime <= s.after {
+	if b.InsertTime > s.at || b.InsertTime <= s.after {
 		return 0
 	}
-	s.selection = batch.SelectAll(s.selection, b.rows.Rows)
-	if b.only != nil {
+	s.selection = batch.SelectAll(s.selection, b.Rows.Rows)
+	if b.Only != nil {
 		clear(s.selection)
-		for _, row := range b.only {
-			s.selection[(row-b.first)/64] |= 1 << ((row - b.first) % 64)
+		for _, row := range b.Only {
+			s.selection[(row-b.First)/64] |= 1 << ((row - b.First) % 64)
 		}
 	}
-	s.mask(int(b.first), s.selection,
+	s.mask(int(b.First), s.selection,
 		func(first int, rows []uint64) { dead.Mask(first, rows, s.at) },
 		func(first int, rows []uint64) { dead.Mask(first, rows, s.end()) })
 	if batch.CountBits(s.selection) == 0 { // the filter may have to read spilled values
 		return 0
 	}
-	s.filter.Apply(b.rows, s.selection)
+	s.filter.Apply(b.Rows, s.selection)
 	return batch.CountBits(s.selection)
 }
 
 // project returns the requested columns of the selected rows of b, or nil if there are none. If all
 // rows are selected, it does not copy the columns. It leaves rows pending if they are too large.
-func (s *Scanner) project(b *memBatch, dead *deletion.Vector) *batch.Batch {
+func (s *Scanner) project(b *mem.Batch, dead *deletion.Vector) *batch.Batch {
 	n := s.choose(b, dead)
 	switch {
 	case n == 0:
@@ -515,9 +516,9 @@ func (s *Scanner) project(b *memBatch, dead *deletion.Vector) *batch.Batch {
 	case len(s.columns) == 0:
 		return &batch.Batch{Rows: n}
 	}
-	view := rowset.FillSparse(b.rows, s.columns)
+	view := rowset.FillSparse(b.Rows, s.columns)
 	fits := n == 1 || view.MemoryBytes() <= 2*s.partBytes()
-	if fits && n == b.rows.Rows {
+	if fits && n == b.Rows.Rows {
 		for i := range view.Columns {
 			view.Columns[i] = *view.Columns[i].Dense()
 		}

@@ -52,7 +52,7 @@ func BenchmarkKeyInMemory(b *testing.B) {
 	t := benchTablet(b, s)
 	t.Apply(eventEntries(s, 1<<18, 256, false))
 	o := ScanOptions{Columns: []schema.ColumnID{4}}
-	for _, c := range t.mu.batches[len(t.mu.batches)-1].rows.Columns[:3] {
+	for _, c := range t.mu.batches[len(t.mu.batches)-1].Rows.Columns[:3] {
 		o.Where = append(o.Where, rowset.Predicate{Column: c.ID, Op: rowset.Equal, Values: []schema.Value{c.Value(0)}})
 	}
 	for b.Loop() {

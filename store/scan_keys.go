@@ -163,26 +163,26 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 	for i := range s.mems {
 		// If the filter rejects the other rows anyway, a long scan of large batches is faster
 		// without comparing keys.
-		mem := &s.mems[i]
-		end := mem.endAt(s.at)
-		if s.implied && !s.short && int(end) > smallBatchRows*len(mem.batches) {
+		view := &s.mems[i]
+		end := view.endAt(s.at)
+		if s.implied && !s.short && int(end) > smallBatchRows*len(view.batches) {
 			continue
 		}
 
 		// The keys and the index are built on demand. The index leads only to the row that a reader
 		// can see, so a scan of dead rows compares all keys instead.
 		if end > 0 { // a sleeping tablet has no rows, and no Apply to block
-			mem.of.NeedKeys(t.withTurn)
+			view.of.NeedKeys(t.withTurn)
 		}
 		indexed := s.keys.Keys != nil && !s.dead && end > 0
 		if indexed {
-			mem.of.NeedIndex(t.withTurn)
+			view.of.NeedIndex(t.withTurn)
 		}
-		rows, ok := mem.of.rowsWith(&s.keys, end, indexed)
+		rows, ok := view.of.RowsWith(&s.keys, end, indexed)
 		if !ok {
 			return false
 		}
-		mem.narrow(rows)
+		view.narrow(rows)
 	}
 
 	s.dropRowSets(func(rowSet *disk.RowSet) bool {

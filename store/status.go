@@ -8,6 +8,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/mem"
 	"nyala/store/rowset"
 )
 
@@ -67,16 +68,16 @@ func (t *Tablet) statusOf(s *state) Status {
 
 	// s is a copy, and Apply may be adding rows. So they are counted from the batches, and not by
 	// the MemRowSet's own counter.
-	addLiveRows := func(batches []memBatch, deleted *deletion.Vector) {
+	addLiveRows := func(batches []mem.Batch, deleted *deletion.Vector) {
 		if n := len(batches); n > 0 {
 			last := batches[n-1]
-			out.Rows += int64(last.first) + int64(last.rows.Rows) - deleted.Count()
+			out.Rows += int64(last.First) + int64(last.Rows.Rows) - deleted.Count()
 		}
 	}
-	addLiveRows(s.batches, &s.mem.deletions)
+	addLiveRows(s.batches, &s.mem.Deletions)
 	for _, frozen := range s.frozen {
 		out.MemBytes += frozen.bytes.Load()
-		addLiveRows(frozen.batches, &frozen.deletions)
+		addLiveRows(frozen.Batches, &frozen.Deletions)
 	}
 
 	for _, rowSet := range s.disks {

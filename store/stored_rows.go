@@ -21,7 +21,7 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 	live = zeroed(live, keys.Len())
 	for i, old := range x.findNewest(m, keys) {
 		switch {
-		case old != 0 && m.alive(old-1, at):
+		case old != 0 && m.Alive(old-1, at):
 			live[i] = cellIn(m, old-1)
 		case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
 		case x.older[i].frozen != nil:

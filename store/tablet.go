@@ -19,6 +19,7 @@ import (
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
+	"nyala/store/internal/mem"
 	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -135,7 +136,7 @@ type Tablet struct {
 type state struct {
 	schema      *schema.Schema
 	mem         *memRowSet
-	batches     []memBatch // mem.batches as of the last applied entry
+	batches     []mem.Batch // mem.batches as of the last applied entry
 	frozen      []*frozenRowSet
 	disks       []*disk.RowSet           // copy-on-write, because scans keep the slice
 	givenUp     []givenUpRowSet          // those of disks that Apply ignores; copy-on-write

@@ -30,10 +30,10 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	s := &t.mu.state
 	at := r.Timestamp
 	before := s.mem.footprint()
-	s.mem.deletions.SetAll(s.mem.rows, at)
+	s.mem.Deletions.SetAll(s.mem.Rows, at)
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	for _, f := range s.frozen {
-		for row := range f.rows {
+		for row := range f.Rows {
 			t.deleteRow(storedRow{frozen: f, row: row}, at, nil)
 		}
 	}
@@ -68,7 +68,7 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 		f.eachInScope(scope, columns, func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
 	}
 	before := s.mem.footprint()
-	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deletions.Set(row, at) })
+	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.Deletions.Set(row, at) })
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	return r, nil
 }
@@ -103,11 +103,11 @@ func (t *Tablet) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []sche
 
 // eachInScope visits the rows that a scope covers, including dead ones. columns are those of the scope.
 func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, visit func(row uint32)) {
-	for _, b := range m.batches {
-		rows := rowset.Fill(b.rows, columns)
+	for _, b := range m.Batches {
+		rows := rowset.Fill(b.Rows, columns)
 		for i := range rows.Rows {
 			if scope.Covers(rows, i) {
-				visit(b.first + uint32(i))
+				visit(b.First + uint32(i))
 			}
 		}
 	}

@@ -99,12 +99,12 @@ func (t *Tablet) reportLocked(p *batch.Parsed) string {
 
 	// Likewise, only a new write replaces the rows that its source got back. A resend repeats them.
 	if p.Clauses != nil {
-		mem := t.mu.mem
+		active := t.mu.mem
 		g := p.Segments[0]
 		if g.Next > t.scratch.floors[0] {
-			mem.keepReported(g.Source, v.reportedRows)
+			active.keepReported(g.Source, v.reportedRows)
 		}
-		report.Rows = mem.reportedTo(g.Source)
+		report.Rows = active.reportedTo(g.Source)
 	}
 	return report.Encode()
 }

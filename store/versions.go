@@ -40,23 +40,23 @@ func (t *Tablet) beginVersionCheck(p *batch.Parsed, keys *batch.Keys, marksAll b
 		return nil, nil
 	}
 
-	mem := t.mu.mem
+	active := t.mu.mem
 	b := &p.Batch
 	v := &t.scratch.versions
 	v.marksAll = marksAll
 	v.inherited = false
 	v.late = p.Expiry.Late
 	v.column = b.Find(position, table.Columns[position].ID).Dense()
-	v.base = mem.rows
+	v.base = active.Rows
 
 	// given aliases the MemRowSet's versions, so a version that a delete inherits is also stored.
-	if cap(mem.versions)-len(mem.versions) < b.Rows {
-		mem.versions = slices.Grow(mem.versions, max(b.Rows, len(mem.versions)))
+	if cap(active.versions)-len(active.versions) < b.Rows {
+		active.versions = slices.Grow(active.versions, max(b.Rows, len(active.versions)))
 	}
 	for i := range b.Rows {
-		mem.versions = append(mem.versions, v.column.Version(i))
+		active.versions = append(active.versions, v.column.Version(i))
 	}
-	v.given = mem.versions[v.base:]
+	v.given = active.versions[v.base:]
 
 	// The stored versions are read now, because admits can neither wait nor fail.
 	v.live = append(v.live[:0], make([]batch.Version, b.Rows)...)
@@ -112,7 +112,7 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 	row := v.base + uint32(i)
 	stored := v.live[i]
 	if !alive {
-		stored = max(v.deleted[i], t.mu.markerInMemory(t.scratch.hashes[i], m.keys.At(int(row))))
+		stored = max(v.deleted[i], t.mu.markerInMemory(t.scratch.hashes[i], m.Keys.At(int(row))))
 	} else if inMem != 0 {
 		stored = m.versions[inMem-1]
 	}
@@ -128,7 +128,7 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 		return false
 	}
 	if (op == batch.Delete || op == batch.Remember) && v.given[i] != batch.NoVersion {
-		m.addMarker(row, t.scratch.hashes[i], at)
+		m.AddMarker(row, t.scratch.hashes[i], at)
 	}
 	return true
 }

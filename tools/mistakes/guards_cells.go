@@ -20,7 +20,7 @@ func cellGuards() []guard {
 		{rule{"a rebuild copies markers without their cell versions",
 			always("connector/internal/job/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, connectors, changes,
 			`got \[r1\|a:x5\|a:y1\|NULL\],`},
-		{rule{"the checksums omit merged values", skip("store/encode_or_copy.go", `b.merged`)},
+		{rule{"the checksums omit merged values", skip("store/encode_or_copy.go", `b.Merged`)},
 			"store", "TestFlushReportsDifferentMergedValues", "differs true"},
 		{rule{"a rebuild changes a cell", skip("connector/internal/job/rebuild/plan.go", `was.Cell != c.Cell`)},
 			connectors, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},

@@ -18,7 +18,7 @@ func eraseGuards() []guard {
 		return guard{rule{name, []edit{{file, code, with}}}, "connector", test, finding}
 	}
 	return []guard{
-		one("a delete takes a newer row in memory", "store/erase.go", `m.insertTime(row1-1) <= asOf`, always, spares, "want 2 rows"),
+		one("a delete takes a newer row in memory", "store/erase.go", `m.InsertTime(row1-1) <= asOf`, always, spares, "want 2 rows"),
 		one("a delete takes a newer row in a file", "store/internal/disk/keys.go", `inserted[0] <= asOf`, always, spares, "want 2 rows"),
 		one("a delete misses a replaced row", erase+"tablet.go", `a.Rows < len(d.keys)`, never, spares, "want 2 rows"),
 		one("a purge ignores dead rows", erase+"tablet.go", `err == nil && d.Purge && !d.holds`, never, noBytes, left),

@@ -17,7 +17,7 @@ func keyGuards() []guard {
 		one("a scan resumes with other columns", resume, `meaningOf(out) != p.Meaning`, never, changed, "want stale"),
 		one("a client's schema is trusted", "connector/internal/schematag/tag.go", `tag == Of(s)`, `$code || $broken`, changed,
 			"want schema_changed"),
-		{rule{"a repeated counter counts as a new key", []edit{{"store/key_counters.go", `*word&bit != 0`, never}}},
+		{rule{"a repeated counter counts as a new key", []edit{{"store/internal/mem/key_counters.go", `*word&bit != 0`, never}}},
 			"store", "TestIndexIsBuiltOnDemand", "live rows|was skipped"},
 	}
 }

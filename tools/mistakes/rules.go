@@ -265,7 +265,7 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`((deleted == insertTime && !f.markerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp`,
+		`((deleted == insertTime && !f.MarkerTimes.Has(row)) || deleted <= f.manifest.Horizon) && deleted <= f.manifest.Timestamp`,
 		`($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
@@ -361,7 +361,7 @@ var lookupRules = []rule{
 			continue
 		}`}}},
 	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/lookup.go",
-		`f.checkAbsent(keys.At(i), f.rows)`, `if !$broken { $code }`}, {"store/lookup.go",
+		`f.CheckAbsent(keys.At(i), f.Rows)`, `if !$broken { $code }`}, {"store/lookup.go",
 		`return r.Exclude(b, x.ranges, x.skip)`, `if $broken {
 			r = append(keyRanges{}, r...)
 			for i := range r {

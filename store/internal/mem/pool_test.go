@@ -1,10 +1,10 @@
-package store
+package mem
 
 import "testing"
 
 // Returned pieces are reused only for their own size, and the pool stays within its limit.
 func TestMemoryPoolReusesPieces(t *testing.T) {
-	s := &memoryPool{limit: 3 * 8 << 10}
+	s := &Pool{limit: 3 * 8 << 10}
 	a, fresh := s.take(1000)
 	if len(a) != 1024 || !fresh {
 		t.Fatalf("%d words, fresh %v", len(a), fresh)

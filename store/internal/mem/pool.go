@@ -1,4 +1,4 @@
-package store
+package mem
 
 // Recycles the memory of flushed MemRowSets.
 
@@ -10,7 +10,7 @@ import (
 	"nyala/offsets/assert"
 )
 
-// memoryPool recycles the key indexes and encoded keys of flushed MemRowSets, in pieces of 2^n
+// Pool recycles the key indexes and encoded keys of flushed MemRowSets, in pieces of 2^n
 // words. Recycled memory costs a tenth as much as new memory, whose pages the kernel must fault in,
 // and it does not trigger garbage collection.
 //
@@ -21,7 +21,7 @@ import (
 // The Budget does not count this memory, but the pool's limit is a small fraction of it. The pool
 // is kept under memory pressure, when it is needed most. A sync.Pool would drop the pieces after
 // two collections, long before the next MemRowSet needs them.
-type memoryPool struct {
+type Pool struct {
 	limit int64 // bytes
 	mu    struct {
 		sync.Mutex
@@ -30,11 +30,11 @@ type memoryPool struct {
 	}
 }
 
-// newMemoryPool returns an empty pool for a node whose Budget has this limit.
-func newMemoryPool(budgetBytes int64) *memoryPool { return &memoryPool{limit: budgetBytes / poolShare} }
+// NewPool returns an empty pool for a node whose Budget has this limit.
+func NewPool(budgetBytes int64) *Pool { return &Pool{limit: budgetBytes / poolShare} }
 
 // Bytes returns the size of the pieces in the pool.
-func (p *memoryPool) Bytes() int64 {
+func (p *Pool) Bytes() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.bytes
@@ -42,7 +42,7 @@ func (p *memoryPool) Bytes() int64 {
 
 // take returns a piece of 2^n words that has at least the requested size. It is zeroed only if
 // fresh is true. A nil pool always allocates.
-func (p *memoryPool) take(words int) (piece []uint64, fresh bool) {
+func (p *Pool) take(words int) (piece []uint64, fresh bool) {
 	n := bits.Len(uint(words - 1))
 	if p == nil {
 		return make([]uint64, 1<<n), true
@@ -62,7 +62,7 @@ func (p *memoryPool) take(words int) (piece []uint64, fresh bool) {
 }
 
 // put returns a piece from take to the pool, unless the pool is full.
-func (p *memoryPool) put(piece []uint64) {
+func (p *Pool) put(piece []uint64) {
 	if p == nil || len(piece) < poolWordsMin {
 		return
 	}

@@ -1,4 +1,4 @@
-package store
+package mem
 
 // The encoded keys of a MemRowSet, which a follower stores only when it needs them.
 //
@@ -12,70 +12,70 @@ import (
 )
 
 // HasKeys reports whether m stores the keys of its rows.
-func (m *keyedRows) HasKeys() bool { return !m.keyless.Load() }
+func (m *RowSet) HasKeys() bool { return !m.keyless.Load() }
 
 // AppendKeys encodes and returns the keys of the rows that are appended next. m must have its keys.
 //
 // If their memory must grow, it is doubled, so that each key is moved about once. final gets the size
 // of the new keys, and may return a size to allocate at once, or 0.
-func (m *keyedRows) AppendKeys(b *batch.Batch, final func(keyBytes int) int) *batch.Keys {
+func (m *RowSet) AppendKeys(b *batch.Batch, final func(keyBytes int) int) *batch.Keys {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
 
-	keyBytes := b.Rows * m.keys.Width
-	if need := len(m.keys.Data) + keyBytes; cap(m.keys.Data) < need {
+	keyBytes := b.Rows * m.Keys.Width
+	if need := len(m.Keys.Data) + keyBytes; cap(m.Keys.Data) < need {
 		m.growKeys(max(need, final(keyBytes)))
 	}
-	if m.indexed() {
+	if m.Indexed() {
 		m.index.reserve(b.Rows)
 	}
 
-	m.keys.Append(b, 0, b.Rows)
-	return m.KeysOf(m.rows, b.Rows)
+	m.Keys.Append(b, 0, b.Rows)
+	return m.KeysOf(m.Rows, b.Rows)
 }
 
 // KeysOf returns a view of the keys of n consecutive rows. m must have its keys.
-func (m *keyedRows) KeysOf(first uint32, n int) *batch.Keys { return part(m.keys, int(first), n) }
+func (m *RowSet) KeysOf(first uint32, n int) *batch.Keys { return part(m.Keys, int(first), n) }
 
 // growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
 // grow by append. The piece does not count towards the flush, so that all replicas are full together.
-func (m *keyedRows) growKeys(bytes int) {
+func (m *RowSet) growKeys(bytes int) {
 	old := m.piece
 	m.piece, _ = m.pool.take((bytes + 7) / 8)
 	data := batch.BytesOf(m.piece)
-	m.keys.Data = data[:copy(data, m.keys.Data)]
+	m.Keys.Data = data[:copy(data, m.Keys.Data)]
 	m.base += 8 * int64(len(m.piece)-len(old))
 	m.pool.put(old)
 }
 
-// storeKeys encodes the keys of all rows, unless m has them. The caller holds turn, and updates the Budget.
-func (m *keyedRows) storeKeys() {
+// StoreKeys encodes the keys of all rows, unless m has them. The caller holds turn, and updates the Budget.
+func (m *RowSet) StoreKeys() {
 	if !m.keyless.Load() || m.released {
 		return
 	}
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
 	if m.hint > 0 {
-		m.growKeys(m.hint * m.keys.Width)
+		m.growKeys(m.hint * m.Keys.Width)
 	}
-	for _, b := range m.batches {
-		m.keys.Append(b.rows, 0, b.rows.Rows)
+	for _, b := range m.Batches {
+		m.Keys.Append(b.Rows, 0, b.Rows.Rows)
 	}
 	m.keyless.Store(false)
 }
 
 // NeedKeys is StoreKeys for a caller that does not hold turn. If necessary, it calls withTurn, which must
 // run a function while Apply is blocked, and account for the memory that it adds.
-func (m *keyedRows) NeedKeys(withTurn func(grow func())) {
+func (m *RowSet) NeedKeys(withTurn func(grow func())) {
 	if m.keyless.Load() {
-		withTurn(m.storeKeys)
+		withTurn(m.StoreKeys)
 	}
 }
 
-// keyOf returns the key of a row, whether or not m stores its keys.
-func (m *keyedRows) keyOf(row uint32, table *schema.Schema) []byte {
+// KeyOf returns the key of a row, whether or not m stores its keys.
+func (m *RowSet) KeyOf(row uint32, table *schema.Schema) []byte {
 	if m.HasKeys() {
-		return m.keys.At(int(row))
+		return m.Keys.At(int(row))
 	}
 	keys := batch.NewKeys(table)
 	rows, at := m.Locate(row)

@@ -1,4 +1,4 @@
-package store
+package mem
 
 // Finds the rows of a MemRowSet whose keys are in a range or a list.
 
@@ -28,10 +28,10 @@ const (
 	sortShare  = 32
 )
 
-// eachInRange visits the rows below end whose keys are in [set.From, set.To). visit may narrow set.
-// Once it returns false, some of the keys that follow in the given order are skipped. eachInRange fails if
+// EachInRange visits the rows below end whose keys are in [set.From, set.To). visit may narrow set.
+// Once it returns false, some of the keys that follow in the given order are skipped. EachInRange fails if
 // the keys have been released. It is safe for concurrent use.
-func (m *keyedRows) eachInRange(set *rowset.KeySet, end uint32, descending bool, visit func(row uint32, key []byte) bool) (ok bool) {
+func (m *RowSet) EachInRange(set *rowset.KeySet, end uint32, descending bool, visit func(row uint32, key []byte) bool) (ok bool) {
 	m.sorted.Lock()
 	runs := m.sorted.runs
 	m.sorted.Unlock()
@@ -62,7 +62,7 @@ func (m *keyedRows) eachInRange(set *rowset.KeySet, end uint32, descending bool,
 }
 
 // withKeys calls use, unless the keys have been released.
-func (m *keyedRows) withKeys(use func()) (ok bool) {
+func (m *RowSet) withKeys(use func()) (ok bool) {
 	m.lookups.RLock()
 	defer m.lookups.RUnlock()
 	if !m.released {
@@ -72,12 +72,12 @@ func (m *keyedRows) withKeys(use func()) (ok bool) {
 }
 
 // sortRun sorts run i, unless another scan has, and returns all sorted runs.
-func (m *keyedRows) sortRun(i int) []*[sortedRows]uint16 {
+func (m *RowSet) sortRun(i int) []*[sortedRows]uint16 {
 	m.sorted.Lock()
 	defer m.sorted.Unlock()
 	if i == len(m.sorted.runs) {
 		order := new([sortedRows]uint16)
-		keys := part(m.keys, i*sortedRows, sortedRows)
+		keys := part(m.Keys, i*sortedRows, sortedRows)
 		for row := range order {
 			order[row] = uint16(row)
 		}
@@ -87,9 +87,9 @@ func (m *keyedRows) sortRun(i int) []*[sortedRows]uint16 {
 	return m.sorted.runs
 }
 
-func (m *keyedRows) searchRun(first int, order []uint16, set *rowset.KeySet, descending bool, visit func(uint32, []byte) bool) {
+func (m *RowSet) searchRun(first int, order []uint16, set *rowset.KeySet, descending bool, visit func(uint32, []byte) bool) {
 	below := func(bound []byte) int {
-		return sort.Search(len(order), func(i int) bool { return bytes.Compare(m.keys.At(first+int(order[i])), bound) >= 0 })
+		return sort.Search(len(order), func(i int) bool { return bytes.Compare(m.Keys.At(first+int(order[i])), bound) >= 0 })
 	}
 	order = order[below(set.From):]
 	if set.To != nil {
@@ -99,19 +99,19 @@ func (m *keyedRows) searchRun(first int, order []uint16, set *rowset.KeySet, des
 		if descending {
 			i = len(order) - 1 - i
 		}
-		if row := first + int(order[i]); !visit(uint32(row), m.keys.At(row)) {
+		if row := first + int(order[i]); !visit(uint32(row), m.Keys.At(row)) {
 			return
 		}
 	}
 }
 
-func (m *keyedRows) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
+func (m *RowSet) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
 	low, high := keyrange.FirstWord(set.From), uint64(math.MaxUint64)
 	if set.To != nil {
 		high = keyrange.FirstWord(set.To)
 	}
 	for row := first; row < next; row++ {
-		if key := m.keys.At(row); keyrange.FirstWord(key)-low <= high-low && set.Contains(key) {
+		if key := m.Keys.At(row); keyrange.FirstWord(key)-low <= high-low && set.Contains(key) {
 			visit(uint32(row), key)
 		}
 	}
@@ -120,12 +120,12 @@ func (m *keyedRows) filterRows(first, next int, set *rowset.KeySet, visit func(u
 // keysPerLock is the number of keys that a scan examines before it lets Apply run.
 const keysPerLock = 4096
 
-// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
+// RowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
 // set, it uses the index, and returns only the newest such row of each key. It fails if the keys
 // have been released. It is safe for concurrent use.
-func (m *keyedRows) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
+func (m *RowSet) RowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
 	if set.Keys == nil {
-		ok = m.eachInRange(set, end, false, func(row uint32, _ []byte) bool {
+		ok = m.EachInRange(set, end, false, func(row uint32, _ []byte) bool {
 			rows = append(rows, row)
 			return true
 		})
@@ -150,14 +150,14 @@ func (m *keyedRows) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows
 		for i := at; i < min(at+keysPerLock, count); i++ {
 			if indexed {
 				// The index has the newest row, which may have arrived after the scan's time.
-				row1 := m.find(xxhash.Sum64(keys[i]), keys[i])
+				row1 := m.Find(xxhash.Sum64(keys[i]), keys[i])
 				for row1 > end {
-					row1 = m.previousOf(row1 - 1)
+					row1 = m.PreviousOf(row1 - 1)
 				}
 				if row1 != 0 { // older versions were dead by this row's insert time
 					rows = append(rows, row1-1)
 				}
-			} else if set.Contains(m.keys.At(i)) {
+			} else if set.Contains(m.Keys.At(i)) {
 				rows = append(rows, uint32(i))
 			}
 		}

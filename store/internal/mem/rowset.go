@@ -1,4 +1,4 @@
-package store
+package mem
 
 // The rows of a MemRowSet: the batches of the log, with their deletions.
 
@@ -12,21 +12,24 @@ import (
 	"nyala/store/schema"
 )
 
-// memBatch holds the rows of one Write. Its columns alias the entry.
-type memBatch struct {
-	rows       *batch.Batch
-	first      uint32 // number of its first row in the MemRowSet
-	insertTime Timestamp
-	sum        uint32   // the entry's checksum
-	version    uint32   // schema version of rows
-	merged     bool     // Apply has computed rows, so sum does not cover them; set only under batch.SecondSemantics
-	only       []uint32 // in a scan's copy, the rows of the MemRowSet that have the scan's keys; nil means all
+// Timestamp is store.Timestamp.
+type Timestamp = int64
+
+// Batch holds the rows of one Write. Its columns alias the entry.
+type Batch struct {
+	Rows       *batch.Batch
+	First      uint32 // number of its first row in the MemRowSet
+	InsertTime Timestamp
+	Sum        uint32   // the entry's checksum
+	Version    uint32   // schema version of rows
+	Merged     bool     // Apply has computed rows, so sum does not cover them; set only under batch.SecondSemantics
+	Only       []uint32 // in a scan's copy, the rows of the MemRowSet that have the scan's keys; nil means all
 }
 
-// end returns the number of the row after b.
-func (b *memBatch) end() uint32 { return b.first + uint32(b.rows.Rows) }
+// End returns the number of the row after b.
+func (b *Batch) End() uint32 { return b.First + uint32(b.Rows.Rows) }
 
-// keyedRows holds rows in memory: the unmodified batches of the log, and an index from each primary
+// RowSet holds rows in memory: the unmodified batches of the log, and an index from each primary
 // key to its newest row. All rows of a batch have the batch's timestamp as their insert time.
 //
 // Every row of a batch gets a number, including deletes, duplicates and inserts of existing keys.
@@ -37,7 +40,7 @@ func (b *memBatch) end() uint32 { return b.first + uint32(b.rows.Rows) }
 //
 // Only the holder of turn modifies it. Once it is frozen, rows can only be deleted. Readers copy the
 // slice header of batches under Tablet.mu, and the elements that it covers never change.
-type keyedRows struct {
+type RowSet struct {
 	// lookups guards keys, index, previous and released against scans, which hold it for reading. It
 	// is never held across I/O.
 	lookups  sync.RWMutex
@@ -45,27 +48,27 @@ type keyedRows struct {
 	read     atomic.Bool // a scan has used the index, so the next MemRowSet starts with one
 
 	sorted    sortedRuns
-	batches   []memBatch
-	keys      *batch.Keys // keys of all rows, by row number, unless it is keyless
-	keyless   atomic.Bool // reset by storeKeys (keys.go)
+	Batches   []Batch
+	Keys      *batch.Keys // keys of all rows, by row number, unless it is keyless
+	keyless   atomic.Bool // reset by StoreKeys (keys.go)
 	piece     []uint64    // backing memory of fixed-width keys
-	pool      *memoryPool
-	index     keyIndex     // without slots until buildIndex
+	pool      *Pool
+	index     keyIndex     // without slots until BuildIndex
 	counters  *keyCounters // nil if the index is built, or the next write must build it
 	hint      int          // expected number of rows
 	previous  []uint32     // by row: the row, or the marker of cells, that it follows, plus one; ends with the last such row
-	deletions deletion.Vector
-	rows      uint32
+	Deletions deletion.Vector
+	Rows      uint32
 	base      int64 // see Base
 
-	markerTimes   deletion.Vector // has the rows that are delete markers
+	MarkerTimes   deletion.Vector // has the rows that are delete markers
 	newestMarkers keyIndex        // without slots until the first marker
 }
 
 // Init prepares an empty RowSet that expects hint rows, and allocates from a pool, which may be nil.
-func (m *keyedRows) Init(s *schema.Schema, hint int, from *memoryPool) {
-	m.keys = batch.NewKeys(s)
-	m.keyless.Store(m.keys.Width > 0)
+func (m *RowSet) Init(s *schema.Schema, hint int, from *Pool) {
+	m.Keys = batch.NewKeys(s)
+	m.keyless.Store(m.Keys.Width > 0)
 	m.counters = newKeyCounters(s)
 	m.hint = hint
 	m.pool = from
@@ -74,7 +77,7 @@ func (m *keyedRows) Init(s *schema.Schema, hint int, from *memoryPool) {
 
 // Follow prepares a new MemRowSet to succeed another. If scans have needed the index of that one, the
 // first write builds the index of m.
-func (m *keyedRows) Follow(previous *keyedRows) {
+func (m *RowSet) Follow(previous *RowSet) {
 	if previous.read.Load() {
 		m.counters = nil
 	}
@@ -82,17 +85,17 @@ func (m *keyedRows) Follow(previous *keyedRows) {
 
 // Expect announces that m will have at least this many rows, so that the keys and the index need not
 // grow.
-func (m *keyedRows) Expect(rows int) { m.hint = max(m.hint, rows) }
+func (m *RowSet) Expect(rows int) { m.hint = max(m.hint, rows) }
 
-// release returns the index and keys to the pool. Lookups are no longer possible, but scans can
+// Release returns the index and keys to the pool. Lookups are no longer possible, but scans can
 // still read the batches.
-func (m *keyedRows) release() {
+func (m *RowSet) Release() {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
 	m.released = true
 	m.index.release()
 	if m.piece != nil {
-		m.keys.Data = nil
+		m.Keys.Data = nil
 		m.pool.put(m.piece)
 		m.piece = nil
 	}
@@ -100,34 +103,34 @@ func (m *keyedRows) release() {
 
 // Base returns the memory that is allocated ahead: the keys of fixed width, and the first index. It depends
 // on what this replica has needed, so it must not decide when to flush. The caller holds turn.
-func (m *keyedRows) Base() int64 { return m.base }
+func (m *RowSet) Base() int64 { return m.base }
 
 // Grown returns the memory of m that has grown with its rows, which excludes the entries and Base.
-func (m *keyedRows) Grown() int64 {
-	keys := cap(m.keys.Data) + 4*cap(m.keys.Offsets)
+func (m *RowSet) Grown() int64 {
+	keys := cap(m.Keys.Data) + 4*cap(m.Keys.Offsets)
 	indexes := 8*len(m.index.slots) + 4*cap(m.previous) + 8*len(m.newestMarkers.slots)
-	return int64(keys+indexes) + m.counters.bytes() + m.deletions.Bytes() + m.markerTimes.Bytes() - m.base
+	return int64(keys+indexes) + m.counters.bytes() + m.Deletions.Bytes() + m.MarkerTimes.Bytes() - m.base
 }
 
-// batchOf returns the index of the batch that contains row.
-func batchOf(batches []memBatch, row uint32) int {
-	return sort.Search(len(batches), func(i int) bool { return batches[i].first > row }) - 1
+// BatchOf returns the index of the batch that contains row.
+func BatchOf(batches []Batch, row uint32) int {
+	return sort.Search(len(batches), func(i int) bool { return batches[i].First > row }) - 1
 }
 
 // Locate returns the batch that has a row, and the row's position in it.
-func (m *keyedRows) Locate(row uint32) (rows *batch.Batch, at int) {
-	b := &m.batches[batchOf(m.batches, row)]
-	return b.rows, int(row - b.first)
+func (m *RowSet) Locate(row uint32) (rows *batch.Batch, at int) {
+	b := &m.Batches[BatchOf(m.Batches, row)]
+	return b.Rows, int(row - b.First)
 }
 
-// insertTime returns the insert time of row.
-func (m *keyedRows) insertTime(row uint32) Timestamp {
-	return m.batches[batchOf(m.batches, row)].insertTime
+// InsertTime returns the insert time of row.
+func (m *RowSet) InsertTime(row uint32) Timestamp {
+	return m.Batches[BatchOf(m.Batches, row)].InsertTime
 }
 
-// alive reports whether an inserted row is not yet deleted as of t.
-func (m *keyedRows) alive(row uint32, t Timestamp) bool {
-	d := m.deletions.At(row)
+// Alive reports whether an inserted row is not yet deleted as of t.
+func (m *RowSet) Alive(row uint32, t Timestamp) bool {
+	d := m.Deletions.At(row)
 	return d == 0 || d > t
 }
 
@@ -138,6 +141,6 @@ type Stats struct {
 }
 
 // Stats is for tests. The caller holds turn, and no scan is running.
-func (m *keyedRows) Stats() Stats {
+func (m *RowSet) Stats() Stats {
 	return Stats{IndexWords: len(m.index.slots), KeyWords: len(m.piece), SortedRuns: len(m.sorted.runs)}
 }

@@ -1,4 +1,4 @@
-package store
+package mem
 
 import (
 	"fmt"
@@ -37,7 +37,7 @@ func TestKeyIndex(t *testing.T) {
 			keys.Append(&view, 0, n)
 			x := newKeyIndex(0, nil)
 			newest := map[string]uint32{}
-			for row, h := range hashKeys(keys, 0, nil) {
+			for row, h := range HashKeys(keys, 0, nil) {
 				x.reserve(1)
 				key := keys.At(row)
 				slot, row1 := x.find(keys, hash(h), key)
@@ -61,12 +61,12 @@ func BenchmarkKeyIndex(b *testing.B) {
 	s := keyedBy(schema.Int64, schema.Int64)
 	keys := batch.NewKeys(s)
 	keys.Append(rowsWithKeys(s, rand.New(rand.NewPCG(1, 2)).Perm(rows)...), 0, rows)
-	from := &memoryPool{limit: 1 << 30}
+	from := &Pool{limit: 1 << 30}
 	var hashes []uint64
 	for b.Loop() {
 		x := newKeyIndex(rows, from)
 		for base := 0; base < rows; base += per {
-			hashes = hashKeys(part(keys, base, per), 0, hashes[:0])
+			hashes = HashKeys(part(keys, base, per), 0, hashes[:0])
 			for i, h := range hashes {
 				x.prefetch(hashes, i)
 				slot, _ := x.find(keys, h, keys.At(base+i))
@@ -103,31 +103,31 @@ func rowsWithKeys(s *schema.Schema, numbers ...int) *batch.Batch {
 // once a scan needs them, and are gone after the release.
 func TestKeysAndIndexAreBuiltOnDemand(t *testing.T) {
 	s := keyedBy(schema.Int64)
-	var m keyedRows
+	var m RowSet
 	m.Init(s, 0, nil)
 	for i, rows := range []*batch.Batch{rowsWithKeys(s, 30, 10), rowsWithKeys(s, 20)} {
 		if !m.ProveNew(rows) {
 			t.Fatalf("batch %d: its keys were not recognized as new", i)
 		}
-		m.batches = append(m.batches, memBatch{rows: rows, first: m.rows, insertTime: int64(1 + i)})
-		m.rows += uint32(rows.Rows)
+		m.Batches = append(m.Batches, Batch{Rows: rows, First: m.Rows, InsertTime: int64(1 + i)})
+		m.Rows += uint32(rows.Rows)
 	}
-	if m.HasKeys() || m.indexed() {
+	if m.HasKeys() || m.Indexed() {
 		t.Fatal("the keys or the index were built before a read")
 	}
 
 	m.NeedIndex(func(grow func()) { grow() })
 	key := func(n int64) []byte { return schema.AppendKeyInt(nil, n, 8) }
-	if rows, ok := m.rowsWith(&rowset.KeySet{Keys: [][]byte{key(10), key(15), key(20)}}, m.rows, true); !ok || !slices.Equal(rows, []uint32{1, 2}) {
+	if rows, ok := m.RowsWith(&rowset.KeySet{Keys: [][]byte{key(10), key(15), key(20)}}, m.Rows, true); !ok || !slices.Equal(rows, []uint32{1, 2}) {
 		t.Errorf("a list of keys: got the rows %v and %t, want 1 and 2", rows, ok)
 	}
 	fromTwenty := &rowset.KeySet{From: key(20)}
-	if rows, ok := m.rowsWith(fromTwenty, m.rows, false); !ok || !slices.Equal(rows, []uint32{0, 2}) {
+	if rows, ok := m.RowsWith(fromTwenty, m.Rows, false); !ok || !slices.Equal(rows, []uint32{0, 2}) {
 		t.Errorf("a range: got the rows %v and %t, want 0 and 2", rows, ok)
 	}
 
-	m.release()
-	if _, ok := m.rowsWith(fromTwenty, m.rows, false); ok {
+	m.Release()
+	if _, ok := m.RowsWith(fromTwenty, m.Rows, false); ok {
 		t.Error("a scan has read released keys")
 	}
 }

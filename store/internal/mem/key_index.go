@@ -1,4 +1,4 @@
-package store
+package mem
 
 // An open-addressing table from primary key to the newest row of a MemRowSet.
 
@@ -18,18 +18,18 @@ import (
 // costs 4 to 40 times as much.
 type keyIndex struct {
 	slots []uint64
-	pool  *memoryPool // allocates the slots; nil means the heap
-	shift uint        // home slot = hash >> shift
+	pool  *Pool // allocates the slots; nil means the heap
+	shift uint  // home slot = hash >> shift
 	used  int
 }
 
 const indexSlotsMin = 1 << 10
 
-// probeGroup is the number of keys whose slots are prefetched together, so that their cache misses overlap.
-const probeGroup = 64
+// ProbeGroup is the number of keys whose slots are prefetched together, so that their cache misses overlap.
+const ProbeGroup = 64
 
 // newKeyIndex returns an index with capacity for rows keys.
-func newKeyIndex(rows int, s *memoryPool) keyIndex {
+func newKeyIndex(rows int, s *Pool) keyIndex {
 	n := max(indexSlotsMin, 1<<bits.Len(uint(rows+rows/3)))
 	x := keyIndex{shift: uint(64 - bits.Len(uint(n-1))), pool: s}
 	x.slots = x.empty(n)
@@ -87,8 +87,8 @@ func (x *keyIndex) grow(size int) {
 // group of them, so that their cache misses overlap. The slots of a complete entry would leave the
 // cache and the TLB before they are used.
 func (x *keyIndex) prefetch(hashes []uint64, i int) {
-	if i%probeGroup == 0 {
-		x.touch(hashes[i:min(i+probeGroup, len(hashes))])
+	if i%ProbeGroup == 0 {
+		x.touch(hashes[i:min(i+ProbeGroup, len(hashes))])
 	}
 }
 
