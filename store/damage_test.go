@@ -392,7 +392,7 @@ func TestNewerKeyFileIsNotDamage(t *testing.T) {
 	end := uint32(len(b) - 16)
 	footer := end - le.Uint32(b[end:])
 	b[footer] = 3
-	le.PutUint32(b[end+4:], crc32.Checksum(b[footer:end+4], castagnoli))
+	le.PutUint32(b[end+4:], crc32.Checksum(b[footer:end+4], crc32.MakeTable(crc32.Castagnoli)))
 	tablet, err := w.manager(t, w.disk(t, manifest.KeysName(2), b), false).load(w.good.Spec(), w.first)
 	if err != nil {
 		t.Fatal(err)

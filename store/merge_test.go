@@ -14,32 +14,6 @@ import (
 	"nyala/store/vfs"
 )
 
-// heldBytes returns the memory that the runs of an ordered scan hold.
-func heldBytes(s *Scanner) int64 { return heldBy(s.merge) }
-
-func heldBy(m *merge) (total int64) {
-	for _, r := range m.heads {
-		total += int64(len(r.keys.Data) + len(r.refs)*sortBytes)
-		var source any = r.feed
-		switch f := r.feed.(type) {
-		case *memFeed:
-			continue
-		case *spool:
-			source = f.source
-		}
-		for _, b := range r.batches {
-			total += b.MemoryBytes()
-		}
-		if g, ok := source.(spoolGroup); ok {
-			total += heldBy(g.merge)
-		} else if f := source.(*diskFeed); f.scan != nil {
-			file, _ := f.disk.Load()
-			total += file.ScanBytes(f.s.fetch)
-		}
-	}
-	return total
-}
-
 // An ordered scan stays within its memory limit, regardless of how many files overlap.
 //
 //nyala:slow
@@ -63,7 +37,7 @@ func TestMergeRespectsMemoryLimit(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			most = max(most, heldBytes(sc))
+			most = max(most, sc.merge.HeldBytes())
 		}
 	}
 	for _, memory := range []int64{256 << 10, 1 << 20, 16 << 20} {
@@ -160,8 +134,8 @@ func TestDescendingScanReadsOnlyTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sc.Close()
-	if b, err := sc.Next(); err != nil || b.Rows != 20 || sc.Steps() > 2 || heldBytes(sc) > 1000 {
-		t.Errorf("got %v, %v after %d steps, with %d bytes held", b, err, sc.Steps(), heldBytes(sc))
+	if b, err := sc.Next(); err != nil || b.Rows != 20 || sc.Steps() > 2 || sc.merge.HeldBytes() > 1000 {
+		t.Errorf("got %v, %v after %d steps, with %d bytes held", b, err, sc.Steps(), sc.merge.HeldBytes())
 	}
 }
 

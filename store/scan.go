@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/bits"
 	"slices"
 	"sync/atomic"
 
@@ -18,6 +17,7 @@ import (
 	"nyala/store/internal/disk"
 	"nyala/store/internal/gather"
 	"nyala/store/internal/mem"
+	"nyala/store/internal/ordered"
 	"nyala/store/internal/policy"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -86,16 +86,15 @@ type Scanner struct {
 	mems      []memView
 	spills    spillFiles // of mems
 	disks     []*disk.RowSet
-	scan      *diskScan  // scan of disks[0]
-	merge     *merge     // set for an ordered scan
-	spool     *spoolFile // likewise
-	counts    bool       // the scan only counts all rows
-	dead      bool       // ScanOptions.Dead
-	markers   bool       // ScanOptions.Markers: like dead, but only the markers
-	older     bool       // a nested column is read with an older schema
-	short     bool       // it reads few rows of each file, whatever keys selects
-	trying    bool       // TryNext is running
-	found     int        // rows that Next has returned
+	scan      *diskScan     // scan of disks[0]
+	merge     *ordered.Scan // set for an ordered scan
+	counts    bool          // the scan only counts all rows
+	dead      bool          // ScanOptions.Dead
+	markers   bool          // ScanOptions.Markers: like dead, but only the markers
+	older     bool          // a nested column is read with an older schema
+	short     bool          // it reads few rows of each file, whatever keys selects
+	trying    bool          // TryNext is running
+	found     int           // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
 	cold      *cold.Reader // nil unless one of disks is cold
@@ -173,9 +172,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	// The merge takes over the rowsets, and divides its memory among those that remain, so it comes
 	// last.
 	if o.Ordered && len(scan.keys.Keys) != 1 { // one key has at most one row
-		scan.located = map[*disk.RowSet]rowset.Spans{}
-		scan.spool = &spoolFile{tablet: t}
-		if err := scan.order(table, &o); err != nil {
+		if err := scan.order(t, table, &o); err != nil {
 			return nil, errors.Join(err, scan.Close())
 		}
 	}
@@ -331,7 +328,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 
 // TryNext is like Next, but does not wait for a file to be read. If ok is false, call Next.
 func (s *Scanner) TryNext() (b *batch.Batch, ok bool, err error) {
-	if s.merge != nil && len(s.merge.heads) > 0 && !s.merge.mayTry {
+	if s.merge != nil && !s.merge.MayTry() {
 		return nil, false, nil
 	}
 	s.trying = true
@@ -377,7 +374,7 @@ func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 		return nil, io.EOF
 	}
 	if s.merge != nil {
-		return s.merge.next()
+		return s.merge.Next()
 	}
 
 	// The rest of a large batch comes before the next batch, which would overwrite it.
@@ -453,8 +450,7 @@ func (s *Scanner) Close() error {
 		s.scan.Close()
 	}
 	if s.merge != nil {
-		s.merge.close()
-		s.spool.close()
+		s.merge.Close()
 	}
 	disk.ReleaseAll(s.disks)
 	s.spills.release()
@@ -524,7 +520,7 @@ func (s *Scanner) project(b *mem.Batch, dead *deletion.Vector) *batch.Batch {
 		}
 		return view
 	}
-	s.refs = appendSelected(s.refs[:0], s.selection, 0)
+	s.refs = gather.AppendSelected(s.refs[:0], s.selection, 0)
 	if fits {
 		return gather.Rows(s.columns, []*batch.Batch{view}, s.refs)
 	}
@@ -545,14 +541,4 @@ func (s *Scanner) gatherPending() *batch.Batch {
 	part := s.pending[:n]
 	s.pending = s.pending[n:]
 	return gather.Rows(s.columns, []*batch.Batch{s.projected}, part)
-}
-
-// appendSelected appends a Ref for each selected row of the batch with index at.
-func appendSelected(refs []batch.Ref, selection []uint64, at uint32) []batch.Ref {
-	for i, w := range selection {
-		for ; w != 0; w &= w - 1 {
-			refs = append(refs, batch.Ref{Batch: at, Row: uint32(i*64 + bits.TrailingZeros64(w))})
-		}
-	}
-	return refs
 }

@@ -35,7 +35,7 @@ func storageGuards() []guard {
 			"TestExpandingWritesWaitForTheFlush", "want the write to wait"),
 		one("spilled values are not verified", "internal/spill/file.go", `got != v.sums[row]`, never,
 			"TestDamagedSpillFileStopsTheTablet", "went unnoticed|and the document"),
-		one("a merge returns a file's whole batch for a part of it", "merge.go", `len(t.refs) == first.Rows`, `($code || $broken)`,
+		one("a merge returns a file's whole batch for a part of it", "internal/ordered/merge.go", `len(t.refs) == first.Rows`, `($code || $broken)`,
 			"TestMergeIsASort", "got"),
 		one("a tried scan reads a column index", "scan_disk.go", `next-first > shortScanRows`, never,
 			"TestTriedScanOfALongRangeReadsNoIndex", "has read"),

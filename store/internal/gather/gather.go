@@ -3,6 +3,7 @@ package gather
 // Copies selected rows of several batches into a new batch.
 
 import (
+	"math/bits"
 	"slices"
 
 	"nyala/store/batch"
@@ -183,4 +184,14 @@ func gatherBytes(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
 		}
 	}
 	to.Values = out
+}
+
+// AppendSelected appends a Ref for each selected row of the batch with index at.
+func AppendSelected(refs []batch.Ref, selection []uint64, at uint32) []batch.Ref {
+	for i, w := range selection {
+		for ; w != 0; w &= w - 1 {
+			refs = append(refs, batch.Ref{Batch: at, Row: uint32(i*64 + bits.TrailingZeros64(w))})
+		}
+	}
+	return refs
 }

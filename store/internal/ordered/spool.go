@@ -1,4 +1,4 @@
-package store
+package ordered
 
 // Reads the files of an ordered scan ahead, if they cannot all be open at once.
 

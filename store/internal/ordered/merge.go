@@ -1,6 +1,6 @@
-package store
+package ordered
 
-// Ordered scans, which merge all rowsets by primary key.
+// Merges sorted runs by primary key.
 
 import (
 	"io"
@@ -113,74 +113,6 @@ func (r *run) setRows(b *batch.Batch) {
 	r.rowSize = b.MemoryBytes() / int64(b.Rows)
 	r.keys.Reset()
 	r.keys.Append(b, 0, b.Rows)
-}
-
-// order makes s return rows in key order, using at most about o.Memory bytes.
-func (s *Scanner) order(table *schema.Schema, o *ScanOptions) error {
-	// The merge compares keys, so files must supply the key columns even if the reader does not
-	// want them. They follow the reader's columns, where the output can drop them.
-	s.fetch = slices.Clip(s.columns)
-	key := &schema.Schema{}
-	for _, position := range table.Key {
-		column := table.Columns[position]
-		i := slices.IndexFunc(s.fetch, func(f schema.Column) bool { return f.ID == column.ID })
-		if i < 0 {
-			i = len(s.fetch)
-			s.fetch = append(s.fetch, column)
-		}
-		key.Key = append(key.Key, i)
-	}
-	key.Columns = s.fetch
-	s.spool.columns = s.fetch
-
-	// The plan depends on the fetched columns, and on the rowsets that the scanner still has.
-	plan, err := s.plan(o)
-	if err != nil {
-		return err
-	}
-	s.merge = &merge{columns: s.columns, rows: plan.batchRows, bytes: plan.batchBytes, sign: 1}
-	if o.Descending {
-		s.merge.sign = -1
-	}
-
-	// No run loads rows yet. That of a MemRowSet has no head, so the merge will load it first.
-	for i := range s.mems {
-		rows := &memFeed{s: s, mem: s.mems[i], bytes: plan.memBytes}
-		s.merge.heads = append(s.merge.heads, &run{feed: rows, keys: batch.NewKeys(table)})
-	}
-	s.merge.heads = append(s.merge.heads, s.diskRuns(plan, key)...)
-
-	// A spool that reads several blocks at a time would lose the first if a later one were not in memory.
-	s.merge.mayTry = s.short && len(s.disks) <= plan.fanIn && plan.aheadBytes <= plan.blockBytes
-	s.mems, s.disks = nil, nil // now owned by the runs
-	s.merge.arrange()
-	return nil
-}
-
-// diskRuns returns a run for each file, or for each group of them if they exceed the plan's fan-in.
-func (s *Scanner) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
-	for _, d := range s.disks {
-		f := &diskFeed{s: s, plan: p, disk: d}
-		r := &run{feed: f, keys: batch.NewKeys(key), head: d.Summary.Least}
-		if s.merge.sign < 0 {
-			r.head = d.Summary.Greatest
-		}
-		if !p.keepOpen {
-			r.feed = newSpool(f, p, s.spool, p.aheadBytes)
-		}
-		runs = append(runs, r)
-	}
-	for !p.keepOpen && len(runs) > p.fanIn {
-		var groups []*run
-		for members := range slices.Chunk(runs, p.fanIn) {
-			m := &merge{columns: s.fetch, heads: members, sign: s.merge.sign, rows: p.batchRows}
-			m.arrange()
-			ahead := min(p.aheadBytes, groupAheadBlocks*int64(p.fanIn)*p.blockBytes)
-			groups = append(groups, &run{feed: newSpool(spoolGroup{m}, p, s.spool, ahead), keys: batch.NewKeys(key), head: m.heads[0].head})
-		}
-		runs = groups
-	}
-	return runs
 }
 
 // next returns between one and m.rows rows, or io.EOF.

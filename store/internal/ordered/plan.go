@@ -1,4 +1,4 @@
-package store
+package ordered
 
 // Divides the memory of an ordered scan.
 
@@ -12,9 +12,6 @@ import (
 	"nyala/store/internal/disk"
 	"nyala/store/internal/manifest"
 )
-
-// MergeBytes is the default memory limit of an ordered scan.
-const MergeBytes = 64 << 20
 
 // mergePlan divides the memory of a merge: half for files, a quarter for sorting MemRowSets, and a
 // sixteenth for each returned batch. The rest is for the file that is being read.
@@ -42,8 +39,8 @@ const (
 	fanInMin       = 16 // so few files are always merged at once
 )
 
-func (s *Scanner) plan(o *ScanOptions) (*mergePlan, error) {
-	memory := cmp.Or(o.Memory, MergeBytes)
+func (s *Scan) plan(o *Options) (*mergePlan, error) {
+	memory := o.Memory
 	p := &mergePlan{memBytes: memory / 4 / int64(max(1, len(s.mems))), batchRows: mergeRows, batchBytes: max(1, memory/16), limit: o.Limit,
 		windowBytes: max(memory/4, windowBytesMin)}
 	if o.Limit > 0 {
@@ -68,7 +65,7 @@ func (s *Scanner) plan(o *ScanOptions) (*mergePlan, error) {
 
 // planBlocks divides memory among depth files. If their blocks would be too small, it adds levels of
 // merges. Only one merge of each level runs at a time, and these divide half of the memory.
-func (s *Scanner) planBlocks(p *mergePlan, memory, depth int64) {
+func (s *Scan) planBlocks(p *mergePlan, memory, depth int64) {
 	p.fanIn = len(s.disks)
 	p.shareBytes = max(1, memory/depth)
 	p.blockBytes = p.shareBytes
@@ -93,7 +90,7 @@ func (s *Scanner) planBlocks(p *mergePlan, memory, depth int64) {
 
 // openBytes estimates the memory of scanning one file, from the largest one and that with the largest
 // rows. Reading the footers of all would make a short scan of a large tablet slow.
-func (s *Scanner) openBytes() (n int64, _ error) {
+func (s *Scan) openBytes() (n int64, _ error) {
 	if len(s.disks) == 0 {
 		return 0, nil
 	}
@@ -109,7 +106,7 @@ func (s *Scanner) openBytes() (n int64, _ error) {
 }
 
 // widest returns the file with the largest rows.
-func (s *Scanner) widest() *disk.RowSet {
+func (s *Scan) widest() *disk.RowSet {
 	return slices.MaxFunc(s.disks, func(a, b *disk.RowSet) int { return cmp.Compare(a.Summary.RowBytes, b.Summary.RowBytes) })
 }
 

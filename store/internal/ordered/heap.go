@@ -1,4 +1,4 @@
-package store
+package ordered
 
 // The heap of a merge's runs. Package container/heap would make two calls through an interface for each
 // comparison, of which a row needs several.

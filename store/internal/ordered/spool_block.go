@@ -1,4 +1,4 @@
-package store
+package ordered
 
 // The encoding of a batch in the temporary file of a scan.
 

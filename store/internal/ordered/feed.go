@@ -1,4 +1,4 @@
-package store
+package ordered
 
 // The row sources of an ordered scan.
 
@@ -17,14 +17,14 @@ import (
 // diskFeed reads a DiskRowSet, which is already sorted. As a feed, it keeps the file open. As a
 // blockSource, it closes the file at each pause.
 type diskFeed struct {
-	s       *Scanner
+	s       *Scan
 	plan    *mergePlan
 	disk    *disk.RowSet
 	next    int   // number of the next row to return; in descending order, counted from the end
 	rowSize int64 // mean size of a row with its key; 0 until it is needed
 
 	// pause resets these.
-	scan  *diskScan
+	scan  FileScan
 	parts []*rowset.ScanBatch // decoded rows; the last batch is returned first
 	taken int                 // rows of that batch that were returned
 }
@@ -32,7 +32,7 @@ type diskFeed struct {
 func (f *diskFeed) load(r *run) (err error) {
 	r.unload()
 	if f.scan == nil {
-		if f.scan, err = f.s.scanDisk(f.disk, rowset.ScanOptions{Rows: int(f.plan.limit)}); err != nil {
+		if f.scan, err = f.s.reader.ScanFile(f.disk, rowset.ScanOptions{Rows: int(f.plan.limit)}); err != nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	if f.next == int(f.disk.Rows) {
 		return nil, io.EOF
 	}
-	if f.s.trying && f.disk.Loaded() == nil { // rowsIn needs the footer
+	if f.s.reader.IsTrying() && f.disk.Loaded() == nil { // rowsIn needs the footer
 		return nil, rowset.ErrNotCached
 	}
 	if f.s.merge.sign < 0 {
@@ -72,7 +72,7 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	// A pause has closed the scan, so it resumes at the first row that was not returned.
 	if f.scan == nil {
 		var err error
-		if f.scan, err = f.s.scanDisk(f.disk, rowset.ScanOptions{First: f.next, Rows: max(f.rowsIn(ahead), pausedRows)}); err != nil {
+		if f.scan, err = f.s.reader.ScanFile(f.disk, rowset.ScanOptions{First: f.next, Rows: max(f.rowsIn(ahead), pausedRows)}); err != nil {
 			return nil, err
 		}
 	}
@@ -155,17 +155,13 @@ func (f *diskFeed) blockBack(bytes, ahead int64) (*batch.Batch, error) {
 
 // readWindow decodes the rows that precede those already returned, or returns io.EOF. The window
 // grows while no row of it is selected.
-func (f *diskFeed) readWindow(bytes int64) (err error) {
-	first, next := 0, int(f.disk.Rows)-f.next
-	if !f.s.keys.All() {
-		located, err := f.s.locate(f.disk)
-		if err != nil || len(located) == 0 {
-			return cmp.Or(err, io.EOF)
-		}
-		var end int
-		first, end = located.Bounds()
-		next = min(next, end)
+func (f *diskFeed) readWindow(bytes int64) error {
+	first, end, err := f.s.reader.RowsWithKeys(f.disk)
+	if err != nil {
+		return err
 	}
+	next := min(int(f.disk.Rows)-f.next, end)
+
 	rows := f.rowsIn(bytes)
 	if f.plan.limit == 0 { // the reader may still stop early, so start small
 		rows = min(rows, max(f.next, mergeRows))
@@ -181,7 +177,7 @@ func (f *diskFeed) readWindow(bytes int64) (err error) {
 
 // lastParts scans some rows, and returns as many of the last batches as have this size.
 func (f *diskFeed) lastParts(o rowset.ScanOptions, bytes int64) (parts []*rowset.ScanBatch, _ error) {
-	scan, err := f.s.scanDisk(f.disk, o)
+	scan, err := f.s.reader.ScanFile(f.disk, o)
 	if err != nil {
 		return nil, err
 	}
@@ -223,10 +219,10 @@ func (f *diskFeed) close() {
 // only their keys and positions. If these exceed its memory, it makes one pass over all rows for
 // each part of the key range.
 type memFeed struct {
-	s      *Scanner
-	mem    memView
+	s      *Scan
+	mem    MemRows
 	bytes  int64          // memory limit for keys, positions and order
-	views  []*batch.Batch // mem.batches projected to the scan's columns; nil until used
+	views  []*batch.Batch // mem.Batches projected to the scan's columns; nil until used
 	sorter batch.Sorter
 	last   []byte // last key loaded so far, or nil
 	done   bool
@@ -243,15 +239,16 @@ func (f *memFeed) load(r *run) error {
 		return io.EOF
 	}
 	if f.views == nil {
-		f.views = make([]*batch.Batch, len(f.mem.batches))
+		f.views = make([]*batch.Batch, len(f.mem.Batches))
 	}
 
 	var below []byte // rows from this key on are left for a later pass; nil if none are
 	r.keys.Reset()
 	r.refs = r.refs[:0]
-	for i := range f.mem.batches {
-		source := &f.mem.batches[i]
-		if f.s.choose(source, f.mem.deletions) == 0 {
+	for i := range f.mem.Batches {
+		source := &f.mem.Batches[i]
+		selection := f.s.reader.Select(source, f.mem.Deletions)
+		if selection == nil {
 			continue
 		}
 		if f.views[i] == nil {
@@ -261,7 +258,7 @@ func (f *memFeed) load(r *run) error {
 		// A row is dropped if an earlier pass has returned it, or if it is left for a later one.
 		// Only its encoded key can tell, so that is appended first, and taken back.
 		from := len(r.refs)
-		r.refs = appendSelected(r.refs, f.s.selection, uint32(i))
+		r.refs = gather.AppendSelected(r.refs, selection, uint32(i))
 		kept := r.refs[:from]
 		for _, ref := range r.refs[from:] {
 			r.keys.Append(source.Rows, int(ref.Row), int(ref.Row)+1)

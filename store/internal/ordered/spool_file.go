@@ -1,10 +1,12 @@
-package store
+package ordered
 
 // The temporary file of an ordered scan.
 
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
 	"path"
 	"slices"
 	"sync/atomic"
@@ -16,12 +18,21 @@ import (
 	"nyala/store/vfs"
 )
 
+// Temporary says where a scan may create its temporary file.
+type Temporary struct {
+	FS      vfs.FS
+	Dir     string
+	Numbers *atomic.Uint64 // makes its name unique
+	Tablet  uint64         // for errors
+	Log     *slog.Logger
+}
+
 // spoolFile stores queues of batches. It consists of extents, which are reused once they have been read.
 //
 // The file is created at the first write and unlinked while it is empty, so no row outlives the
 // process. It keeps the rowsets whose rows it may contain, so a purge of those waits for it.
 type spoolFile struct {
-	tablet  *Tablet
+	Temporary
 	columns []schema.Column
 	file    vfs.File // nil until the first write
 	size    int64
@@ -56,7 +67,7 @@ func (f *spoolFile) push(q *spoolQueue, b *batch.Batch) bool {
 	}
 	if err := f.write(q, b); err != nil {
 		f.failed = true
-		f.tablet.log.Warn("scan in key order is slow without its temporary file", "error", err)
+		f.Log.Warn("scan in key order is slow without its temporary file", "error", err)
 	}
 	return !f.failed
 }
@@ -86,7 +97,7 @@ func (f *spoolFile) write(q *spoolQueue, b *batch.Batch) error {
 func (f *spoolFile) pop(q *spoolQueue) (*batch.Batch, error) {
 	b, err := f.read(q)
 	if err != nil { // not wrapped, because io.EOF would end the scan
-		return nil, fmt.Errorf("store: tablet %d: read the temporary file of a scan: %v", f.tablet.spec.ID, err)
+		return nil, fmt.Errorf("store: tablet %d: read the temporary file of a scan: %v", f.Tablet, err)
 	}
 	q.first += int(q.sizes[0])
 	q.sizes = q.sizes[1:]
@@ -128,9 +139,9 @@ func (f *spoolFile) allocate() (extent int64, _ error) {
 		extent, f.free = f.free[last], f.free[:last]
 		return extent, nil
 	}
-	if space, err := vfs.SpaceOf(f.tablet.fs, f.tablet.dir); err == nil && space.Free < space.Total/spoolFreeShare {
+	if space, err := vfs.SpaceOf(f.FS, f.Dir); err == nil && space.Free < space.Total/spoolFreeShare {
 		return 0, fmt.Errorf("the disk of %s has %d MiB free, want %d: enlarge it, or delete data",
-			f.tablet.dir, space.Free>>20, space.Total/spoolFreeShare>>20)
+			f.Dir, space.Free>>20, space.Total/spoolFreeShare>>20)
 	}
 	if f.file == nil {
 		if err := f.create(); err != nil {
@@ -145,12 +156,12 @@ func (f *spoolFile) create() error {
 	if open := spoolsOpen.Load(); open >= int64(vfs.FileLimit()/spoolFilesShare) {
 		return fmt.Errorf("%d temporary files are open: raise the limit of open files", open)
 	}
-	name := path.Join(f.tablet.dir, fmt.Sprint("scan-", f.tablet.manager.temporaries.Add(1), rowset.SpillSuffix))
-	file, err := f.tablet.fs.Create(name)
+	name := path.Join(f.Dir, fmt.Sprint("scan-", f.Numbers.Add(1), rowset.SpillSuffix))
+	file, err := f.FS.Create(name)
 	if err != nil {
 		return err
 	}
-	if err := f.tablet.fs.Remove(name); err != nil && !isMissing(err) { // a sweep may be faster
+	if err := f.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) { // a sweep may be faster
 		return errors.Join(err, file.Close())
 	}
 	f.file = file
