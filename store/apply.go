@@ -61,7 +61,7 @@ func (t *Tablet) Stamp(data []byte) {
 	if batch.Kind(data[4]) == batch.KindAdvance {
 		now = 0 // advance only to the requested time, so all tablets of a read reach the same one
 	}
-	if semantics := t.semanticsOf(batch.Kind(data[4])); semantics != batch.FirstSemantics {
+	if semantics := t.manager.semanticsOf(batch.Kind(data[4])); semantics != batch.FirstSemantics {
 		batch.SetSemantics(data, semantics)
 	}
 	now = max(now, t.LastTimestamp()+1)
@@ -75,8 +75,8 @@ func (t *Tablet) Stamp(data []byte) {
 }
 
 // semanticsOf returns the newest semantics that all nodes have for a kind of entry.
-func (t *Tablet) semanticsOf(kind batch.Kind) batch.Semantics {
-	switch o := &t.manager.options; {
+func (m *Manager) semanticsOf(kind batch.Kind) batch.Semantics {
+	switch o := &m.options; {
 	case kind != batch.KindWrite && kind != batch.KindErase, !o.SecondSemantics():
 		return batch.FirstSemantics
 	case o.ThirdSemantics() && o.FourthSemantics():
@@ -210,21 +210,21 @@ func (t *Tablet) apply(entry Entry) Result {
 	case batch.KindFreeze:
 		result = t.freezeLocked(body, fresh, result)
 	case batch.KindCommit:
-		result = t.commitLocked(body, result)
+		result = t.mu.queueCommit(body, result)
 	case batch.KindCompact:
-		result = t.compactLocked(body, result)
+		result = t.mu.queueCompact(body, result)
 	case batch.KindAdvance:
-		result = t.advanceLocked(body, result)
+		result = t.mu.advance(body, result)
 	case batch.KindFence:
-		result = t.fenceLocked(body, result)
+		result = t.mu.fence(body, result)
 	case batch.KindSchema:
-		result = t.schemaLocked(body, result)
+		result = t.mu.changeSchema(body, result)
 	case batch.KindClose:
-		result = t.closeLocked(body, result)
+		result = t.mu.close(body, result)
 	case batch.KindOpen:
 		result = t.openLocked(body, result)
 	case batch.KindOffload:
-		result = t.offloadLocked(body, result)
+		result = t.mu.queueOffload(body, result)
 	default:
 		result.Outcome = Malformed
 	}
@@ -262,36 +262,36 @@ func aligned(data []byte) []byte {
 	return append(make([]byte, 0, len(data)+8), data...)
 }
 
-func (t *Tablet) advanceLocked(body []byte, result Result) Result {
+// advance raises the timestamp of its entry, and may reserve later ones for the leader.
+func (s *state) advance(body []byte, result Result) Result {
 	to, until, err := parseAdvance(body)
 	if err != nil {
 		result.Outcome = Malformed
 		return result
 	}
 	if until != 0 {
-		t.mu.reserved.Extend(t.mu.term, until)
+		s.reserved.Extend(s.term, until)
 	}
 	result.Timestamp = max(result.Timestamp, to)
 	return result
 }
 
-// fenceLocked makes the ledger reject a connector's entries with older settings versions.
-func (t *Tablet) fenceLocked(body []byte, result Result) Result {
+// fence makes the ledger reject a connector's entries with older settings versions.
+func (s *state) fence(body []byte, result Result) Result {
 	f, forget, err := parseFence(body)
 	if err != nil {
 		result.Outcome = Malformed
 		return result
 	}
 	if forget {
-		t.mu.ledger.Forget(f)
+		s.ledger.Forget(f)
 	}
-	t.mu.ledger.RaiseFloor(f)
+	s.ledger.RaiseFloor(f)
 	return result
 }
 
-// schemaLocked changes the columns.
-func (t *Tablet) schemaLocked(body []byte, result Result) Result {
-	s := &t.mu.state
+// changeSchema changes the columns.
+func (s *state) changeSchema(body []byte, result Result) Result {
 	next, err := parseSchema(body)
 	switch {
 	case err == nil && next.Version <= s.schema.Version && s.schema.At(next.Version).Equal(next):
@@ -328,10 +328,9 @@ func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, result Result) Resu
 	return result
 }
 
-// commitLocked queues a Commit for the tablet's goroutine. Flushes are committed in Freeze order. A
+// queueCommit queues a Commit for the tablet's goroutine. Flushes are committed in Freeze order. A
 // Commit for any but the oldest pending Freeze comes from an earlier leader, and is ignored.
-func (t *Tablet) commitLocked(body []byte, result Result) Result {
-	s := &t.mu.state
+func (s *state) queueCommit(body []byte, result Result) Result {
 	if result.Index <= s.committed {
 		return result // already executed before the restart
 	}
@@ -373,7 +372,7 @@ func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
 	case state.Closed != 0: // checked before the columns, because the schema is updated on reopening
 		result.Outcome = Closed
 		result.Next = int64(state.Wakes)
-	case !t.fits(parsed):
+	case !t.mu.fits(parsed):
 		result.Outcome = Malformed
 	default:
 		result = t.checkSegments(parsed, result)
@@ -427,7 +426,7 @@ func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
 // fits reports whether an entry's columns match the table's and respect their nullability. The
 // entry may use an older schema version, because a replayed dead letter keeps the row that was
 // decided first.
-func (t *Tablet) fits(parsed *batch.Parsed) bool {
+func (s *state) fits(parsed *batch.Parsed) bool {
 	// Rows that come with segments need their offsets, or the duplicates among them could not be
 	// found. The exception is an entry whose segments only note progress.
 	if len(parsed.Segments) > 0 && parsed.Segment == nil && !parsed.Noted && parsed.Batch.Rows > 0 {
@@ -437,7 +436,7 @@ func (t *Tablet) fits(parsed *batch.Parsed) bool {
 		return true
 	}
 
-	expected := t.mu.schema
+	expected := s.schema
 	if parsed.Header.SchemaVersion < expected.Version {
 		expected = expected.At(parsed.Header.SchemaVersion)
 	}
@@ -450,7 +449,7 @@ func (t *Tablet) fits(parsed *batch.Parsed) bool {
 	// An entry must have all columns if the table has cell versions, or if its schema version is
 	// ahead of the tablet's.
 	given := parsed.Batch.Columns
-	mayOmit := parsed.Header.SchemaVersion <= t.mu.schema.Version && expected.CellVersionsColumn() < 0
+	mayOmit := parsed.Header.SchemaVersion <= s.schema.Version && expected.CellVersionsColumn() < 0
 	if len(given) != len(expected.Columns) && !mayOmit {
 		return false
 	}

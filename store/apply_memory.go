@@ -89,7 +89,7 @@ func (t *Tablet) endEntry() (reserved int64) {
 
 // spill returns a copy of rows whose large values are in a file, or nil if they have none.
 func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
-	if !slices.ContainsFunc(rows.Columns, t.isWorthSpilling) {
+	if !slices.ContainsFunc(rows.Columns, t.mu.isWorthSpilling) {
 		return nil, nil
 	}
 	f := t.mu.mem.spill.Load()
@@ -101,7 +101,7 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 	}
 	out := &batch.Batch{Rows: rows.Rows, Columns: make([]batch.Column, len(rows.Columns))}
 	for i, c := range rows.Columns {
-		if !t.isWorthSpilling(c) {
+		if !t.mu.isWorthSpilling(c) {
 			out.Columns[i] = c.Clone()
 		} else if out.Columns[i], err = f.Add(&c); err != nil {
 			return nil, err
@@ -111,10 +111,10 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 }
 
 // isWorthSpilling ignores the sizes under the invariants build tag, so that tests with small rows spill too.
-func (t *Tablet) isWorthSpilling(c batch.Column) bool {
-	s := t.mu.schema
+func (s *state) isWorthSpilling(c batch.Column) bool {
+	table := s.schema
 	isLarge := len(c.Stored().Values) >= max(spillColumnMin, spillValueMin*c.Rows) || (assert.Invariants && c.Nulls < c.Rows)
-	return isLarge && c.Type.Layout() == schema.Bytes && !slices.Contains(s.Key, s.PositionOf(c.ID))
+	return isLarge && c.Type.Layout() == schema.Bytes && !slices.Contains(table.Key, table.PositionOf(c.ID))
 }
 
 // spilledBatchBytes returns the memory of a result of spill.

@@ -66,7 +66,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 	}
 
 	// The rows of a rebuild can raise the timestamp, so this precedes every step that uses it.
-	result.Timestamp = t.setWriteTimes(entry, result.Timestamp)
+	result.Timestamp = t.mu.setWriteTimes(entry, result.Timestamp)
 
 	// The following steps may allocate the keys and the index, so they must know how many rows to expect.
 	active := t.mu.mem
@@ -142,7 +142,7 @@ func (t *Tablet) prepareKeys(entry *batch.Parsed, entrySize int, byCell bool) (k
 
 	// These entries start a traceSearch, which builds the index. If it did so after allNew is decided,
 	// resolve would leave the entry's rows out of that index. Building it first makes allNew false.
-	if entry.UnlessDeleted != nil || entry.UnlessWritten != nil || t.needsDeletedVersions(entry) {
+	if entry.UnlessDeleted != nil || entry.UnlessWritten != nil || t.mu.needsDeletedVersions(entry) {
 		active.BuildIndex()
 	}
 
@@ -340,7 +340,7 @@ func (t *Tablet) deleteReplaced(i int, inMem uint32, keys *batch.Keys, at Timest
 	if inMem != 0 {
 		t.mu.mem.Deletions.Set(inMem-1, at)
 	} else {
-		t.deleteRow(t.scratch.older[i], at, keys.At(i))
+		t.mu.deleteRow(t.scratch.older[i], at, keys.At(i))
 	}
 }
 

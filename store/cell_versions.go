@@ -373,7 +373,7 @@ func (t *Tablet) indexMerged(merge *cellMerge, keys *batch.Keys, at Timestamp) {
 		if row.inMem != 0 {
 			active.Deletions.Set(row.inMem-1, at)
 		} else if row.alive {
-			t.deleteRow(scratch.older[row.first], at, keys.At(i))
+			t.mu.deleteRow(scratch.older[row.first], at, keys.At(i))
 		}
 
 		// A row with cells becomes the key's live row. Later family deletes find it by its row key.

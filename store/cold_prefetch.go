@@ -106,7 +106,7 @@ func (t *Tablet) wantedBy(entry []byte) (keys [][]byte, columns []schema.Column)
 func (t *Tablet) keysOf(p *batch.Parsed) (list [][]byte) {
 	t.mu.RLock()
 	s := t.mu.schema
-	fits := t.fits(p)
+	fits := t.mu.fits(p)
 	t.mu.RUnlock()
 	if !fits || p.Batch.Rows == 0 {
 		return nil

@@ -114,7 +114,7 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 	t.lockTurn()
 	late := frozen.late
 	t.unlockTurn()
-	if err := t.applyLateDeletions(frozen, fresh, late, files.rowOf); err != nil {
+	if err := frozen.applyLateDeletions(fresh, late, files.rowOf); err != nil {
 		return false, err
 	}
 
@@ -129,7 +129,7 @@ func (t *Tablet) commitFlush(frozen *frozenRowSet, commit waitingCommit, generat
 	}
 
 	// The remaining deletions are carried over while Apply is blocked, so that the swap loses none.
-	err = t.swapRowSets(next, frozen, func() error { return t.applyLateDeletions(frozen, fresh, frozen.late[len(late):], files.rowOf) })
+	err = t.swapRowSets(next, frozen, func() error { return frozen.applyLateDeletions(fresh, frozen.late[len(late):], files.rowOf) })
 	return true, err
 }
 
@@ -334,7 +334,7 @@ func (f *frozenRowSet) markDeleted(d *disk.RowSet, deleted deletion.Row, rowOf [
 }
 
 // applyLateDeletions applies the deletions since the Freeze to the DiskRowSet that replaces f.
-func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *disk.RowSet, late []deletion.Row, rowOf []uint32) error {
+func (f *frozenRowSet) applyLateDeletions(fresh *disk.RowSet, late []deletion.Row, rowOf []uint32) error {
 	if fresh == nil {
 		return nil
 	}

@@ -109,7 +109,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor
 
 	// The command records where the outputs are split, so that any replica can write the same
 	// files.
-	if p := t.policy(pending.horizon); p.Splits {
+	if p := t.manager.policyAt(pending.horizon); p.Splits {
 		pending.fileRows = p.OutputRows(disks)
 	}
 

@@ -16,10 +16,9 @@ import (
 	"nyala/store/rowset"
 )
 
-// compactLocked queues a Compact for the tablet's goroutine, if all its inputs exist according to
+// queueCompact queues a Compact for the tablet's goroutine, if all its inputs exist according to
 // the log.
-func (t *Tablet) compactLocked(body []byte, result Result) Result {
-	s := &t.mu.state
+func (s *state) queueCompact(body []byte, result Result) Result {
 	if result.Index <= s.committed {
 		return result // already executed before the restart
 	}

@@ -9,14 +9,14 @@ import (
 	"nyala/store/internal/policy"
 )
 
-func (t *Tablet) policy(horizon Timestamp) policy.Policy {
-	o := &t.manager.options
+func (m *Manager) policyAt(horizon Timestamp) policy.Policy {
+	o := &m.options
 	return policy.Policy{FileBytes: o.FileBytes, Horizon: horizon, Splits: o.SplitCompactions()}
 }
 
 // shapeOf returns the shape of a state. It is cached until the manifest or the policy changes.
 func (t *Tablet) shapeOf(s *state) *policy.Shape {
-	p := t.policy(s.saved.Horizon)
+	p := t.manager.policyAt(s.saved.Horizon)
 	sh := t.shape.Load()
 	if sh == nil || sh.Manifest != s.saved || sh.Policy != p {
 		sh = p.ShapeOf(s.disks)

@@ -126,12 +126,12 @@ func (t *Tablet) dueCompaction(s *state) []*disk.RowSet {
 	if s.failed != nil || len(s.damagedFiles) > 0 || len(s.givenUp) > 0 || !t.manager.options.Merges() {
 		return nil
 	}
-	disks := t.pick(s, t.isFinal(s))
+	disks := t.pick(s, t.manager.isFinal(s))
 	if len(disks) == 0 {
 		disks = s.rowSets(t.shapeOf(s).PickScanned(s.disks))
 	}
 	if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
-		disks = t.policy(s.saved.Horizon).PickDead(s.disks) // which frees space
+		disks = t.manager.policyAt(s.saved.Horizon).PickDead(s.disks) // which frees space
 		if len(disks) > 0 && !t.hasSpaceFor(disks, s.saved.Horizon) {
 			return nil
 		}
@@ -177,14 +177,14 @@ func (t *Tablet) hasSpaceFor(disks []*disk.RowSet, horizon Timestamp) bool {
 const finalAfter = time.Hour
 
 // isFinal reports whether the tablet is closed or has had no writes for finalAfter.
-func (t *Tablet) isFinal(s *state) bool {
+func (m *Manager) isFinal(s *state) bool {
 	if s.Closed != 0 {
 		return true
 	}
 	if len(s.batches) > 0 || len(s.frozen) > 0 || len(s.newestFirst) == 0 {
 		return false
 	}
-	return t.manager.options.Now().UnixMicro()-s.newestFirst[0].Summary.LastInsert > finalAfter.Microseconds()
+	return m.options.Now().UnixMicro()-s.newestFirst[0].Summary.LastInsert > finalAfter.Microseconds()
 }
 
 // compactOnce writes the files of one compaction and proposes it. done is false if there was nothing

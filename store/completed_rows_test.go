@@ -75,7 +75,7 @@ func TestCompletedRowsKeepTheirReleasedChecksums(t *testing.T) {
 			}
 		}
 		f := &frozenRowSet{memRowSet: tablet.mu.mem, schema: tablet.mu.schema}
-		if sum := tablet.sumsOf(f).entries; sum != c.sum || len(f.Batches) != c.batches {
+		if sum := f.checksums().entries; sum != c.sum || len(f.Batches) != c.batches {
 			t.Errorf("%s: got %#x in %d batches, want %#x in %d", c.name, sum, len(f.Batches), c.sum, c.batches)
 		}
 	}

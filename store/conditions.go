@@ -75,7 +75,7 @@ func (t *Tablet) checkConditions(entry *batch.Parsed, keys *batch.Keys, at Times
 			scratch.verdicts.reject(i, 0)
 			scratch.verdicts.report(entry.Offset(i), t.mu.schema, stored.values(t.mu.schema))
 		}
-		if !t.holds(clause, &entry.Header, row, at) {
+		if !t.mu.holds(clause, &entry.Header, row, at) {
 			fail()
 		} else if row != nil || entry.Op(i) != batch.Delete {
 			scratch.verdicts.ifIgnored[i] = fail
@@ -86,11 +86,11 @@ func (t *Tablet) checkConditions(entry *batch.Parsed, keys *batch.Keys, at Times
 
 // holds evaluates a condition on a row with the tablet's columns, which is nil if there is none. A
 // column that was dropped since the sender's schema version is null.
-func (t *Tablet) holds(c batch.Clause, h *batch.Header, row []schema.Value, at Timestamp) bool {
-	then := t.mu.schema.At(h.SchemaVersion)
+func (s *state) holds(c batch.Clause, h *batch.Header, row []schema.Value, at Timestamp) bool {
+	then := s.schema.At(h.SchemaVersion)
 	values := where.MissingRow(then)
 	for i, v := range row {
-		if position := then.PositionOf(t.mu.schema.Columns[i].ID); position >= 0 {
+		if position := then.PositionOf(s.schema.Columns[i].ID); position >= 0 {
 			values[position] = v
 		}
 	}

@@ -116,7 +116,7 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 	defer func() { t.attempted(WorkCopy, err) }()
 	t.preparing.Add(1)
 	defer t.preparing.Add(-1)
-	m, err := t.parseOwn(body)
+	m, err := t.spec.parseManifest(body)
 	if err != nil {
 		return err
 	}
@@ -207,10 +207,10 @@ func (t *Tablet) discardPreparedLocked(keep map[string]manifest.File) {
 	}
 }
 
-func (t *Tablet) parseOwn(body []byte) (*manifest.Manifest, error) {
+func (spec *Spec) parseManifest(body []byte) (*manifest.Manifest, error) {
 	m, err := manifest.Parse(body)
-	if err == nil && m.Tablet != uint64(t.spec.ID) {
-		err = fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", t.spec.ID, m.Tablet)
+	if err == nil && m.Tablet != uint64(spec.ID) {
+		err = fmt.Errorf("store: tablet %d: the manifest belongs to tablet %d", spec.ID, m.Tablet)
 	}
 	return m, err
 }
@@ -227,7 +227,7 @@ func (t *Tablet) durableFiles() map[string]manifest.File {
 // compactions that were executed here, which the log then repeats. Rejecting such a manifest could
 // stall the tablet, because a new leader may need this replica before it can execute them itself.
 func (t *Tablet) Restore(d Durable, body []byte) error {
-	received, err := t.parseOwn(body)
+	received, err := t.spec.parseManifest(body)
 	if err != nil {
 		return err
 	}

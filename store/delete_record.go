@@ -174,8 +174,7 @@ func (t *Tablet) rejectOverwrites(p *batch.Parsed, keys *batch.Keys) error {
 
 // needsDeletedVersions reports whether a record of an entry may be older than a deleted row that has no
 // marker.
-func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
-	s := &t.mu.state
+func (s *state) needsDeletedVersions(p *batch.Parsed) bool {
 	return s.deletes.Unmarked > max(s.horizon, s.deletes.Truncated) && s.schema.VersionColumn() >= 0 && hasRecords(p)
 }
 
@@ -187,7 +186,7 @@ func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
 // for each deleted cell, and must not keep the other cells out. A lower marker only carries on an earlier
 // family delete, and says nothing about the row.
 func (t *Tablet) deletedVersions(entry *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
-	if !t.needsDeletedVersions(entry) {
+	if !t.mu.needsDeletedVersions(entry) {
 		return nil, nil
 	}
 

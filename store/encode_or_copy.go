@@ -232,8 +232,8 @@ type sums struct {
 	before    uint64 // of the tablet as of the Freeze, without its rows
 }
 
-// sumsOf computes the checksums for the Commit of f, except for sums.before.
-func (t *Tablet) sumsOf(f *frozenRowSet) sums {
+// checksums computes the checksums for the Commit of f, except for sums.before.
+func (f *frozenRowSet) checksums() sums {
 	var buf [24]byte
 	le := binary.LittleEndian
 	h := xxhash.New()
@@ -303,7 +303,7 @@ func frozenSum(f *frozenRowSet) uint64 {
 // commitOf returns the Commit for the files that this replica has encoded. f must be the next flush
 // to commit.
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
-	s := t.sumsOf(f)
+	s := f.checksums()
 	s.before = frozenSum(f)
 	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added, deletionFiles: t.manager.options.DeletionFiles()}
 }
@@ -313,7 +313,7 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) error {
 	if f.compared {
 		return nil
 	}
-	got, want := t.sumsOf(f), w.sums
+	got, want := f.checksums(), w.sums
 	if err := f.spill.Load().Err(); err != nil { // the checksums are wrong
 		return err
 	}

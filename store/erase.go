@@ -131,7 +131,7 @@ func (t *Tablet) eraseKeys(c Erase, at Timestamp, semantics batch.Semantics) (de
 		case row.inMem != 0:
 			active.Deletions.Set(row.inMem-1, at)
 		default:
-			t.deleteRow(row.older, at, row.key)
+			t.mu.deleteRow(row.older, at, row.key)
 		}
 		t.scratch.noteDelete(at, keyDelete{hadRow: true})
 	}
@@ -146,7 +146,7 @@ func (t *Tablet) selectErased(c Erase) (rows []liveRow, _ error) {
 	for _, key := range c.Keys {
 		var row liveRow
 		err := t.untilRead(func() (err error) {
-			row, err = t.findErased(key, c.AsOf)
+			row, err = t.mu.findErased(key, c.AsOf)
 			return err
 		})
 		if err != nil {
@@ -246,8 +246,7 @@ func (t *Tablet) readLive(rows []liveRow, columns []schema.Column) ([]cell, erro
 }
 
 // findErased returns the live row of a key, if it was inserted at or before asOf.
-func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
-	s := &t.mu.state
+func (s *state) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 	hash := xxhash.Sum64(key)
 	if row, ok := s.mem.liveSince(hash, key, asOf); ok {
 		return liveRow{inMem: row + 1}, nil

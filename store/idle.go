@@ -67,7 +67,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 	if s.Closed > s.durable.Index {
 		last = s.Closed // entries from reads must not keep a closed tablet awake
 	}
-	isDue := t.idle.due(last, t.quietFor(s), now)
+	isDue := t.idle.due(last, t.spec.quietFor(s), now)
 	isWanted := t.savesSoon.Swap(false)
 	if (!isDue && !isWanted) || !t.manager.options.Merges() {
 		return nil

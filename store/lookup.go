@@ -34,7 +34,7 @@ const lateDeletionBytes = 16
 // deleteRow marks a row as deleted. If its rowset is about to be replaced, it also records a late
 // deletion. That always applies to a frozen MemRowSet, and to a DiskRowSet while it is being
 // compacted.
-func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
+func (s *state) deleteRow(p storedRow, ts Timestamp, key []byte) {
 	if p.frozen != nil {
 		before := p.frozen.Deletions.Bytes()
 		if p.frozen.Deletions.Set(p.row, ts) {
@@ -44,7 +44,7 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 		return
 	}
 	if grown := p.disk.Delete(p.row, ts, key); grown > 0 {
-		t.mu.mem.bytes.Add(grown) // its flush frees them
+		s.mem.bytes.Add(grown) // its flush frees them
 	}
 }
 

@@ -112,7 +112,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	}
 
 	// A purge, a conversion and the drop of a lost rowset need a flush even if no row has arrived.
-	if (s.purgeHorizon() != 0 || t.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
+	if (s.purgeHorizon() != 0 || t.manager.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
 	if entry := t.nextDropStep(&s); entry != nil {
@@ -140,20 +140,20 @@ func (t *Tablet) freezeIfDue(ctx context.Context, s *state, now time.Time) error
 	// Only the leader flushes by size or age, but any replica may force a flush (relievePressure).
 	// Neither starts one while another is in progress.
 	forced := t.force.Swap(0) == s.lastFreeze+1 // an older request would flush a nearly empty successor
-	if len(s.frozen) > 0 || (!forced && !(t.leads() && t.full(s, now.Sub(t.age.since)))) {
+	if len(s.frozen) > 0 || (!forced && !(t.leads() && t.manager.isFull(s, now.Sub(t.age.since)))) {
 		return nil
 	}
 	return t.proposeOwn(ctx, t.freezeEntry(s))
 }
 
 // needsConversion reports whether a flush should give the tablet a manifest of data format 8.
-func (t *Tablet) needsConversion(s *state) bool {
-	return !s.saved.DeletionFiles && len(s.disks) > 0 && t.manager.options.DeletionFiles()
+func (m *Manager) needsConversion(s *state) bool {
+	return !s.saved.DeletionFiles && len(s.disks) > 0 && m.options.DeletionFiles()
 }
 
-// full reports whether the MemRowSet is large or old enough to flush.
-func (t *Tablet) full(s *state, age time.Duration) bool {
-	return age >= t.manager.options.FlushAge || s.mem.full() || s.Closed != 0
+// isFull reports whether the MemRowSet is large or old enough to flush.
+func (m *Manager) isFull(s *state, age time.Duration) bool {
+	return age >= m.options.FlushAge || s.mem.full() || s.Closed != 0
 }
 
 // nextFlush returns the flush threshold of the MemRowSet that follows m. Tablets that start filling

@@ -15,7 +15,7 @@ import (
 // rowsets and the index of the last executed Commit.
 func (t *Tablet) manifestOf(s *state, at Timestamp) manifest.Manifest {
 	return manifest.Manifest{
-		Tablet: uint64(t.spec.ID), SchemaVersion: s.schema.Version, Schema: t.changed(s.schema),
+		Tablet: uint64(t.spec.ID), SchemaVersion: s.schema.Version, Schema: t.spec.changedSchema(s.schema),
 		Durable: Durable{Index: s.applied, Term: s.term, Members: s.members, MembersIndex: s.membersAt}, Freeze: s.lastFreeze,
 		Timestamp: at, Horizon: s.horizon, Purge: s.purge, Reserved: s.reserved, Openness: s.Openness, Ledger: s.ledger.Clone(),
 		Deletes: s.deletes,

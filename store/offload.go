@@ -149,9 +149,8 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// offloadLocked queues an Offload for the tablet's goroutine.
-func (t *Tablet) offloadLocked(body []byte, r Result) Result {
-	s := &t.mu.state
+// queueOffload queues an Offload for the tablet's goroutine.
+func (s *state) queueOffload(body []byte, r Result) Result {
 	if r.Index <= s.committed {
 		return r // already executed before the restart
 	}

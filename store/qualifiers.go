@@ -52,7 +52,7 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 	for _, rowKey := range rowKeys {
 		s.mem.families.remove(rowKey, own[rowKey], func(row uint32) { s.mem.Deletions.Set(row, at) })
 		for _, frozen := range s.frozen {
-			frozen.families.remove(rowKey, own[rowKey], func(row uint32) { t.deleteRow(storedRow{frozen: frozen, row: row}, at, nil) })
+			frozen.families.remove(rowKey, own[rowKey], func(row uint32) { t.mu.deleteRow(storedRow{frozen: frozen, row: row}, at, nil) })
 		}
 	}
 
@@ -62,7 +62,7 @@ func (t *Tablet) applyFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Times
 			if err != nil || len(rows) == 0 {
 				return err
 			}
-			return t.deleteFamiliesOnDisk(rowSet, rows, own, at)
+			return t.mu.deleteFamiliesOnDisk(rowSet, rows, own, at)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("rowset %d: read the rows of a family delete: %w", rowSet.ID, err)
@@ -115,20 +115,20 @@ func (t *Tablet) storedFamilyDeletes(cells *cellMerge, keys *batch.Keys, at Time
 	return deletes, err
 }
 
-func (t *Tablet) deleteFamiliesOnDisk(d *disk.RowSet, rows rowset.Spans, deletes familyDeletes, at Timestamp) error {
-	s := t.mu.schema
-	columns := []schema.Column{s.Columns[s.VersionColumn()]}
-	for _, position := range s.Key {
-		columns = append(columns, s.Columns[position])
+func (s *state) deleteFamiliesOnDisk(d *disk.RowSet, rows rowset.Spans, deletes familyDeletes, at Timestamp) error {
+	table := s.schema
+	columns := []schema.Column{table.Columns[table.VersionColumn()]}
+	for _, position := range table.Key {
+		columns = append(columns, table.Columns[position])
 	}
 	dead := d.DeadAt(at)
-	keys := batch.NewKeys(s)
+	keys := batch.NewKeys(table)
 	err := d.EachBatch(rowset.ScanOptions{Columns: columns, Only: rows, Mask: dead.Mask}, func(b *rowset.ScanBatch) {
 		keys.Reset()
 		keys.Append(&b.Batch, 0, b.Rows)
 		for i, row := range b.Numbers {
-			if dead.Err == nil && b.Columns[0].Version(i) <= deletes[string(s.RowKey(keys.At(i)))] {
-				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
+			if dead.Err == nil && b.Columns[0].Version(i) <= deletes[string(table.RowKey(keys.At(i)))] {
+				s.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			}
 		}
 	})

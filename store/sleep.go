@@ -53,8 +53,8 @@ func parseOpen(body []byte) (c openCommand, err error) {
 	return c, r.End("open command")
 }
 
-func (t *Tablet) closeLocked(body []byte, r Result) Result {
-	s := &t.mu.state
+// close makes the tablet reject Writes, unless it has been woken since the command was proposed.
+func (s *state) close(body []byte, r Result) Result {
 	c, err := parseClose(body)
 	switch {
 	case err != nil:
@@ -113,7 +113,7 @@ func (t *Tablet) Rested() (at uint64, ok bool) {
 // within the history do not count, because the catalog wakes the tablet later to drop them.
 func (t *Tablet) CompactionDue() bool {
 	s := t.stateNow()
-	return !s.onDisk() || t.needsConversion(&s) || len(t.pick(&s, true)) > 0
+	return !s.onDisk() || t.manager.needsConversion(&s) || len(t.pick(&s, true)) > 0
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is
@@ -137,11 +137,11 @@ const closedQuiet = 2 * tick
 // a flush: between one and two times idleQuiet. After a start, every tablet has an entry from its
 // new leader, and syncing all manifests at once would stall the log. Tests use a shorter time, so
 // that tablets are often idle.
-func (t *Tablet) quietFor(s *state) time.Duration {
+func (spec *Spec) quietFor(s *state) time.Duration {
 	if assert.Invariants || s.Closed > s.durable.Index {
 		return closedQuiet
 	}
-	return idleQuiet + time.Duration(firstFlush(t.spec.ID, int64(idleQuiet)))
+	return idleQuiet + time.Duration(firstFlush(spec.ID, int64(idleQuiet)))
 }
 
 // LacksKeys reports whether it is certain, without waiting for the disk, that a tablet without unflushed

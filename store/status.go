@@ -49,7 +49,7 @@ type Status struct {
 func (t *Tablet) Status() Status {
 	s := t.stateNow()
 	out := t.statusOf(&s)
-	out.Hash = t.hashOf(&s)
+	out.Hash = t.hash.get(&s)
 	return out
 }
 
@@ -114,12 +114,12 @@ type savedHash struct {
 	hash rowset.Hash
 }
 
-func (t *Tablet) hashOf(s *state) rowset.Hash {
-	t.hash.Lock()
-	defer t.hash.Unlock()
-	if t.hash.of != s.saved {
-		t.hash.of = s.saved
-		t.hash.hash = rowset.HashOf(s.manifestBody())
+func (h *savedHash) get(s *state) rowset.Hash {
+	h.Lock()
+	defer h.Unlock()
+	if h.of != s.saved {
+		h.of = s.saved
+		h.hash = rowset.HashOf(s.manifestBody())
 	}
-	return t.hash.hash
+	return h.hash
 }

@@ -132,7 +132,8 @@ type Tablet struct {
 	}
 }
 
-// state is the part of a tablet that the log determines, plus how much of it is durable.
+// state is the part of a tablet that the log determines, plus how much of it is durable. Its methods take
+// no lock. Those that apply a command need both turn and mu, and those that mark rows deleted need turn.
 type state struct {
 	schema      *schema.Schema
 	mem         *memRowSet
@@ -290,9 +291,9 @@ func (t *Tablet) Schema() *schema.Schema {
 	return t.mu.schema
 }
 
-// changed returns s, or nil if s is the tablet's initial schema.
-func (t *Tablet) changed(s *schema.Schema) *schema.Schema {
-	if s == t.spec.Schema {
+// changedSchema returns s, or nil if s is the tablet's initial schema.
+func (spec *Spec) changedSchema(s *schema.Schema) *schema.Schema {
+	if s == spec.Schema {
 		return nil
 	}
 	return s

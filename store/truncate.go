@@ -34,7 +34,7 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 	s.mem.bytes.Add(s.mem.footprint() - before)
 	for _, f := range s.frozen {
 		for row := range f.Rows {
-			t.deleteRow(storedRow{frozen: f, row: row}, at, nil)
+			t.mu.deleteRow(storedRow{frozen: f, row: row}, at, nil)
 		}
 	}
 	for _, d := range s.searched {
@@ -60,12 +60,12 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 		columns = append(columns, s.schema.Columns[position])
 	}
 	for _, d := range s.searched {
-		if err := t.untilRead(func() error { return t.truncateDisk(d, scope, columns, at) }); err != nil {
+		if err := t.untilRead(func() error { return t.mu.truncateDisk(d, scope, columns, at) }); err != nil {
 			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.ID, err)
 		}
 	}
 	for _, f := range s.frozen {
-		f.eachInScope(scope, columns, func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
+		f.eachInScope(scope, columns, func(row uint32) { t.mu.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
 	}
 	before := s.mem.footprint()
 	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.Deletions.Set(row, at) })
@@ -75,26 +75,26 @@ func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
 
 // truncateDisk also reads the keys if d is being compacted, because the compaction finds deleted
 // rows by key.
-func (t *Tablet) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
-	s := t.mu.schema
-	for _, position := range s.Key {
-		if c := s.Columns[position]; d.IsCompacting() && scope.Column(c.ID) == nil {
+func (s *state) truncateDisk(d *disk.RowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
+	table := s.schema
+	for _, position := range table.Key {
+		if c := table.Columns[position]; d.IsCompacting() && scope.Column(c.ID) == nil {
 			columns = append(slices.Clip(columns), c)
 		}
 	}
 	dead := d.DeadAt(at)
 	err := d.EachBatch(rowset.ScanOptions{Columns: columns, Mask: dead.Mask}, func(b *rowset.ScanBatch) {
-		keys := batch.NewKeys(s)
+		keys := batch.NewKeys(table)
 		if d.IsCompacting() {
-			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
+			keys.Append(rowset.Fill(&b.Batch, table.Columns), 0, b.Rows)
 		}
 		for i, row := range b.Numbers {
 			switch {
 			case dead.Err != nil, !scope.Covers(&b.Batch, i):
 			case d.IsCompacting():
-				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
+				s.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			default:
-				t.deleteRow(storedRow{disk: d, row: row}, at, nil)
+				s.deleteRow(storedRow{disk: d, row: row}, at, nil)
 			}
 		}
 	})

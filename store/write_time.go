@@ -19,13 +19,13 @@ import (
 //
 // The bytes of the entry belong to the log, so only the parsed column is replaced. An entry from before
 // the column was added gets one.
-func (t *Tablet) setWriteTimes(p *batch.Parsed, at Timestamp) Timestamp {
-	s := t.mu.schema
-	position := s.WriteTimeColumn()
+func (s *state) setWriteTimes(p *batch.Parsed, at Timestamp) Timestamp {
+	table := s.schema
+	position := table.WriteTimeColumn()
 	if position < 0 {
 		return at
 	}
-	column := &s.Columns[position]
+	column := &table.Columns[position]
 	times := slices.Repeat([]int64{at}, p.Batch.Rows)
 	given := p.Batch.Find(position, column.ID)
 	if given != nil && len(p.Segments) > 0 && p.Segments[0].Source.OfRebuild() {
@@ -42,7 +42,7 @@ func (t *Tablet) setWriteTimes(p *batch.Parsed, at Timestamp) Timestamp {
 	} else {
 		p.Batch.Columns = append(p.Batch.Columns, filled)
 	}
-	t.mu.mem.bytes.Add(int64(len(filled.Values)))
+	s.mem.bytes.Add(int64(len(filled.Values)))
 	return at
 }
 

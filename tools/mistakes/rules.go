@@ -296,7 +296,7 @@ var flushRules = []rule{
 		}`}}},
 	{"a manifest has later columns", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
-			saved.schema, saved.changed = t.Schema().Version, t.changed(t.Schema())
+			saved.schema, saved.changed = t.Schema().Version, t.spec.changedSchema(t.Schema())
 		}`}}},
 	{"a manifest forgets added columns", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
