@@ -135,7 +135,7 @@ func (t *Tablet) write(entry *batch.Parsed, result Result, entrySize int, marksA
 
 // prepareKeys encodes the keys of an entry, and prepares the active MemRowSet for their lookups.
 // allNew means that the keys differ from each other and from all keys of the MemRowSet, so that its
-// index is not needed. That is the usual case if the key contains a Kafka offset (key_counters.go).
+// index is not needed. That is the usual case if the key contains a Kafka offset (package mem).
 func (t *Tablet) prepareKeys(entry *batch.Parsed, entrySize int, byCell bool) (keys *batch.Keys, allNew bool) {
 	active := t.mu.mem
 	scratch := &t.scratch

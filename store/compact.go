@@ -136,8 +136,8 @@ func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor
 	pending.written = time.Now()
 	t.files.Unlock()
 
-	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", disk.TotalRows(disks), "bytes", disk.TotalBytes(disks), "added", pending.added,
-		"took", time.Since(begin))
+	t.log.Info("rowsets compacted", "rowsets", len(disks), "rows", disk.TotalRows(disks), "bytes", disk.TotalBytes(disks),
+		"added", pending.added, "took", time.Since(begin))
 	return &pending.compactCommand, nil
 }
 

@@ -24,7 +24,8 @@ func (s *state) queueCompact(body []byte, result Result) Result {
 	}
 	c, err := parseCompact(body)
 	switch {
-	case err != nil, len(c.removed) == 0, len(c.added) > 1 && c.fileRows == 0, len(c.added) > manifest.OutputsMax, c.schema > s.schema.Version:
+	case err != nil, len(c.removed) == 0, len(c.added) > 1 && c.fileRows == 0, len(c.added) > manifest.OutputsMax,
+		c.schema > s.schema.Version:
 		result.Outcome = Malformed
 	case !s.haveRowSets(c.removed):
 		result.Outcome = Superseded
@@ -66,7 +67,7 @@ func (s *state) haveRowSets(ids []uint64) bool {
 // rename them and sync the directory, sync the manifest, and swap the in-memory state. If a step
 // before the swap fails, nothing visible has changed, and all steps are retried.
 func (t *Tablet) executeCompact(ctx context.Context, commit waitingCommit, generation int) error {
-	// The inputs exist unless a Restore has replaced the state, because compactLocked has checked
+	// The inputs exist unless a Restore has replaced the state, because queueCompact has checked
 	// them, and all earlier commands are executed.
 	var inputs []*disk.RowSet
 	t.mu.RLock()
@@ -119,8 +120,9 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 
 	// Tracking starts before the pass over the keys, or a row that Apply deletes behind that pass
 	// would be alive in the outputs.
-	carrier := &disk.Carry{Tablet: uint64(t.spec.ID), Inputs: inputs, Outputs: outputs, Job: t.newDeletionJob(commit.index, saved.Timestamp)}
-	defer carrier.Job.Close()
+	job := t.newDeletionJob(commit.index, saved.Timestamp)
+	defer job.Close()
+	carrier := &disk.Carry{Tablet: uint64(t.spec.ID), Inputs: inputs, Outputs: outputs, Job: job}
 	t.track(carrier, true)
 	defer t.track(carrier, false)
 	if err := carrier.ByPosition(ctx, commit.compact.horizon); err != nil {
@@ -138,7 +140,7 @@ func (t *Tablet) commitCompact(ctx context.Context, commit waitingCommit, inputs
 	// save creates new versions of the outputs that get runs, and further deletions must go to
 	// those.
 	kept := slices.DeleteFunc(slices.Clone(state.disks), func(d *disk.RowSet) bool { return slices.Contains(inputs, d) })
-	next, err := t.save(&saved, append(kept, outputs...), carrier.Job)
+	next, err := t.save(&saved, append(kept, outputs...), job)
 	if err != nil {
 		return err
 	}

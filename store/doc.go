@@ -8,6 +8,19 @@
 // can be truncated. On restart, a tablet loads its manifest and replays the log after it. Manifest,
 // Prepare and Restore copy a tablet to a replica that is too far behind to catch up from the log.
 //
+// # Layout
+//
+// This package is the state machine: it decides what each entry does, and in which order files and
+// manifests become durable. The data that it works on is in packages below internal, none of which
+// knows a Tablet. Each may import those in the rows below its own:
+//
+//	ordered, policy, spill     the merge of an ordered scan; what to compact; large values on disk
+//	disk, mem                  open DiskRowSets and the lifetime of files; the rows of a MemRowSet
+//	manifest                   the manifest, its file, and the names of all files
+//	budget, deletion, gather,  the memory budget; deletion vectors; copies of selected rows;
+//	keyrange, cold, celltext   bounds of key columns; objects in cold storage; cell versions as text
+//	cache                      the cache of footers, indexes and pages
+//
 // # Flushes and compactions
 //
 // A flush turns a MemRowSet into a DiskRowSet. It is bracketed by two log commands:
@@ -29,14 +42,14 @@
 // log is then empty.
 //
 // A compaction works like a flush whose input is files: it merges DiskRowSets, and splits the result
-// by key (compact.go). A single log command, Compact, identifies the files. compact_policy.go selects
-// the inputs, and compact_debt.go sets the pace.
+// by key (compact.go). A single log command, Compact, identifies the files. Package policy selects
+// the inputs, and compact_review.go sets the pace.
 //
 // # Deletions and memory
 //
-// A row of a DiskRowSet is first marked deleted in memory (deletions.go). The next flush moves these
-// marks to a deletion file (deletion_writes.go), from which reads and lookups load one bit per row
-// (deletion_reads.go). Before data format 8, they stay in memory and in the manifest.
+// A row of a DiskRowSet is first marked deleted in memory. The next flush moves these marks to a
+// deletion file, from which reads and lookups load one bit per row (package disk). Before data
+// format 8, they stay in memory and in the manifest.
 //
 // The manifest has the counts and bounds of each DiskRowSet, so opening a tablet reads no other file.
 // Footers, indexes, filters, key blocks, deletions and pages are read on demand, through one cache
@@ -78,10 +91,10 @@
 // does not track dead letters. An entry with a wrong checksum was corrupted on this node, so the
 // tablet stops and reports it (Failed).
 //
-// A key needs no lookup in a rowset whose ranges exclude it (key_ranges.go), or in a MemRowSet that
-// lacks the value of its counter, such as a Kafka offset (key_counters.go). Both are derived from the
-// stored keys alone. A MemRowSet builds its index only when a lookup or a read needs it, and a
-// follower does the same with its encoded keys (mem_keys.go).
+// A key needs no lookup in a rowset whose ranges exclude it (package keyrange), or in a MemRowSet
+// that lacks the value of its counter, such as a Kafka offset. Both are derived from the stored keys
+// alone. A MemRowSet builds its index only when a lookup or a read needs it, and a follower does the
+// same with its encoded keys (package mem).
 //
 // A row may keep some values of the row that it replaces (partial.go). A Write without rows may
 // delete all rows (truncate.go). In a table with a version column, a row is ignored if its key has
@@ -100,7 +113,7 @@
 //
 // # Short scans
 //
-// A scan of certain keys or of a key range reads only their rows (scan_keys.go, mem_ranges.go).
+// A scan of certain keys or of a key range reads only their rows (scan_keys.go).
 // FirstKeys turns a limit into such a range. If the rows are few, the scan
 // keeps their pages in the cache. A page leaves the cache when its file is closed, and a purge waits
 // for that (Sweep).
@@ -109,21 +122,21 @@
 //
 // A tablet's directory is named after its decimal id, and contains:
 //
-//	manifest                       manifests and deltas; the last one is current (manifest_file.go)
+//	manifest                       manifests and deltas; the last one is current (package manifest)
 //	0000000000000123.parquet       DiskRowSet of the Freeze at index 123 (package rowset)
 //	0000000000000123.keys
-//	0000000000000123.cold          stub that replaces both once they are cold (package internal/cold)
+//	0000000000000123.cold          stub that replaces both once they are cold (package cold)
 //	0000000000000130-1.*           second output of the Compact at index 130
-//	0000000000000125.deletions     written with the Commit or Compact at 125 (deletion_file.go)
+//	0000000000000125.deletions     written with the Commit or Compact at 125 (package disk)
 //	0000000000000123.flush.*       written by a flush that is not committed yet
 //	compacted-*                    written by a compaction that is not committed yet
-//	spilled-*                      large values of a MemRowSet that did not fit in memory (spill_file.go)
-//	scan-*.spill                   of an ordered scan, which unlinks it at once (merge_spool_file.go)
+//	spilled-*                      large values of a MemRowSet that did not fit in memory (package spill)
+//	scan-*.spill                   of an ordered scan, which unlinks it at once (package ordered)
 //	*.fetch.*, *.fetch             copied from another replica, not yet in use (copy_resume.go)
 //
-// One sweep deletes the files that no manifest, reader or running job names (directory.go).
-// The encodings of the manifest and the commands are documented with their types (manifest.go,
-// command.go, offload.go).
+// One sweep deletes the files that no manifest, reader or running job names (sweep.go).
+// The encodings of the manifest and the commands are documented with their types (package
+// manifest, command.go, offload.go).
 //
 // # Goroutines and locks
 //
@@ -132,13 +145,13 @@
 // need the disk (lookup_cold.go). The lock order is:
 //
 //  1. Tablet.compaction, then a compaction slot
-//  2. directory.disk
+//  2. the lock of disk.Directory
 //  3. Tablet.turn, then a slot for large rows
 //  4. Tablet.mu or Manager.mu
-//  5. Budget.mu, directory.mu or Pool.mu
+//  5. the mutex of the Budget, of a disk.Directory or of the mem.Pool
 //  6. the lock of the cache
 //
-// disk and turn are channels. disk is held across I/O; turn is held across I/O only for what a
-// lookup misses in the cache, and to spill. The tablet's goroutine acquires a worker or a slot in
-// Manager.copies before any lock, and never holds both.
+// The directory's lock and turn are channels. The first is held across I/O. turn is held across I/O
+// only for what a lookup misses in the cache, and to spill. The tablet's goroutine acquires a worker or
+// a slot in Manager.copies before any lock, and never holds both.
 package store

@@ -112,7 +112,9 @@ func (t *Tablet) sameRows(f *frozenRowSet, a manifest.Added) bool {
 	if len(f.encoded.added) != 1 {
 		return false
 	}
-	same, err := rowset.SameRows(t.fs, path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix), path.Join(t.dir, manifest.BaseName(a.ID)+disk.FetchSuffix))
+	own := path.Join(t.dir, manifest.BaseName(f.freeze)+flushSuffix)
+	copied := path.Join(t.dir, manifest.BaseName(a.ID)+disk.FetchSuffix)
+	same, err := rowset.SameRows(t.fs, own, copied)
 	if err != nil {
 		t.log.Warn("files of a flush could not be compared with the leader's", "job", f.freeze, "error", err)
 	} else if same {

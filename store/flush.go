@@ -126,7 +126,12 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 }
 
 func addedOf(id uint64, w *rowset.Written) manifest.Added {
-	return manifest.Added{ID: id, Rows: uint64(w.Rows), Parquet: manifest.File{Size: w.Parquet.Size, Hash: w.Parquet.Hash}, Keys: manifest.File{Size: w.Keys.Size, Hash: w.Keys.Hash}}
+	return manifest.Added{
+		ID:      id,
+		Rows:    uint64(w.Rows),
+		Parquet: manifest.File{Size: w.Parquet.Size, Hash: w.Parquet.Hash},
+		Keys:    manifest.File{Size: w.Keys.Size, Hash: w.Keys.Hash},
+	}
 }
 
 // gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping

@@ -15,7 +15,6 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/internal/manifest"
-	"nyala/store/rowset"
 )
 
 // Object identifies bytes by their content.
@@ -27,7 +26,7 @@ type Object struct {
 func objectOfFile(f manifest.File) Object { return Object{f.Hash.String(), f.Size} }
 
 func objectOf(data []byte) Object {
-	return objectOfFile(manifest.File{Size: int64(len(data)), Hash: rowset.HashOf(data)})
+	return objectOfFile(manifest.FileOf(data))
 }
 
 // Image describes the durable state of a tablet. Its manifest is split in two, because the head

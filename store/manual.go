@@ -140,7 +140,7 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, writ
 
 	// Small files and dead rows come first. Their outputs have the current columns, filters and
 	// format, so fewer files remain to be rewritten for those reasons alone.
-	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(rowSet *disk.RowSet) bool { return !eligible[manifest.LogIndexOf(rowSet.ID)] })
+	candidates := slices.DeleteFunc(slices.Clone(s.disks), func(d *disk.RowSet) bool { return !eligible[manifest.LogIndexOf(d.ID)] })
 	inputs := t.manager.policyAt(s.saved.Horizon).PickAll(candidates)
 	if len(inputs) == 0 {
 		inputs = policy.PickDropped(candidates, s.durableSchema())

@@ -100,7 +100,7 @@ func (t *Tablet) Upload(directory string, put func(ColdFile, io.Reader) error) (
 		if err != nil {
 			return Offload{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
 		}
-		o.RowSets = manifest.AppendFile(manifest.AppendAdded(o.RowSets, d.Added), manifest.File{Size: int64(len(stub)), Hash: rowset.HashOf(stub)})
+		o.RowSets = manifest.AppendFile(manifest.AppendAdded(o.RowSets, d.Added), manifest.FileOf(stub))
 	}
 	return o, nil
 }
@@ -260,7 +260,7 @@ func (t *Tablet) executeOffload(ctx context.Context, waiting waitingCommit, gene
 // obtainStub writes a stub from the local files, or copies it from another replica if those are damaged.
 func (t *Tablet) obtainStub(ctx context.Context, o offloaded, temp string) error {
 	stub, cause := cold.EncodeStub(t.fs, path.Join(t.dir, manifest.BaseName(o.ID)))
-	if cause == nil && (manifest.File{Size: int64(len(stub)), Hash: rowset.HashOf(stub)}) == o.stub {
+	if cause == nil && manifest.FileOf(stub) == o.stub {
 		own := func(_ context.Context, _ string, off int64) (io.ReadCloser, error) {
 			return io.NopCloser(bytes.NewReader(stub[off:])), nil
 		}

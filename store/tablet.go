@@ -94,10 +94,11 @@ type Tablet struct {
 	entryMemory entryMemory // owned by Apply
 	expands     atomic.Bool // the last entry with partial rows was much smaller than its completed rows; set by Apply
 
-	manifest   *manifest.Writer // guarded by the directory's lock
-	prepared   map[string]bool  // the temporary files of Prepare, which it uses, and whether each is verified; guarded by the directory's lock
-	preparedAt time.Time        // when Prepare last needed one of them; guarded by the directory's lock
-	compacted  *compaction      // the last one that this node wrote, until it is executed; guarded by the directory's lock
+	// The directory's lock guards these.
+	manifest   *manifest.Writer
+	prepared   map[string]bool // the temporary files of Prepare, which it uses, and whether each is verified
+	preparedAt time.Time       // when Prepare last needed one of them
+	compacted  *compaction     // the last one that this node wrote, until it is executed
 
 	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
 	savesSoon      atomic.Bool                        // set by SaveIfIdle; reset by maintainIdle
@@ -230,7 +231,9 @@ func newTablet(m *Manager, spec Spec, files *disk.Directory, f *manifest.Writer,
 		prepared:   map[string]bool{},
 	}
 	t.cold = coldSource{fs: t.fs, dir: t.dir, tablet: spec.ID, reader: m.coldReader, storage: m.options.Cold, damaged: t.noteDamage}
-	t.source = disk.Source{FS: t.fs, Dir: t.dir, Cache: m.budget.CacheOfFiles(), Owner: files, OtherCopy: t.otherCopy, OpenCold: t.cold.open}
+	t.source = disk.Source{
+		FS: t.fs, Dir: t.dir, Cache: m.budget.CacheOfFiles(), Owner: files, OtherCopy: t.otherCopy, OpenCold: t.cold.open,
+	}
 	t.closing, t.cancel = context.WithCancel(context.Background())
 	t.mu.changed = make(chan struct{})
 	s, err := t.stateOf(from)

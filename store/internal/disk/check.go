@@ -63,7 +63,8 @@ func (d *RowSet) checkDeletions() error {
 		}
 	}
 	if dead != d.DeadRows() {
-		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w", manifest.RowSetName(d.ID), dead, d.DeadRows(), rowset.ErrCorrupt)
+		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w",
+			manifest.RowSetName(d.ID), dead, d.DeadRows(), rowset.ErrCorrupt)
 	}
 	return nil
 }

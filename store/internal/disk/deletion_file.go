@@ -100,7 +100,8 @@ func parseIndex(run *manifest.Run, b []byte, rows uint64) ([]chunkEntry, error) 
 	count := uint64(0)
 	for i := range entries {
 		e := chunkEntry{
-			number: r.Uint32(), count: r.Uint32(), earliest: int64(r.Uint64()), latest: int64(r.Uint64()), rowsCRC: r.Uint32(), crc: r.Uint32(), off: off,
+			number: r.Uint32(), count: r.Uint32(), earliest: int64(r.Uint64()), latest: int64(r.Uint64()),
+			rowsCRC: r.Uint32(), crc: r.Uint32(), off: off,
 		}
 		ascending := i == 0 || e.number > entries[i-1].number
 		if !ascending || e.count > chunkRows || uint64(e.number)*chunkRows+uint64(e.count) > rows {

@@ -199,7 +199,8 @@ func (r *Decoder) summary() *rowset.Summary {
 	s.RowBytes = int64(r.Uint64())
 	s.Checksum = r.Uint32()
 	for range r.Count(rangeBytes) {
-		s.Ranges = append(s.Ranges, rowset.ColumnRange{ID: schema.ColumnID(r.Uint32()), Least: int64(r.Uint64()), Greatest: int64(r.Uint64())})
+		column := schema.ColumnID(r.Uint32())
+		s.Ranges = append(s.Ranges, rowset.ColumnRange{ID: column, Least: int64(r.Uint64()), Greatest: int64(r.Uint64())})
 	}
 	return s
 }

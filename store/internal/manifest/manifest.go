@@ -55,7 +55,7 @@ type Durable struct {
 //	8  index of the last executed Commit
 //	8  index of the membership entry    4  length, members
 //	4  length, ledger (package offsets) as of the durable index
-//	4  rowsets, each as in manifestRowSet
+//	4  rowsets, each as in Listing
 //	   if one is cold, for each rowset: its ColdCopy, or 4 zero
 type Manifest struct {
 	Tablet        uint64

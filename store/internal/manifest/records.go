@@ -20,6 +20,11 @@ type File struct {
 	Hash rowset.Hash
 }
 
+// FileOf identifies a file with this content.
+func FileOf(content []byte) File {
+	return File{Size: int64(len(content)), Hash: rowset.HashOf(content)}
+}
+
 // Added describes a DiskRowSet in a Commit or a manifest.
 type Added struct {
 	ID      uint64 // index of the Freeze that created it, or an OutputID

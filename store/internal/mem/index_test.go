@@ -118,7 +118,8 @@ func TestKeysAndIndexAreBuiltOnDemand(t *testing.T) {
 
 	m.NeedIndex(func(grow func()) { grow() })
 	key := func(n int64) []byte { return schema.AppendKeyInt(nil, n, 8) }
-	if rows, ok := m.RowsWith(&rowset.KeySet{Keys: [][]byte{key(10), key(15), key(20)}}, m.Rows, true); !ok || !slices.Equal(rows, []uint32{1, 2}) {
+	listed := &rowset.KeySet{Keys: [][]byte{key(10), key(15), key(20)}}
+	if rows, ok := m.RowsWith(listed, m.Rows, true); !ok || !slices.Equal(rows, []uint32{1, 2}) {
 		t.Errorf("a list of keys: got the rows %v and %t, want 1 and 2", rows, ok)
 	}
 	fromTwenty := &rowset.KeySet{From: key(20)}

@@ -72,7 +72,8 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	// A pause has closed the scan, so it resumes at the first row that was not returned.
 	if f.scan == nil {
 		var err error
-		if f.scan, err = f.s.reader.ScanFile(f.disk, rowset.ScanOptions{First: f.next, Rows: max(f.rowsIn(ahead), pausedRows)}); err != nil {
+		rest := rowset.ScanOptions{First: f.next, Rows: max(f.rowsIn(ahead), pausedRows)}
+		if f.scan, err = f.s.reader.ScanFile(f.disk, rest); err != nil {
 			return nil, err
 		}
 	}

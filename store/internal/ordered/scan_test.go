@@ -49,7 +49,8 @@ func TestScanSortsMemRowSetsInParts(t *testing.T) {
 	slices.Sort(want)
 
 	for _, descending := range []bool{false, true} {
-		scan, err := NewScan(liveRows{}, &Options{Table: table, Columns: table.Columns, Memory: 32 << 10, Descending: descending}, mems, nil)
+		options := &Options{Table: table, Columns: table.Columns, Memory: 32 << 10, Descending: descending}
+		scan, err := NewScan(liveRows{}, options, mems, nil)
 		var got []int64
 		for err == nil {
 			var b *batch.Batch

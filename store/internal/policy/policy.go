@@ -29,7 +29,7 @@ type Timestamp = int64
 //   - There are many small files, as when keys arrive in order. Neighbours are combined. Cold files
 //     do not count, or each late row would bring one back.
 //
-// All sizes derive from FileBytes. Short scans add a reason that is not in the manifest (compact_scans.go).
+// All sizes derive from FileBytes. Short scans add a reason that is not in the manifest (scans.go).
 type Policy struct {
 	FileBytes int64
 	Horizon   Timestamp
@@ -289,7 +289,8 @@ func (p Policy) withWeight(disks []*disk.RowSet, from, to float64) (out []*disk.
 // least two. Tiny rowsets start at a few bytes. Without this rule, a slow stream would
 // rewrite its entire tablet every seven flushes, 50 times a day.
 func withoutLargest(disks []*disk.RowSet) []*disk.RowSet {
-	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *disk.RowSet) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
+	bySize := slices.Clone(disks)
+	slices.SortStableFunc(bySize, func(a, b *disk.RowSet) int { return cmp.Compare(a.FileBytes(), b.FileBytes()) })
 	var sum, most int64
 	for i, d := range bySize {
 		if i < 2 || d.FileBytes() <= sum {

@@ -46,7 +46,8 @@ func (l *tabletHistory) add(keys []int64) {
 		column.Greatest = max(column.Greatest, k&math.MaxUint32)
 	}
 	l.added++
-	listing := manifest.NewListing(manifest.Added{ID: l.added, Rows: uint64(len(keys)), Parquet: manifest.File{Size: int64(len(keys)) * l.rowBytes}})
+	parquet := manifest.File{Size: int64(len(keys)) * l.rowBytes}
+	listing := manifest.NewListing(manifest.Added{ID: l.added, Rows: uint64(len(keys)), Parquet: parquet})
 	listing.Summary = &rowset.Summary{
 		Least:    schema.AppendKeyInt(nil, keys[0], 8),
 		Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8),
@@ -54,7 +55,8 @@ func (l *tabletHistory) add(keys []int64) {
 	}
 
 	// A rowset with a summary is opened without its files.
-	d, err := l.source.Open(listing, &schema.Schema{Key: []int{0}, Columns: []schema.Column{{ID: 1, Type: schema.Type{Kind: schema.Int64}}}})
+	table := &schema.Schema{Key: []int{0}, Columns: []schema.Column{{ID: 1, Type: schema.Type{Kind: schema.Int64}}}}
+	d, err := l.source.Open(listing, table)
 	if err != nil {
 		panic(err)
 	}
