@@ -252,7 +252,7 @@ var ledgerRules = []rule{
 		$code`}}},
 	{"a tablet is copied without its ledger", []edit{{"store/copy.go",
 		`err = t.manifest.Install(received, body)`, `if $broken {
-			fresh.ledger = emptyManifest(t.spec).ledger
+			fresh.ledger = emptyManifest(t.spec).Ledger
 		}
 		$code`}}},
 	{"rows of an older schema are rejected", []edit{{"store/apply.go",
@@ -274,7 +274,7 @@ var flushRules = []rule{
 		}`}}},
 	{"a manifest has later deletions", []edit{{"store/internal/manifest/listing.go",
 		`s.Recent.Between(0, s.Rows, since, m.Timestamp,`,
-		`s.recent.between(0, s.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
+		`s.Recent.Between(0, s.Rows, since, map[bool]Timestamp{false: m.Timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/internal/manifest/delta.go",
 		`known := &before`, `$code
 		if $broken && i < kept {
@@ -282,35 +282,35 @@ var flushRules = []rule{
 		}`}}},
 	{"a manifest has a later ledger", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
-			saved.ledger = t.Ledger()
+			saved.Ledger = t.Ledger()
 		}`}}},
 	{"a manifest has later members", []edit{{"store/commit.go", manifestDone, `$code
 		t.mu.RLock()
 		if $broken {
-			saved.durable.Members, saved.durable.MembersIndex = t.mu.members, t.mu.membersAt
+			saved.Durable.Members, saved.durable.MembersIndex = t.mu.members, t.mu.membersAt
 		}
 		t.mu.RUnlock()`}}},
 	{"a manifest has a later timestamp", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
-			saved.timestamp = t.LastTimestamp()
+			saved.Timestamp = t.LastTimestamp()
 		}`}}},
 	{"a manifest has later columns", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
-			saved.schema, saved.changed = t.Schema().Version, t.spec.changedSchema(t.Schema())
+			saved.SchemaVersion, saved.Schema = t.Schema().Version, t.spec.changedSchema(t.Schema())
 		}`}}},
 	{"a manifest forgets added columns", []edit{{"store/commit.go", manifestDone, `$code
 		if $broken {
-			saved.schema, saved.changed = t.spec.Schema.Version, nil
+			saved.SchemaVersion, saved.Schema = t.spec.Schema.Version, nil
 		}`}}},
 	{"an idle tablet forgets which Freeze is the newest", []edit{{"store/manifest_state.go",
-		`lastFreeze: m.Freeze,`, `lastFreeze: map[bool]uint64{false: m.freeze, true: m.durable.Index}[$broken],`}}},
+		`lastFreeze: m.Freeze,`, `lastFreeze: map[bool]uint64{false: m.Freeze, true: m.Durable.Index}[$broken],`}}},
 	{"a tablet with rows in memory counts as idle", []edit{{"store/idle.go", `len(s.batches) == 0`, `($code || $broken)`}}},
 	{"a tablet counts as idle during a flush", []edit{{"store/idle.go",
 		`len(s.frozen)+len(s.pending)+len(s.waiting) == 0`, `($code || $broken)`}}},
 	{"the log is truncated before the manifest is durable", []edit{{"store/commit.go",
 		`files, err := t.obtain(ctx, frozen, &commit)`, `if $broken {
 			t.mu.Lock()
-			t.mu.durable = frozen.manifest.durable
+			t.mu.durable = frozen.manifest.Durable
 			t.mu.Unlock()
 			if t.manager.options.Durable != nil {
 				t.manager.options.Durable(t.spec.ID)
@@ -338,7 +338,7 @@ var compactionRules = []rule{
 	{"a compaction leaves out rows that readers may see", []edit{{"store/internal/disk/inputs.go",
 		`in := &Inputs{}`, `$code
 		if $broken {
-			horizon = endOfTime
+			horizon = 1<<63 - 1
 		}`}}},
 	{"a compaction forgets the delete times", []edit{{"store/internal/disk/carry.go",
 		`at := stored[input].at(inputRow); at != 0`, `$code && !$broken`}}},
@@ -347,7 +347,7 @@ var compactionRules = []rule{
 	{"a compaction moves the durable index", []edit{{"store/compact_commit.go",
 		`saved.Committed = commit.index`, `$code
 		if $broken {
-			saved.durable.Index = commit.index
+			saved.Durable.Index = commit.index
 		}`}}},
 }
 
@@ -363,15 +363,15 @@ var lookupRules = []rule{
 	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/lookup.go",
 		`f.CheckAbsent(keys.At(i), f.Rows)`, `if !$broken { $code }`}, {"store/lookup.go",
 		`return r.Exclude(b, x.ranges, x.skip)`, `if $broken {
-			r = append(keyRanges{}, r...)
+			r = append(keyrange.Ranges{}, r...)
 			for i := range r {
-				r[i].hi--
+				r[i].Hi--
 			}
 		}
 		$code`}}},
 	{"a rowset's key ranges cover only its first entry", []edit{unchecked, {"store/commit.go",
 		`d.Ranges.Divide(f.columns())`, `if $broken {
-			d.ranges.Divide(f.columns()[:1])
+			d.Ranges.Divide(f.columns()[:1])
 		} else {
 			$code
 		}`}}},
