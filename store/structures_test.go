@@ -24,7 +24,8 @@ func TestExpectPreallocatesMemRowSet(t *testing.T) {
 				first = words()
 			}
 		}
-		if has := tab.mu.mem.totalBytes(); tab.mu.mem.Rows != rows ||
+		has := tab.mu.mem.totalBytes()
+		if tab.mu.mem.Rows != rows ||
 			tab.manager.budget.Used()-before < tab.mu.mem.bytes.Load() {
 			t.Fatalf("%d rows, want %d; the budget has %d, want %d more than %d", tab.mu.mem.Rows, rows, tab.manager.budget.Used(), has,
 				before)

@@ -287,7 +287,7 @@ var flushRules = []rule{
 	{"a manifest has later members", []edit{{"store/commit.go", manifestDone, `$code
 		t.mu.RLock()
 		if $broken {
-			saved.Durable.Members, saved.durable.MembersIndex = t.mu.members, t.mu.membersAt
+			saved.Durable.Members, saved.Durable.MembersIndex = t.mu.members, t.mu.membersAt
 		}
 		t.mu.RUnlock()`}}},
 	{"a manifest has a later timestamp", []edit{{"store/commit.go", manifestDone, `$code
