@@ -84,20 +84,13 @@ var checkpointRules = []rule{
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is the read position", []edit{{"connector/internal/connectors/host.go",
-		`return h.set.System.RaiseCheckpoints(ctx, h.incarnation, next)`, `running := h.set.All()[h.connector.Name]
-		if $broken && running != nil {
-			read := map[offsets.Source]int64{}
-			for s, at := range next {
-				for _, p := range running.Status().Partitions {
-					if p.TopicID == s.Topic && p.Partition == s.Partition {
-						at = max(at, p.Position)
-					}
-				}
-				read[s] = at
-			}
-			next = read
+	{"the checkpoint is the read position", []edit{{"ingest/checkpoint.go",
+		`raised = append(raised, at)`, `o.mu.Lock()
+		if $broken && o.mu.position > at.Next {
+			at.Next = o.mu.position
+			at.Mark.Tail = Checkpoint{}.Mark.Tail
 		}
+		o.mu.Unlock()
 		$code`}}},
 	{"an owner starts at the group's commit", []edit{{"connector/internal/cluster/system/group.go",
 		`r, err := s.Propose(ctx, c)`, `$code
