@@ -40,7 +40,8 @@ const (
 	ClaimDeleted    // the same, because of Claim.UnlessDeleted or UnlessWritten
 )
 
-// Send writes claims to their table, and returns the outcome of each.
+// Send writes claims to their table, and returns the outcome of each. The outcomes are meaningless if it
+// fails. Calls must not be concurrent.
 func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (outcomes []ClaimOutcome, err error) {
 	outcomes = make([]ClaimOutcome, len(claims))
 	err = w.withFreshLayout(ctx, table, func(layout *Layout) error {

@@ -96,8 +96,8 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 		return committed, nil
 	}
 
-	// Whether a partition would repeat stored records depends on where it starts. A copy gets no
-	// checkpoint, because only sources without one are examined, and it would pass the next time.
+	// Whether a partition would repeat stored records depends on where it starts. A copy must not
+	// get a checkpoint: only sources without one are examined, so the next assignment would read it.
 	others, err := s.findStarts(ctx, candidates)
 	if err == nil {
 		err = s.findCopies(ctx, candidates, others)
@@ -112,7 +112,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	others = slices.DeleteFunc(others, isCopy)
 
 	// A start is only a proposal. A checkpoint that exists wins, and the owner begins at whichever
-	// the cluster returns.
+	// the cluster returns. The candidates come first, so checkpoints[i] is that of candidates[i].
 	var checkpoints []int64
 	err = retry(ctx, func() (err error) {
 		if checkpoints, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
@@ -310,7 +310,7 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 }
 
 // beginStopped creates an owner for a candidate that must not be read, so that the status shows why.
-// It has no checkpoint, and commits nothing.
+// It raises no checkpoint, and commits nothing.
 func (s *session) beginStopped(c candidate) kgo.Offset {
 	if old := s.owner(c.topicPartition); old != nil {
 		old.kill()

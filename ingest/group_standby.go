@@ -38,8 +38,8 @@ func (o *Options) rank() int {
 	return (at + int(xxhash.Sum64String(o.Name)%uint64(n))) % n
 }
 
-// standBy blocks while other nodes read all partitions. It reports whether this node should join
-// now. Otherwise the connector was restarted or closed.
+// standBy blocks while the group has a member for each partition. It reports whether this node should
+// join now. Otherwise the connector was restarted or closed.
 func (c *Connector) standBy() bool {
 	o := &c.options
 	if c.watch == nil || o.rank() == 0 || o.Cluster.ID == "" {
@@ -57,6 +57,8 @@ func (c *Connector) standBy() bool {
 		if err == nil && topics != counted {
 			counted = topics
 			partitions = o.countMatching(*topics)
+
+			// A topic that appears after this listing is read from its start, even under `latest`.
 			if o.Start.Latest && o.knownTopics() == nil {
 				c.existing.CompareAndSwap(nil, new(topics.Names()))
 			}

@@ -80,8 +80,9 @@ func (t *Tablet) compactThese(ctx context.Context, disks []*disk.RowSet, w *comp
 	return t.propose(ctx, c.entry())
 }
 
-// compact writes the outputs for any versions of these rowsets, under temporary names. It returns
-// nil if the tablet no longer has all of them.
+// compact writes the outputs for the current rowsets that have the ids of disks, under temporary names.
+// It returns nil if the tablet no longer has all of them. The caller holds Tablet.compaction, so there is
+// one at a time.
 func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor) (_ *compactCommand, err error) {
 	pending := &compaction{compactCommand: compactCommand{removed: disk.IDs(disks), format: t.format()}}
 

@@ -22,7 +22,7 @@ type change struct {
 	now         Micros // the proposer's clock for that entry, but never below an earlier entry's
 }
 
-// view returns the state as of the previous command.
+// view returns the current state for reading. It includes the edits that this command has made so far.
 func (c *change) view() *Snapshot {
 	if c.work != nil {
 		return c.work

@@ -402,8 +402,8 @@ func (c *change) install(restore *Restore) *Snapshot {
 		}
 	}
 
-	// The connectors follow the tables, whose sleep ledgers affect where their settings start. Both
-	// are needed to adopt the topics that were read under an older data format.
+	// The connectors follow the tables, whose sleep ledgers affect where their settings start. Topics
+	// that were read under an older data format are adopted last, which needs tables and connectors.
 	for _, saved := range restore.Connectors {
 		c.installConnector(saved)
 	}

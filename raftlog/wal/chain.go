@@ -93,8 +93,9 @@ func readLog(images []*image, x *index) (*chain, *ending, *replay, error) {
 	}
 }
 
-// walk reads the drains of the log in order, up to the first invalid one. There always is one: in
-// an intact log, it is at the end of the newest segment.
+// walk visits the drains of the log in order, and returns where they end. In an intact log, that is
+// the first invalid drain of the newest segment. A sealed segment that is missing, or is not as the
+// newest header lists it, ends the walk early.
 func (c *chain) walk(visit func(segment link, drain *drainImage) error) (*ending, error) {
 	end := &ending{}
 	for _, segment := range c.live {

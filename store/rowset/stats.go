@@ -18,7 +18,7 @@ type ColumnStats struct {
 	Nulls int64           `json:"nulls,omitempty"`
 	// Lower and Upper bound all values. They use Parquet's plain encoding, and long ones are
 	// truncated. Upper is empty if the bounds are unknown, because the column has a NaN, no
-	// values, or a legacy form.
+	// values, a row group of only empty strings, or a legacy form.
 	Lower []byte `json:"lower,omitempty"`
 	Upper []byte `json:"upper,omitempty"`
 }
