@@ -18,7 +18,7 @@ import (
 // rows of 1 MB reads 500 MB, and adds as much to the MemRowSet. Three rules bound its memory:
 //
 //   - Each batch of stored or completed rows is reserved in the Budget. If there is no room, its large
-//     values go to the MemRowSet's File.
+//     values go to the MemRowSet's spill.File.
 //   - Only a few tablets of a node work on large rows at a time, because each needs buffers.
 //   - The leader accepts no further writes while flushes are behind (awaitsFlush).
 //

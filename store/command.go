@@ -32,7 +32,7 @@ type Timestamp = int64
 //	         1 version of the deletion file that each replica writes, only from data format 8 on
 //	Compact  8 horizon: rows dead by then are dropped
 //	         4 rowsets removed   4 rowsets added
-//	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from OutputID
+//	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from manifest.OutputID
 //	         4 lowest schema version of the added rowsets, or 0; omitted if it is 0 and last
 //	         4 rows at which the output is split, only from data format 8 on
 //	         1 rowset.Format of the output, likewise

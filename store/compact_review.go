@@ -9,6 +9,7 @@ import (
 	"nyala/store/internal/policy"
 )
 
+// policyAt returns the node's compaction policy for a horizon.
 func (m *Manager) policyAt(horizon Timestamp) policy.Policy {
 	o := &m.options
 	return policy.Policy{FileBytes: o.FileBytes, Horizon: horizon, Splits: o.SplitCompactions()}

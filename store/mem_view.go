@@ -1,6 +1,6 @@
 package store
 
-// What a scan sees of a MemRowSet.
+// What a scan sees of a MemRowSet, and the spill files that it holds meanwhile.
 
 import (
 	"slices"

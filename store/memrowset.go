@@ -41,12 +41,21 @@ func newMemRowSet(s *schema.Schema, hint int, from *mem.Pool) *memRowSet {
 // full reports whether m has reached its flush threshold.
 func (m *memRowSet) full() bool { return m.bytes.Load()+m.spill.Load().Bytes() >= m.flushAt }
 
-// totalBytes returns all memory of m, including that which does not count towards FlushAt. The caller
+// totalBytes returns all memory of m, including that which does not count towards flushAt. The caller
 // holds turn.
 func (m *memRowSet) totalBytes() int64 { return m.Base() + m.bytes.Load() }
 
 // footprint returns the memory of m that counts towards flushAt, without the entries.
 func (m *memRowSet) footprint() int64 { return m.Grown() + 8*int64(cap(m.versions)) + m.families.bytes }
+
+// columns returns the rows of all batches.
+func (m *memRowSet) columns() []*batch.Batch {
+	all := make([]*batch.Batch, len(m.Batches))
+	for i := range m.Batches {
+		all[i] = m.Batches[i].Rows
+	}
+	return all
+}
 
 // entryBytes returns the memory of a retained entry: its bytes plus its parsed metadata, which
 // dominates in a small entry.
@@ -57,13 +66,4 @@ func entryBytes(data []byte, b *batch.Batch) int64 {
 		n += b.Columns[i].Sparse.Overhead()
 	}
 	return n
-}
-
-// columns returns the rows of all batches.
-func (m *memRowSet) columns() []*batch.Batch {
-	all := make([]*batch.Batch, len(m.Batches))
-	for i := range m.Batches {
-		all[i] = m.Batches[i].Rows
-	}
-	return all
 }

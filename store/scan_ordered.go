@@ -14,6 +14,9 @@ import (
 	"nyala/store/schema"
 )
 
+// MergeBytes is the default memory limit of an ordered scan.
+const MergeBytes = 64 << 20
+
 // order makes s return rows in key order, using at most about o.Memory bytes.
 func (s *Scanner) order(t *Tablet, table *schema.Schema, o *ScanOptions) (err error) {
 	options := ordered.Options{
@@ -71,6 +74,3 @@ func (r orderedReader) Select(b *mem.Batch, dead *deletion.Vector) []uint64 {
 
 // IsTrying implements ordered.Reader.
 func (r orderedReader) IsTrying() bool { return r.s.trying }
-
-// MergeBytes is the default memory limit of an ordered scan.
-const MergeBytes = 64 << 20

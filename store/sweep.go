@@ -84,6 +84,9 @@ func (m *Manager) stopSweeps(id ID) {
 	d.Unlock()
 }
 
+// Leases that no copy uses end if less than 1/leaseFreeShare of the disk is free.
+const leaseFreeShare = 10
+
 // tendDirectories ends the leases that have expired, or all if the Manager is closing. It sweeps the
 // tablets that are not open, and forgets those whose files have no users.
 func (m *Manager) tendDirectories(closing bool) {
@@ -109,6 +112,12 @@ func (m *Manager) tendDirectories(closing bool) {
 		}
 		m.mu.Unlock()
 	}
+}
+
+// isNearlyFull reports whether a tablet's disk has too little space for unused leases.
+func (m *Manager) isNearlyFull(id ID) bool {
+	space, err := vfs.SpaceOf(m.options.FS, m.dirOf(id))
+	return err == nil && space.Free < space.Total/leaseFreeShare
 }
 
 // KeepFiles keeps a table's DiskRowSets readable as Parts for the duration d, even if they are
@@ -141,12 +150,4 @@ func (t *Tablet) leaseReplaced(disks []*disk.RowSet) {
 		t.manager.budget.Add(budget.Share{Resident: memory})
 		t.files.LeaseRowSet(d, until, func() { t.manager.budget.Add(budget.Share{Resident: -memory}) })
 	}
-}
-
-// Leases that no copy uses end if less than 1/leaseFreeShare of the disk is free.
-const leaseFreeShare = 10
-
-func (m *Manager) isNearlyFull(id ID) bool {
-	space, err := vfs.SpaceOf(m.options.FS, m.dirOf(id))
-	return err == nil && space.Free < space.Total/leaseFreeShare
 }

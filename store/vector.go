@@ -30,7 +30,7 @@ const (
 	// asIntegers is for the 64-bit integral types, which most counters and all timestamps have.
 	asIntegers vectorForm = iota
 	// asCells is for types of variable length. Their rules only choose among values, so these stay where
-	// they are: reading one may allocate memory, or even read a File.
+	// they are: reading one may allocate memory, or even read a spill.File.
 	asCells
 	asValues
 )

@@ -78,40 +78,8 @@ func New(limit int64) Owner {
 	return Owner{b}
 }
 
-// SetLimit changes the limit. Only tests call it, while nothing else uses the Budget.
-func (b Owner) SetLimit(limit int64) { b.limit = limit }
-
-// CacheOfFiles returns the cache through which all files are read.
-func (b Owner) CacheOfFiles() *rowset.Cache { return &b.cache }
-
-// Pressure is signalled when rows should be flushed.
-func (b Owner) Pressure() <-chan struct{} { return b.pressure }
-
-// SetAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
-// of its share.
-func (b Owner) SetAside(cache, compactions int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.cacheMin = cache
-	b.cacheMax = cache + cache/3*2
-	b.compactionMin = compactions
-	b.fitCacheLocked()
-}
-
 // Cache returns the statistics of the cache.
 func (b *Budget) Cache() rowset.CacheStats { return b.cache.Stats() }
-
-// fitCacheLocked must follow every change of the usage.
-func (b *Budget) fitCacheLocked() {
-	b.cache.SetLimit(max(b.cacheShareLocked(), min(b.cacheMax, b.limit-b.usedLocked())))
-}
-
-// cacheShareLocked returns the memory that the cache need not return to rows.
-func (b *Budget) cacheShareLocked() int64 {
-	left := b.limit - b.mu.resident - b.mu.lent - b.limit/workShare
-	footers := min(b.cacheMin/4, left-b.compactionMin) // without them, each get during a large compaction reads a footer
-	return max(0, footers, min(b.cacheMin, left-max(b.mu.compacting, b.compactionMin)))
-}
 
 // Limit returns the maximum number of bytes that Acquire grants.
 func (b *Budget) Limit() int64 { return b.limit }
@@ -142,17 +110,6 @@ func (b *Budget) Usage() Usage {
 	defer b.mu.Unlock()
 	crowded := b.mu.resident+b.limit/workShare > b.limit
 	return Usage{b.mu.rows, b.mu.resident, b.mu.acquired, b.mu.lent, len(b.mu.waiters), crowded, b.mu.compacting}
-}
-
-func (b *Budget) usedLocked() int64 {
-	return b.mu.rows + b.mu.resident + b.mu.acquired + b.mu.lent + b.mu.compacting
-}
-
-// workLocked returns the memory that is available to MemRowSets and rows in flight.
-func (b *Budget) workLocked() int64 {
-	cached := min(b.cache.Shared().Bytes(), b.cacheShareLocked())
-	fixed := b.mu.resident + b.mu.lent + max(b.mu.compacting, b.compactionMin) + cached
-	return max(b.limit-fixed, b.limit/workShare)
 }
 
 // Acquire blocks until n bytes are available, and serves requests in FIFO order. A request that does
@@ -196,80 +153,6 @@ func (b *Budget) Release(n int64) {
 	b.notifyReleased()
 }
 
-// Lend accounts for n bytes that a read now holds, or releases them if n is negative. It never
-// blocks.
-func (b *Budget) Lend(n int64) { b.adjust(Share{}, n) }
-
-// AddResident accounts for n bytes that the caller keeps for open tablets, or releases them if n is negative.
-func (b *Budget) AddResident(n int64) { b.adjust(Share{Resident: n}, 0) }
-
-// AddCompaction accounts for n bytes of a compaction, or releases them if n is negative.
-func (b Owner) AddCompaction(n int64) {
-	b.mu.Lock()
-	b.mu.compacting += n
-	b.grantLocked()
-	b.mu.Unlock()
-	b.notifyReleased()
-}
-
-// Share is a tablet's share of the budget. Its fields are those of Usage.
-type Share struct{ Rows, Resident int64 }
-
-// Minus returns the change from o to u.
-func (u Share) Minus(o Share) Share { return Share{u.Rows - o.Rows, u.Resident - o.Resident} }
-
-// Add adjusts the usage without blocking.
-func (b Owner) Add(u Share) { b.adjust(u, 0) }
-
-func (b *Budget) adjust(u Share, lent int64) {
-	b.mu.Lock()
-	b.mu.lent += lent
-	assert.That(b.mu.lent >= 0, "store: budget: %d bytes lent", b.mu.lent)
-	b.mu.rows += u.Rows
-	b.mu.resident += u.Resident
-	assert.That(b.mu.rows >= 0 && b.mu.resident >= 0, "store: budget: %d bytes of rows, %d resident", b.mu.rows, b.mu.resident)
-	b.grantLocked()
-	underPressure := b.underPressureLocked()
-	b.mu.Unlock()
-	if underPressure {
-		b.signalPressure()
-	}
-	if u.Rows+u.Resident+lent < 0 {
-		b.notifyReleased()
-	}
-}
-
-// HasRoomFor reports whether rows may grow by n bytes.
-func (b Owner) HasRoomFor(n int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.mu.rows+b.mu.acquired+n <= b.workLocked()
-}
-
-// IsOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
-func (b Owner) IsOverdrawn() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.mu.rows > b.workLocked()
-}
-
-func (b *Budget) fitsLocked(n int64) bool {
-	if b.mu.rows+b.mu.acquired+n <= b.workLocked() {
-		return true
-	}
-	return b.mu.acquired == 0 && b.mu.rows <= b.limit/idleShare
-}
-
-func (b *Budget) grantLocked() {
-	for len(b.mu.waiters) > 0 && b.fitsLocked(b.mu.waiters[0].n) {
-		w := b.mu.waiters[0]
-		b.mu.waiters = b.mu.waiters[1:]
-		b.mu.acquired += w.n
-		close(w.ready)
-	}
-	b.fitCacheLocked()
-}
-
 // Await blocks until usage is within the limit or ctx is done. It throttles the entries that a
 // leader sends, which may be delayed but must not be rejected.
 func (b *Budget) Await(ctx context.Context) error {
@@ -292,16 +175,63 @@ func (b *Budget) Await(ctx context.Context) error {
 	}
 }
 
-// notifyReleased wakes the callers of Await.
-func (b *Budget) notifyReleased() {
-	b.released.Lock()
-	defer b.released.Unlock()
-	close(b.released.changed)
-	b.released.changed = make(chan struct{})
+// Lend accounts for n bytes that a read now holds, or releases them if n is negative. It never
+// blocks.
+func (b *Budget) Lend(n int64) { b.adjust(Share{}, n) }
+
+// AddResident accounts for n bytes that the caller keeps for open tablets, or releases them if n is negative.
+func (b *Budget) AddResident(n int64) { b.adjust(Share{Resident: n}, 0) }
+
+// SetLimit changes the limit. Only tests call it, while nothing else uses the Budget.
+func (b Owner) SetLimit(limit int64) { b.limit = limit }
+
+// CacheOfFiles returns the cache through which all files are read.
+func (b Owner) CacheOfFiles() *rowset.Cache { return &b.cache }
+
+// Pressure is signalled when rows should be flushed.
+func (b Owner) Pressure() <-chan struct{} { return b.pressure }
+
+// SetAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
+// of its share.
+func (b Owner) SetAside(cache, compactions int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cacheMin = cache
+	b.cacheMax = cache + cache/3*2
+	b.compactionMin = compactions
+	b.fitCacheLocked()
 }
 
-func (b *Budget) signalPressure() {
-	wait.Signal(b.pressure)
+// AddCompaction accounts for n bytes of a compaction, or releases them if n is negative.
+func (b Owner) AddCompaction(n int64) {
+	b.mu.Lock()
+	b.mu.compacting += n
+	b.grantLocked()
+	b.mu.Unlock()
+	b.notifyReleased()
+}
+
+// Share is a tablet's share of the budget. Its fields are those of Usage.
+type Share struct{ Rows, Resident int64 }
+
+// Minus returns the change from o to u.
+func (u Share) Minus(o Share) Share { return Share{u.Rows - o.Rows, u.Resident - o.Resident} }
+
+// Add adjusts the usage without blocking.
+func (b Owner) Add(u Share) { b.adjust(u, 0) }
+
+// HasRoomFor reports whether rows may grow by n bytes.
+func (b Owner) HasRoomFor(n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.rows+b.mu.acquired+n <= b.workLocked()
+}
+
+// IsOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
+func (b Owner) IsOverdrawn() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.rows > b.workLocked()
 }
 
 // UnderPressure reports whether rows should be flushed now.
@@ -316,4 +246,74 @@ func (b *Budget) underPressureLocked() bool {
 		return true
 	}
 	return float64(b.mu.rows) > pressureShare*float64(b.workLocked())
+}
+
+func (b *Budget) adjust(u Share, lent int64) {
+	b.mu.Lock()
+	b.mu.lent += lent
+	assert.That(b.mu.lent >= 0, "store: budget: %d bytes lent", b.mu.lent)
+	b.mu.rows += u.Rows
+	b.mu.resident += u.Resident
+	assert.That(b.mu.rows >= 0 && b.mu.resident >= 0, "store: budget: %d bytes of rows, %d resident", b.mu.rows, b.mu.resident)
+	b.grantLocked()
+	underPressure := b.underPressureLocked()
+	b.mu.Unlock()
+	if underPressure {
+		b.signalPressure()
+	}
+	if u.Rows+u.Resident+lent < 0 {
+		b.notifyReleased()
+	}
+}
+
+func (b *Budget) usedLocked() int64 {
+	return b.mu.rows + b.mu.resident + b.mu.acquired + b.mu.lent + b.mu.compacting
+}
+
+// workLocked returns the memory that is available to MemRowSets and rows in flight.
+func (b *Budget) workLocked() int64 {
+	cached := min(b.cache.Shared().Bytes(), b.cacheShareLocked())
+	fixed := b.mu.resident + b.mu.lent + max(b.mu.compacting, b.compactionMin) + cached
+	return max(b.limit-fixed, b.limit/workShare)
+}
+
+func (b *Budget) fitsLocked(n int64) bool {
+	if b.mu.rows+b.mu.acquired+n <= b.workLocked() {
+		return true
+	}
+	return b.mu.acquired == 0 && b.mu.rows <= b.limit/idleShare
+}
+
+func (b *Budget) grantLocked() {
+	for len(b.mu.waiters) > 0 && b.fitsLocked(b.mu.waiters[0].n) {
+		w := b.mu.waiters[0]
+		b.mu.waiters = b.mu.waiters[1:]
+		b.mu.acquired += w.n
+		close(w.ready)
+	}
+	b.fitCacheLocked()
+}
+
+// fitCacheLocked must follow every change of the usage.
+func (b *Budget) fitCacheLocked() {
+	b.cache.SetLimit(max(b.cacheShareLocked(), min(b.cacheMax, b.limit-b.usedLocked())))
+}
+
+// cacheShareLocked returns the memory that the cache need not return to rows.
+func (b *Budget) cacheShareLocked() int64 {
+	left := b.limit - b.mu.resident - b.mu.lent - b.limit/workShare
+	footers := min(b.cacheMin/4, left-b.compactionMin) // without them, each get during a large compaction reads a footer
+	return max(0, footers, min(b.cacheMin, left-max(b.mu.compacting, b.compactionMin)))
+}
+
+// notifyReleased wakes the callers of Await.
+func (b *Budget) notifyReleased() {
+	b.released.Lock()
+	defer b.released.Unlock()
+	close(b.released.changed)
+	b.released.changed = make(chan struct{})
+}
+
+func (b *Budget) signalPressure() {
+	wait.Signal(b.pressure)
 }

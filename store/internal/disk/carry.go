@@ -21,28 +21,6 @@ type Carry struct {
 	Job             *DeletionJob
 }
 
-// LateDeletion is a row that was deleted while a compaction was carrying over its rowset's
-// deletions. The key identifies the row in the outputs, because only one version of a key
-// was alive.
-type LateDeletion struct {
-	key []byte
-	at  Timestamp
-}
-
-// Delete marks a row as deleted, and returns the memory that this takes. The row's key is needed only
-// if IsCompacting. The caller holds turn.
-func (d *RowSet) Delete(row uint32, at Timestamp, key []byte) (grown int64) {
-	before := d.Recent.Bytes()
-	d.Recent.Set(row, at)
-	if d.compacting {
-		d.late = append(d.late, LateDeletion{key: bytes.Clone(key), at: at})
-	}
-	return d.Recent.Bytes() - before
-}
-
-// IsCompacting reports whether a Carry is tracking the deletions of d. The caller holds turn.
-func (d *RowSet) IsCompacting() bool { return d.compacting }
-
 // Track starts or stops recording the rows of the inputs that Apply deletes. The caller holds turn.
 func (c *Carry) Track(on bool) {
 	for _, d := range c.Inputs {
@@ -90,7 +68,7 @@ func (c *Carry) ByPosition(ctx context.Context, horizon Timestamp) error {
 		}
 
 		// A deletion stays in its form: a manifest must not get one that is later than its
-		// timestamp. A recent truncation is left to finish, which records it once for all rows.
+		// timestamp. A recent truncation is left to Finish, which records it once for all rows.
 		if at := stored[input].at(inputRow); at != 0 {
 			c.Job.add(outputRow, at)
 		} else if at := source.Recent.At(inputRow); at != 0 && at != c.truncation(source) {
@@ -114,15 +92,6 @@ func (c *Carry) ByPosition(ctx context.Context, horizon Timestamp) error {
 			TotalRows(c.Outputs), rowset.ErrCorrupt)
 	}
 	return err
-}
-
-// truncation returns the time at which an input was truncated, if that is after the manifest, and
-// otherwise EndOfTime. All rows of all inputs are older, so it applies to all outputs.
-func (c *Carry) truncation(d *RowSet) Timestamp {
-	if at := d.Recent.TruncatedAt(); at > c.Job.upTo {
-		return at
-	}
-	return deletion.EndOfTime
 }
 
 // TakeLate returns the deletions since its last call. The caller holds turn.
@@ -163,3 +132,34 @@ func (c *Carry) Finish() error {
 	}
 	return err
 }
+
+// truncation returns the time at which an input was truncated, if that is after the manifest, and
+// otherwise EndOfTime. All rows of all inputs are older, so it applies to all outputs.
+func (c *Carry) truncation(d *RowSet) Timestamp {
+	if at := d.Recent.TruncatedAt(); at > c.Job.upTo {
+		return at
+	}
+	return deletion.EndOfTime
+}
+
+// LateDeletion is a row that was deleted while a compaction was carrying over its rowset's
+// deletions. The key identifies the row in the outputs, because only one version of a key
+// was alive.
+type LateDeletion struct {
+	key []byte
+	at  Timestamp
+}
+
+// Delete marks a row as deleted, and returns the memory that this takes. The row's key is needed only
+// if IsCompacting. The caller holds turn.
+func (d *RowSet) Delete(row uint32, at Timestamp, key []byte) (grown int64) {
+	before := d.Recent.Bytes()
+	d.Recent.Set(row, at)
+	if d.compacting {
+		d.late = append(d.late, LateDeletion{key: bytes.Clone(key), at: at})
+	}
+	return d.Recent.Bytes() - before
+}
+
+// IsCompacting reports whether a Carry is tracking the deletions of d. The caller holds turn.
+func (d *RowSet) IsCompacting() bool { return d.compacting }

@@ -45,7 +45,7 @@ func (d *RowSet) AppendDead(rows []uint32, at Timestamp) ([]uint32, error) {
 	return rows, dead.Err
 }
 
-// DeadRuns returns StoredRowSet.Dead as of a time, and the number of those rows.
+// DeadRuns returns store.StoredRowSet.Dead as of a time, and the number of those rows.
 func (d *RowSet) DeadRuns(at Timestamp) (runs []byte, count int64, _ error) {
 	if !d.AnyDeadBy(at) {
 		return nil, 0, nil

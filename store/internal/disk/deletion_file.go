@@ -31,6 +31,8 @@ import (
 // Lookups and current reads need only the rows.
 const chunkRows = 1 << 15
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 // chunkBitmap has one bit for each row of a chunk.
 type chunkBitmap [chunkRows / 64]uint64
 
@@ -245,5 +247,3 @@ func (w *deletionWriter) Close() error {
 	w.out = nil
 	return out.Close()
 }
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)

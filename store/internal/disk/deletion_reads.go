@@ -15,7 +15,7 @@ import (
 	"nyala/store/rowset"
 )
 
-// runIndex is the decoded index of a Run.
+// runIndex is the decoded index of a manifest.Run.
 type runIndex struct {
 	entries []chunkEntry
 	data    []byte // all chunks of a small run, or nil
@@ -194,7 +194,7 @@ func (d *RowSet) addDead(i int, chunk uint32, at Timestamp, to *chunkBitmap) err
 }
 
 // DeadCursor reports which rows of a DiskRowSet were dead at a time. It holds one chunk, so rows
-// should ascend. Its results are meaningless once err is set, which the caller must check.
+// should ascend. Its results are meaningless once Err is set, which the caller must check.
 type DeadCursor struct {
 	disk  *RowSet
 	at    Timestamp

@@ -50,7 +50,7 @@ func NewDeletionJob(fsys vfs.FS, temporary string, index uint64, upTo Timestamp)
 	}
 }
 
-// Store writes the recent deletions of disks up to j.upTo, and moves runs out of the files that are
+// Store writes the recent deletions of disks up to the job's time, and moves runs out of the files that are
 // mostly unused.
 func (j *DeletionJob) Store(disks []*RowSet) error {
 	used := map[uint64]int64{}
@@ -76,6 +76,41 @@ func (j *DeletionJob) Store(disks []*RowSet) error {
 		}
 	}
 	return nil
+}
+
+// Commit gives the file its final name, durably.
+func (j *DeletionJob) Commit() error {
+	written, err := j.finish()
+	if err != nil || written.Size == 0 {
+		return err
+	}
+	dir := path.Dir(j.name)
+	if err = j.fs.Rename(j.name, path.Join(dir, written.Name())); err == nil {
+		err = j.fs.SyncDir(dir)
+	}
+	if err != nil {
+		return fmt.Errorf("store: rename deletions: %w", err)
+	}
+	for _, runs := range j.changed {
+		if last := len(runs) - 1; last >= 0 && runs[last].In.ID == j.id {
+			runs[last].In = written
+		}
+	}
+	return nil
+}
+
+// Versions returns the rowsets with their new runs, which the caller must release. They share the
+// recent deletions of disks until the tablet swaps them in.
+func (j *DeletionJob) Versions(disks []*RowSet) []*RowSet {
+	out := make([]*RowSet, len(disks))
+	for i, d := range disks {
+		if runs, ok := j.changed[d]; ok {
+			out[i] = d.withRuns(runs)
+		} else {
+			out[i] = d.Hold()
+		}
+	}
+	return out
 }
 
 // keptRuns returns how many of a rowset's runs stay when it gets fresh deletions. used has the
@@ -113,39 +148,4 @@ func (j *DeletionJob) writeRun(d *RowSet, kept int) (err error) {
 	}
 	j.changed[d] = j.endRun(d.Runs[:kept])
 	return nil
-}
-
-// Commit gives the file its final name, durably.
-func (j *DeletionJob) Commit() error {
-	written, err := j.finish()
-	if err != nil || written.Size == 0 {
-		return err
-	}
-	dir := path.Dir(j.name)
-	if err = j.fs.Rename(j.name, path.Join(dir, written.Name())); err == nil {
-		err = j.fs.SyncDir(dir)
-	}
-	if err != nil {
-		return fmt.Errorf("store: rename deletions: %w", err)
-	}
-	for _, runs := range j.changed {
-		if last := len(runs) - 1; last >= 0 && runs[last].In.ID == j.id {
-			runs[last].In = written
-		}
-	}
-	return nil
-}
-
-// Versions returns the rowsets with their new runs, which the caller must release. They share the
-// recent deletions of disks until swapRowSets.
-func (j *DeletionJob) Versions(disks []*RowSet) []*RowSet {
-	out := make([]*RowSet, len(disks))
-	for i, d := range disks {
-		if runs, ok := j.changed[d]; ok {
-			out[i] = d.withRuns(runs)
-		} else {
-			out[i] = d.Hold()
-		}
-	}
-	return out
 }

@@ -209,7 +209,7 @@ func (d *Directory) Suspects() []string {
 	return d.mu.suspects
 }
 
-// AddPins changes the number of Pins, and returns it.
+// AddPins changes the number of the tablet's pins, and returns it.
 func (d *Directory) AddPins(n int) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

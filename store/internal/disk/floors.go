@@ -45,20 +45,6 @@ type FloorSearch struct {
 	Nulls  bool
 }
 
-func (q *FloorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.Below || (q.Nulls && f.Nulls) }
-
-// candidates returns the blocks of d that may have a match, and whether they are few.
-func (q *FloorSearch) candidates(d *RowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
-	n := 0
-	for i, f := range blocks {
-		if q.mayMatch(f) {
-			rows = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.Rows)))
-			n++
-		}
-	}
-	return rows, n <= floorsCachedMax
-}
-
 // In returns the blocks of d with a match that was not dead at a time, and whether they are few. It
 // increments steps as it reads.
 func (q *FloorSearch) In(d *RowSet, at Timestamp, steps *atomic.Int64) (rows rowset.Spans, few bool, err error) {
@@ -81,6 +67,20 @@ func (q *FloorSearch) In(d *RowSet, at Timestamp, steps *atomic.Int64) (rows row
 		d.floors.Put(d.source.Cache.Shared(), f, size, cache.Index)
 	}
 	return rows, few, nil
+}
+
+func (q *FloorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.Below || (q.Nulls && f.Nulls) }
+
+// candidates returns the blocks of d that may have a match, and whether they are few.
+func (q *FloorSearch) candidates(d *RowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
+	n := 0
+	for i, f := range blocks {
+		if q.mayMatch(f) {
+			rows = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.Rows)))
+			n++
+		}
+	}
+	return rows, n <= floorsCachedMax
 }
 
 func floorsOfPages(d *RowSet, column *schema.Column) (*liveFloors, error) {

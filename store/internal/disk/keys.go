@@ -10,11 +10,6 @@ import (
 	"nyala/store/rowset"
 )
 
-// covers reports whether a key is within the rowset's bounds.
-func (d *RowSet) covers(key []byte) bool {
-	return bytes.Compare(d.Summary.Least, key) <= 0 && bytes.Compare(key, d.Summary.Greatest) <= 0
-}
-
 // LiveRow returns the live row of a key, if there is one.
 func (d *RowSet) LiveRow(key []byte) (row uint32, ok bool, err error) {
 	if !d.covers(key) || !d.HasLiveRows() {
@@ -62,14 +57,6 @@ func (d *RowSet) HasAnyOf(ctx context.Context, keys [][]byte) (bool, error) {
 	return false, ctx.Err()
 }
 
-func (d *RowSet) hasKey(key []byte) (bool, error) {
-	if !d.covers(key) {
-		return false, nil
-	}
-	_, count, err := d.Lookup(key)
-	return count > 0, err
-}
-
 // LocateRowKeys returns the rows that have one of the ascending row keys, unless all rows are dead.
 func (d *RowSet) LocateRowKeys(rowKeys []string) (rows rowset.Spans, _ error) {
 	for _, rowKey := range rowKeys {
@@ -86,6 +73,19 @@ func (d *RowSet) LocateRowKeys(rowKeys []string) (rows rowset.Spans, _ error) {
 		}
 	}
 	return rows, nil
+}
+
+// covers reports whether a key is within the rowset's bounds.
+func (d *RowSet) covers(key []byte) bool {
+	return bytes.Compare(d.Summary.Least, key) <= 0 && bytes.Compare(key, d.Summary.Greatest) <= 0
+}
+
+func (d *RowSet) hasKey(key []byte) (bool, error) {
+	if !d.covers(key) {
+		return false, nil
+	}
+	_, count, err := d.Lookup(key)
+	return count > 0, err
 }
 
 // VersionReader reads the rows that keys have had in DiskRowSets. It keeps the delete times of the chunk

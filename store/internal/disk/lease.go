@@ -12,10 +12,10 @@ import (
 
 // lease is a user of files until a deadline. A restart ends it, and so does a purge.
 type lease struct {
-	until   time.Time                // guarded by directory.mu
+	until   time.Time                // guarded by Directory.mu
 	disk    *RowSet                  // a replaced rowset that an engine may read, or nil
 	files   map[string]manifest.File // those that another replica may copy, or nil
-	opened  map[string]int           // the number of requests for each of files; guarded by directory.mu
+	opened  map[string]int           // the number of requests for each of files; guarded by Directory.mu
 	release func()
 }
 
@@ -27,21 +27,6 @@ const (
 	// replicas. A further copy may have to start over, and then keeps the files that it has.
 	copiesAtOnce = 2
 )
-
-// EndLeases ends all leases.
-func (d *Directory) EndLeases() {
-	d.endLeases(func(*lease) bool { return true })
-}
-
-// EndExpiredLeases ends the leases whose deadline has passed, and counts the others.
-func (d *Directory) EndExpiredLeases() (left int) {
-	return d.endLeases(func(l *lease) bool { return time.Now().After(l.until) })
-}
-
-// EndUnopenedLeases ends the leases that no copy has used.
-func (d *Directory) EndUnopenedLeases() {
-	d.endLeases(func(l *lease) bool { return len(l.opened) == 0 })
-}
 
 // LeaseRowSet keeps a replaced rowset for HoldReplaced until a deadline, and then calls ended.
 func (d *Directory) LeaseRowSet(replaced *RowSet, until time.Time, ended func()) {
@@ -57,12 +42,6 @@ func (d *Directory) LeaseCopy(files map[string]manifest.File) {
 	d.Use(names...)
 	d.addLease(&lease{until: time.Now().Add(CopyLease), files: files, opened: map[string]int{},
 		release: func() { d.Release(names...) }})
-}
-
-func (d *Directory) addLease(l *lease) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.leases = append(d.mu.leases, l)
 }
 
 // OpenLeased returns a file if a lease has it, and a function that extends the leases whose copy this
@@ -102,6 +81,27 @@ func (d *Directory) HoldReplaced() (disks []*RowSet) {
 		}
 	}
 	return disks
+}
+
+// EndLeases ends all leases.
+func (d *Directory) EndLeases() {
+	d.endLeases(func(*lease) bool { return true })
+}
+
+// EndExpiredLeases ends the leases whose deadline has passed, and counts the others.
+func (d *Directory) EndExpiredLeases() (left int) {
+	return d.endLeases(func(l *lease) bool { return time.Now().After(l.until) })
+}
+
+// EndUnopenedLeases ends the leases that no copy has used.
+func (d *Directory) EndUnopenedLeases() {
+	d.endLeases(func(l *lease) bool { return len(l.opened) == 0 })
+}
+
+func (d *Directory) addLease(l *lease) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.leases = append(d.mu.leases, l)
 }
 
 // endLeases ends the leases for which over returns true, and counts the others.

@@ -40,20 +40,6 @@ type MarkerCursor struct {
 // Markers returns a cursor over the delete markers of d.
 func (d *RowSet) Markers() MarkerCursor { return MarkerCursor{disk: d} }
 
-// within returns the markers of a chunk that are among the rows [first, end).
-func (c *MarkerCursor) within(chunk, first, end int) diskMarkers {
-	if c.Err == nil && (c.markers == nil || c.chunk != chunk) {
-		c.chunk = chunk
-		c.markers, c.Err = c.disk.markersOf(uint32(chunk))
-	}
-	if c.Err != nil {
-		return nil
-	}
-	all := *c.markers
-	all = all[sort.Search(len(all), func(i int) bool { return int(all[i].Row) >= first }):]
-	return all[:sort.Search(len(all), func(i int) bool { return int(all[i].Row) >= end })]
-}
-
 // Each visits the markers among the rows [first, end), in row order.
 func (c *MarkerCursor) Each(first, end int, visit func(Marker)) {
 	end = min(end, int(c.disk.Rows))
@@ -86,6 +72,20 @@ func (c *MarkerCursor) Mask(first int, selection []uint64) {
 		i := int(m.Row) - first
 		selection[i/64] &^= 1 << (i % 64)
 	})
+}
+
+// within returns the markers of a chunk that are among the rows [first, end).
+func (c *MarkerCursor) within(chunk, first, end int) diskMarkers {
+	if c.Err == nil && (c.markers == nil || c.chunk != chunk) {
+		c.chunk = chunk
+		c.markers, c.Err = c.disk.markersOf(uint32(chunk))
+	}
+	if c.Err != nil {
+		return nil
+	}
+	all := *c.markers
+	all = all[sort.Search(len(all), func(i int) bool { return int(all[i].Row) >= first }):]
+	return all[:sort.Search(len(all), func(i int) bool { return int(all[i].Row) >= end })]
 }
 
 // markersOf returns the markers of a chunk. They are the same in all versions of d.

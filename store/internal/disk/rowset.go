@@ -40,7 +40,7 @@ type rowSetFiles struct {
 	Ranges     keyrange.Ranges
 	Seeks      atomic.Int64                 // pages that short scans of key ranges have read since it was opened; an estimate
 	VersionMax batch.Version                // no row has a higher version
-	versions   atomic.Int32                 // number of diskRowSets that have users
+	versions   atomic.Int32                 // number of RowSets that have users
 	slots      atomic.Pointer[[]chunkSlots] // nil until a deletion is read
 	floors     cache.Slot[liveFloors]
 }
@@ -73,7 +73,7 @@ func (d *RowSet) WithoutRecent() *RowSet {
 	return version
 }
 
-// Hold adds a user. The caller must be one, or hold Tablet.mu.
+// Hold adds a user. The caller must be one, or hold the tablet's lock named mu.
 func (d *RowSet) Hold() *RowSet {
 	d.users.Add(1)
 	return d
@@ -91,34 +91,6 @@ func (d *RowSet) Release() {
 		d.close()
 	}
 	d.source.Owner.Release(d.AllNames()...)
-}
-
-func (f *rowSetFiles) close() {
-	f.Close()
-	if f.remote != nil {
-		f.remote.Close()
-	}
-	f.floors.Drop()
-	if slots := f.slots.Load(); slots != nil {
-		for i := range *slots {
-			(*slots)[i].dead.Drop()
-			(*slots)[i].markers.Drop()
-		}
-	}
-}
-
-func (d *RowSet) chunks() uint32 { return uint32((d.Rows + chunkRows - 1) / chunkRows) }
-
-func (d *RowSet) chunkBounds(chunk uint32) (first, end uint64) {
-	first = uint64(chunk) * chunkRows
-	return first, min(first+chunkRows, d.Rows)
-}
-
-func (d *RowSet) chunk(i uint32) *chunkSlots {
-	if d.slots.Load() == nil {
-		d.slots.CompareAndSwap(nil, new(make([]chunkSlots, d.chunks())))
-	}
-	return &(*d.slots.Load())[i]
 }
 
 // StoredUpTo returns the latest delete time in the runs, or 0.
@@ -173,7 +145,7 @@ func (d *RowSet) recentBy(at Timestamp) (n int64) {
 }
 
 // DeletedBy estimates how many rows were dead at a time, without I/O. It is exact from StoredUpTo on,
-// and returns d.rows only if all were dead.
+// and returns d.Rows only if all were dead.
 func (d *RowSet) DeletedBy(at Timestamp) int64 {
 	n := d.recentBy(at)
 	for i := range d.Runs {
@@ -221,3 +193,31 @@ func (d *RowSet) ResidentBytes() int64 {
 
 // Reclaimable estimates the disk space that a rewrite at this horizon frees.
 func (d *RowSet) Reclaimable(horizon Timestamp) int64 { return d.BytesOfDead(d.DeletedBy(horizon)) }
+
+func (f *rowSetFiles) close() {
+	f.Close()
+	if f.remote != nil {
+		f.remote.Close()
+	}
+	f.floors.Drop()
+	if slots := f.slots.Load(); slots != nil {
+		for i := range *slots {
+			(*slots)[i].dead.Drop()
+			(*slots)[i].markers.Drop()
+		}
+	}
+}
+
+func (d *RowSet) chunks() uint32 { return uint32((d.Rows + chunkRows - 1) / chunkRows) }
+
+func (d *RowSet) chunkBounds(chunk uint32) (first, end uint64) {
+	first = uint64(chunk) * chunkRows
+	return first, min(first+chunkRows, d.Rows)
+}
+
+func (d *RowSet) chunk(i uint32) *chunkSlots {
+	if d.slots.Load() == nil {
+		d.slots.CompareAndSwap(nil, new(make([]chunkSlots, d.chunks())))
+	}
+	return &(*d.slots.Load())[i]
+}

@@ -80,7 +80,7 @@ func View(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	return view
 }
 
-// RowBytes returns the size of a row in the result of gather.
+// RowBytes returns the size of a row in the result of Rows.
 func RowBytes(b *batch.Batch, row uint32) (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
@@ -101,6 +101,16 @@ func RowBytes(b *batch.Batch, row uint32) (n int64) {
 		n += int64(offsets[at+1] - offsets[at])
 	}
 	return n
+}
+
+// AppendSelected appends a Ref for each selected row of the batch with index at.
+func AppendSelected(refs []batch.Ref, selection []uint64, at uint32) []batch.Ref {
+	for i, w := range selection {
+		for ; w != 0; w &= w - 1 {
+			refs = append(refs, batch.Ref{Batch: at, Row: uint32(i*64 + bits.TrailingZeros64(w))})
+		}
+	}
+	return refs
 }
 
 // gatherCells gathers a column that is missing or spilled in some batch, or of fixed width and sparse.
@@ -184,14 +194,4 @@ func gatherBytes(to *batch.Column, in []*batch.Column, refs []batch.Ref) {
 		}
 	}
 	to.Values = out
-}
-
-// AppendSelected appends a Ref for each selected row of the batch with index at.
-func AppendSelected(refs []batch.Ref, selection []uint64, at uint32) []batch.Ref {
-	for i, w := range selection {
-		for ; w != 0; w &= w - 1 {
-			refs = append(refs, batch.Ref{Batch: at, Row: uint32(i*64 + bits.TrailingZeros64(w))})
-		}
-	}
-	return refs
 }

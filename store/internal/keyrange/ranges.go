@@ -204,7 +204,7 @@ func skipOutside[T int32 | int64](values []T, k *Range, skip []bool) {
 	}
 }
 
-// Filter is like exclude for some rows of b, and returns the others in the same slice.
+// Filter is like Exclude for some rows of b, and returns the others in the same slice.
 func (r Ranges) Filter(b *batch.Batch, of Ranges, rows []uint32) []uint32 {
 	for i := range r {
 		k := &r[i]

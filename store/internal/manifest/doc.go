@@ -12,6 +12,8 @@
 //
 //	manifest.go   a full manifest, as it is also sent to other replicas
 //	listing.go    a DiskRowSet in it
+//	records.go    its files and its runs of deletions
+//	deletes.go    the times of deletes and purges
 //	delta.go      the changes from one manifest to the next
 //	file.go       the records of the manifest file
 //	names.go      the ids of rowsets, and the names of their files

@@ -10,12 +10,15 @@ import (
 	"nyala/store/rowset"
 )
 
-// Decoder consumes fields from the front of a byte slice. After the first short read, err is set and
-// all reads return zero.
+// Decoder consumes fields from the front of a byte slice. After the first error, which Err and End
+// return, all reads return zero.
 type Decoder struct {
 	b   []byte
 	err error
 }
+
+// NewDecoder returns a Decoder of b, which its results may alias.
+func NewDecoder(b []byte) *Decoder { return &Decoder{b: b} }
 
 // Rest returns the bytes that have not been read, and does not consume them.
 func (r *Decoder) Rest() []byte { return r.b }
@@ -37,16 +40,6 @@ func (r *Decoder) Flag(value byte) bool {
 	}
 	r.b = nil
 	return true
-}
-
-func (r *Decoder) take(n int) []byte {
-	if n < 0 || n > len(r.b) || r.err != nil {
-		r.Fail("want %d more bytes, got %d", n, len(r.b))
-		return make([]byte, max(0, min(n, 64)))
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
 }
 
 // Uint32 reads a little-endian integer.
@@ -102,17 +95,6 @@ func (r *Decoder) Added() (a Added) {
 	return a
 }
 
-// End returns the first error, or one if bytes are left. what names the input in it.
-func (r *Decoder) End(what string) error {
-	if r.err == nil && len(r.b) > 0 {
-		r.err = fmt.Errorf("%d trailing bytes", len(r.b))
-	}
-	if r.err != nil {
-		return fmt.Errorf("store: %s: %w: %w", what, r.err, batch.ErrCorrupt)
-	}
-	return nil
-}
-
 // Replaced decodes the output of AppendReplaced.
 func (r *Decoder) Replaced() (gone []uint64, fresh []Added) {
 	removed := int64(r.Uint32())
@@ -137,8 +119,32 @@ func (r *Decoder) Fingerprints() (list []uint64) {
 	return list
 }
 
-// NewDecoder returns a Decoder of b, which its results may alias.
-func NewDecoder(b []byte) *Decoder { return &Decoder{b: b} }
+// End returns the first error, or one if bytes are left. what names the input in it.
+func (r *Decoder) End(what string) error {
+	if r.err == nil && len(r.b) > 0 {
+		r.err = fmt.Errorf("%d trailing bytes", len(r.b))
+	}
+	if r.err != nil {
+		return fmt.Errorf("store: %s: %w: %w", what, r.err, batch.ErrCorrupt)
+	}
+	return nil
+}
+
+func (r *Decoder) take(n int) []byte {
+	if n < 0 || n > len(r.b) || r.err != nil {
+		r.Fail("want %d more bytes, got %d", n, len(r.b))
+		return make([]byte, max(0, min(n, 64)))
+	}
+	out := r.b[:n:n]
+	r.b = r.b[n:]
+	return out
+}
+
+// The sizes of the encodings.
+const (
+	EncodedFileBytes = 8 + len(rowset.Hash{})
+	AddedBytes       = 16 + 2*EncodedFileBytes
+)
 
 // AppendReplaced encodes the removed and added rowsets.
 func AppendReplaced(b []byte, removed []uint64, fresh []Added) []byte {
@@ -173,13 +179,7 @@ func AppendFile(b []byte, f File) []byte {
 	return append(binary.LittleEndian.AppendUint64(b, uint64(f.Size)), f.Hash[:]...)
 }
 
-// The sizes of the encodings.
-const (
-	EncodedFileBytes = 8 + len(rowset.Hash{})
-	AddedBytes       = 16 + 2*EncodedFileBytes
-)
-
-// AppendFingerprints encodes a list of rowsets (Listing.Fingerprint).
+// AppendFingerprints encodes a list of rowsets (Added.Fingerprint).
 func AppendFingerprints(b []byte, list []uint64) []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(list)))
 	for _, n := range list {

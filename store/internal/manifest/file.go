@@ -17,7 +17,7 @@ import (
 // FileName is the name of the manifest file in a tablet's directory.
 const FileName = "manifest"
 
-// Writer is a tablet's manifest file: a sequence of 8-byte aligned records. The last record
+// Writer writes a tablet's manifest file: a sequence of 8-byte aligned records. The last record
 // is current, together with those that it builds on.
 //
 //	 0  8  magic "NYMANIF1", or "NYMANIR1" if from another replica (may be ahead of the local log)
@@ -62,7 +62,7 @@ type Step int
 const (
 	Appending Step = iota // nothing is written yet
 	Appended              // the record is written, but not synced
-	Synced
+	Synced                // the record is durable
 )
 
 const (
@@ -73,144 +73,10 @@ const (
 	manifestTimes  = 4
 )
 
-var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func manifestRecord(magic string, seq uint64, body []byte) []byte {
-	b := append(make([]byte, 0, manifestHeader+len(body)+8), magic...)
-	b = binary.LittleEndian.AppendUint64(b, seq)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(body)))
-	crc := crc32.Update(crc32.Checksum(b, Castagnoli), Castagnoli, body)
-	b = append(binary.LittleEndian.AppendUint32(b, crc), body...)
-	return append(b, make([]byte, -len(b)&7)...)
-}
-
-// parseManifestRecord returns the record at the start of b. body is nil if there is no valid one.
-func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
-	if len(b) < manifestHeader || (string(b[:8]) != manifestMagic && string(b[:8]) != installedMagic) {
-		return 0, nil, 0
-	}
-	n := int(binary.LittleEndian.Uint32(b[16:]))
-	if n > len(b)-manifestHeader {
-		return 0, nil, 0
-	}
-	body = b[manifestHeader : manifestHeader+n : manifestHeader+n]
-	if crc32.Update(crc32.Checksum(b[:20], Castagnoli), Castagnoli, body) != binary.LittleEndian.Uint32(b[20:]) {
-		return 0, nil, 0
-	}
-	return binary.LittleEndian.Uint64(b[8:]), body, min((manifestHeader+n+7)&^7, len(b))
-}
-
-// lastManifest is the final state of a manifest file.
-type lastManifest struct {
-	seq       uint64
-	bodies    [][]byte // the newest full manifest and the deltas after it
-	at, end   int      // byte range of the last record
-	torn      bool     // bytes follow the last record
-	installed bool
-}
-
-// readManifests returns the last intact record of a manifest file. Any bytes after it are a torn
-// write that was never relied on. They are ignored, and replaying the log recreates what they
-// contained.
-func readManifests(b []byte) (last lastManifest, err error) {
-	for last.end < len(b) {
-		s, found, n := parseManifestRecord(b[last.end:])
-		if found == nil || (last.bodies != nil && s != last.seq+1) {
-			break
-		}
-		if !isChanges(found) {
-			last.bodies = last.bodies[:0]
-		}
-		last.bodies = append(last.bodies, found)
-		last.seq = s
-		last.installed = string(b[last.end:][:8]) == installedMagic
-		last.at, last.end = last.end, last.end+n
-	}
-	last.torn = last.end < len(b)
-	for at := last.end + 8&^7; at < len(b); at += 8 {
-		if s, found, _ := parseManifestRecord(b[at:]); found != nil && s > last.seq {
-			return last, fmt.Errorf("store: manifest file: damaged at %d, before record %d at %d: %w", last.end, s, at, batch.ErrCorrupt)
-		}
-	}
-	if last.bodies == nil {
-		return last, fmt.Errorf("store: manifest file of %d bytes: no intact record at 0: %w", len(b), batch.ErrCorrupt)
-	}
-	return last, nil
-}
-
-// readLast reads the final state of a tablet's manifest file. If the file is missing, the error
-// wraps fs.ErrNotExist.
-func readLast(fsys vfs.FS, dir string) (last lastManifest, err error) {
-	name := path.Join(dir, FileName)
-	b, err := vfs.ReadFile(fsys, name)
-	if err != nil {
-		return last, fmt.Errorf("store: manifest: %w", err)
-	}
-	if last, err = readManifests(b); err != nil {
-		return last, fmt.Errorf("%s: %w", name, err)
-	}
-	return last, nil
-}
-
-// readManifest reads a tablet's newest manifest.
-func readManifest(fsys vfs.FS, dir string) (last lastManifest, m *Manifest, err error) {
-	if last, err = readLast(fsys, dir); err != nil {
-		return last, nil, err
-	}
-	if m, err = last.manifest(); err != nil {
-		return last, nil, fmt.Errorf("%s: record %d at %d: %w", path.Join(dir, FileName), last.seq, last.at, err)
-	}
-	return last, m, nil
-}
-
-// head returns the newest manifest without its rowsets.
-func (l *lastManifest) head() (*Manifest, error) {
-	r := NewDecoder(l.bodies[len(l.bodies)-1])
-	if isChanges(r.b) {
-		r.take(4)
-	}
-	return r.head()
-}
-
-func (l *lastManifest) manifest() (m *Manifest, err error) {
-	for _, body := range l.bodies {
-		if m, err = m.next(body); err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
-}
-
 // Create returns the Writer for a new tablet, whose directory may not be durable yet. It writes
 // nothing before the first Add.
 func Create(fsys vfs.FS, dir string, hooks Hooks) *Writer {
 	return &Writer{fs: fsys, name: path.Join(dir, FileName), hooks: hooks, newDir: true}
-}
-
-// Install is Writer.Install for a tablet that is not open. Its file may be missing or damaged.
-func Install(fsys vfs.FS, dir string, m *Manifest, body []byte) error {
-	f := &Writer{fs: fsys, name: path.Join(dir, FileName)}
-	if err := f.Install(m, body); err != nil {
-		return err
-	}
-	return f.Close()
-}
-
-// Read returns a tablet's newest manifest. If the file is missing, the error wraps fs.ErrNotExist.
-func Read(fsys vfs.FS, dir string) (*Manifest, error) {
-	_, m, err := readManifest(fsys, dir)
-	return m, err
-}
-
-// ReadHead is like Read, but omits the rowsets, which is much faster. installed reports that the
-// manifest came from another replica.
-func ReadHead(fsys vfs.FS, dir string) (m *Manifest, installed bool, err error) {
-	last, err := readLast(fsys, dir)
-	if err != nil {
-		return nil, false, err
-	}
-	m, err = last.head()
-	return m, last.installed, err
 }
 
 // Open is like Read, but also opens the file for appending.
@@ -311,6 +177,16 @@ func (f *Writer) DropOldRecords(m *Manifest) error {
 	return f.replace(manifestRecord(manifestMagic, f.seq+1, m.AppendTo(nil)), m.base())
 }
 
+// Close closes the file. If another manifest is added, it replaces the file.
+func (f *Writer) Close() error {
+	if f.file == nil {
+		return nil
+	}
+	file := f.file
+	f.file = nil
+	return file.Close()
+}
+
 // replace writes a new file whose only record is a full manifest.
 func (f *Writer) replace(record []byte, before manifestBase) error {
 	err := f.Close()
@@ -334,14 +210,30 @@ func (f *Writer) replace(record []byte, before manifestBase) error {
 	return nil
 }
 
-// Close closes the file. If another manifest is added, it replaces the file.
-func (f *Writer) Close() error {
-	if f.file == nil {
-		return nil
+// Install is Writer.Install for a tablet that is not open. Its file may be missing or damaged.
+func Install(fsys vfs.FS, dir string, m *Manifest, body []byte) error {
+	f := &Writer{fs: fsys, name: path.Join(dir, FileName)}
+	if err := f.Install(m, body); err != nil {
+		return err
 	}
-	file := f.file
-	f.file = nil
-	return file.Close()
+	return f.Close()
+}
+
+// Read returns a tablet's newest manifest. If the file is missing, the error wraps fs.ErrNotExist.
+func Read(fsys vfs.FS, dir string) (*Manifest, error) {
+	_, m, err := readManifest(fsys, dir)
+	return m, err
+}
+
+// ReadHead is like Read, but omits the rowsets, which is much faster. installed reports that the
+// manifest came from another replica.
+func ReadHead(fsys vfs.FS, dir string) (m *Manifest, installed bool, err error) {
+	last, err := readLast(fsys, dir)
+	if err != nil {
+		return nil, false, err
+	}
+	m, err = last.head()
+	return m, last.installed, err
 }
 
 // DumpFile prints the manifest as of each record of a file.
@@ -367,4 +259,110 @@ func DumpFile(fsys vfs.FS, name string, w io.Writer) error {
 	return err
 }
 
+// lastManifest is the final state of a manifest file.
+type lastManifest struct {
+	seq       uint64
+	bodies    [][]byte // the newest full manifest and the deltas after it
+	at, end   int      // byte range of the last record
+	torn      bool     // bytes follow the last record
+	installed bool
+}
+
+// readManifests returns the last intact record of a manifest file. Any bytes after it are a torn
+// write that was never relied on. They are ignored, and replaying the log recreates what they
+// contained.
+func readManifests(b []byte) (last lastManifest, err error) {
+	for last.end < len(b) {
+		s, found, n := parseManifestRecord(b[last.end:])
+		if found == nil || (last.bodies != nil && s != last.seq+1) {
+			break
+		}
+		if !isChanges(found) {
+			last.bodies = last.bodies[:0]
+		}
+		last.bodies = append(last.bodies, found)
+		last.seq = s
+		last.installed = string(b[last.end:][:8]) == installedMagic
+		last.at, last.end = last.end, last.end+n
+	}
+	last.torn = last.end < len(b)
+	for at := last.end + 8&^7; at < len(b); at += 8 {
+		if s, found, _ := parseManifestRecord(b[at:]); found != nil && s > last.seq {
+			return last, fmt.Errorf("store: manifest file: damaged at %d, before record %d at %d: %w", last.end, s, at, batch.ErrCorrupt)
+		}
+	}
+	if last.bodies == nil {
+		return last, fmt.Errorf("store: manifest file of %d bytes: no intact record at 0: %w", len(b), batch.ErrCorrupt)
+	}
+	return last, nil
+}
+
+// readLast reads the final state of a tablet's manifest file. If the file is missing, the error
+// wraps fs.ErrNotExist.
+func readLast(fsys vfs.FS, dir string) (last lastManifest, err error) {
+	name := path.Join(dir, FileName)
+	b, err := vfs.ReadFile(fsys, name)
+	if err != nil {
+		return last, fmt.Errorf("store: manifest: %w", err)
+	}
+	if last, err = readManifests(b); err != nil {
+		return last, fmt.Errorf("%s: %w", name, err)
+	}
+	return last, nil
+}
+
+// readManifest reads a tablet's newest manifest.
+func readManifest(fsys vfs.FS, dir string) (last lastManifest, m *Manifest, err error) {
+	if last, err = readLast(fsys, dir); err != nil {
+		return last, nil, err
+	}
+	if m, err = last.manifest(); err != nil {
+		return last, nil, fmt.Errorf("%s: record %d at %d: %w", path.Join(dir, FileName), last.seq, last.at, err)
+	}
+	return last, m, nil
+}
+
+// head returns the newest manifest without its rowsets.
+func (l *lastManifest) head() (*Manifest, error) {
+	r := NewDecoder(l.bodies[len(l.bodies)-1])
+	if isChanges(r.b) {
+		r.take(4)
+	}
+	return r.head()
+}
+
+func (l *lastManifest) manifest() (m *Manifest, err error) {
+	for _, body := range l.bodies {
+		if m, err = m.next(body); err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func manifestRecord(magic string, seq uint64, body []byte) []byte {
+	b := append(make([]byte, 0, manifestHeader+len(body)+8), magic...)
+	b = binary.LittleEndian.AppendUint64(b, seq)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(body)))
+	crc := crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, body)
+	b = append(binary.LittleEndian.AppendUint32(b, crc), body...)
+	return append(b, make([]byte, -len(b)&7)...)
+}
+
+// parseManifestRecord returns the record at the start of b. body is nil if there is no valid one.
+func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
+	if len(b) < manifestHeader || (string(b[:8]) != manifestMagic && string(b[:8]) != installedMagic) {
+		return 0, nil, 0
+	}
+	n := int(binary.LittleEndian.Uint32(b[16:]))
+	if n > len(b)-manifestHeader {
+		return 0, nil, 0
+	}
+	body = b[manifestHeader : manifestHeader+n : manifestHeader+n]
+	if crc32.Update(crc32.Checksum(b[:20], castagnoli), castagnoli, body) != binary.LittleEndian.Uint32(b[20:]) {
+		return 0, nil, 0
+	}
+	return binary.LittleEndian.Uint64(b[8:]), body, min((manifestHeader+n+7)&^7, len(b))
+}

@@ -58,6 +58,26 @@ func (s *Listing) AllNames() []string {
 	return names
 }
 
+// IsCold reports whether the rowset's two files are in cold storage.
+func (s *Listing) IsCold() bool { return s.Cold != nil }
+
+// LocalFiles returns the names and contents of what a replica stores of the rowset, without its deletions.
+func (s *Listing) LocalFiles() ([]string, []File) {
+	if s.IsCold() {
+		return []string{StubName(s.ID)}, []File{s.Cold.Stub}
+	}
+	names, files := s.Names(), s.Files()
+	return names[:], files[:]
+}
+
+// Locations returns those of the two objects of a cold rowset.
+func (s *Listing) Locations() [2]string { return s.LocationsIn(s.Cold.Directory) }
+
+// SameSummary reports whether a manifest would record the same for both.
+func SameSummary(a, b *rowset.Summary) bool {
+	return bytes.Equal(appendSummary(nil, a), appendSummary(nil, b))
+}
+
 func (m *Manifest) hasCold() bool {
 	return slices.ContainsFunc(m.RowSets, func(s Listing) bool { return s.IsCold() })
 }
@@ -111,11 +131,6 @@ func (m *Manifest) appendDetails(b []byte, s *Listing, before *manifestBase) (_ 
 		b = le.AppendUint64(le.AppendUint64(b, uint64(run.Earliest)), uint64(run.Latest))
 	}
 	return b, before == nil || kept < len(s.Runs)
-}
-
-// SameSummary reports whether a manifest would record the same for both.
-func SameSummary(a, b *rowset.Summary) bool {
-	return bytes.Equal(appendSummary(nil, a), appendSummary(nil, b))
 }
 
 func appendSummary(b []byte, s *rowset.Summary) []byte {
@@ -234,18 +249,3 @@ func (r *Decoder) deletions(s *Listing, until Timestamp) {
 		s.Recent.Set(uint32(row), until-int64(ago))
 	}
 }
-
-// IsCold reports whether the rowset's two files are in cold storage.
-func (s *Listing) IsCold() bool { return s.Cold != nil }
-
-// LocalFiles returns the names and contents of what a replica stores of the rowset, without its deletions.
-func (s *Listing) LocalFiles() ([]string, []File) {
-	if s.IsCold() {
-		return []string{StubName(s.ID)}, []File{s.Cold.Stub}
-	}
-	names, files := s.Names(), s.Files()
-	return names[:], files[:]
-}
-
-// Locations returns those of the two objects of a cold rowset.
-func (s *Listing) Locations() [2]string { return s.LocationsIn(s.Cold.Directory) }

@@ -38,7 +38,7 @@ type Durable struct {
 //	   the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is at the
 //	   durable index, else 2 if there is a schema, else 1
 //	1  1 if a purge exempts rowsets, else 0
-//	1  1 if it has a deleteRecord, which needs data format 9, else 0
+//	1  1 if it has a DeleteRecord, which needs data format 9, else 0
 //	1  1 if a rowset is cold, which needs data format 9, else 0
 //	8  tablet
 //	4  schema version
@@ -48,7 +48,7 @@ type Durable struct {
 //	   from version 5 on: 8  purge time
 //	   if it exempts rowsets: 4  their number, each: 8  fingerprint
 //	   from version 6 on: 8  term of the reservation    8  its last timestamp
-//	   with a deleteRecord: its five times, 8 bytes each
+//	   with a DeleteRecord: its five times, 8 bytes each
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
@@ -62,7 +62,7 @@ type Manifest struct {
 	SchemaVersion uint32
 	Schema        *schema.Schema // nil if the tablet still has its initial schema
 	Durable       Durable
-	Freeze        uint64 // index of the newest Freeze: the durable index, unless the tablet was idle (idle.go)
+	Freeze        uint64 // index of the newest Freeze: the durable index, unless the tablet was idle
 	Timestamp     Timestamp
 	Horizon       Timestamp
 	Purge         Purge
@@ -74,6 +74,12 @@ type Manifest struct {
 	RowSets   []Listing
 
 	DeletionFiles bool // deletions are in files; set by the first Commit of data format 8, and never reset
+}
+
+// Openness records whether a tablet accepts rows, according to its log.
+type Openness struct {
+	Closed uint64 // index of the Close that is in effect, or 0 if the tablet is open
+	Wakes  uint32 // number of the last Open, or 0
 }
 
 const (
@@ -104,83 +110,6 @@ func (m *Manifest) AppendTo(b []byte) []byte {
 		b = m.appendCold(b)
 	}
 	return b
-}
-
-// appendHead encodes the part of m that precedes its rowsets.
-func (m *Manifest) appendHead(b []byte) []byte {
-	le := binary.LittleEndian
-
-	// The version is the lowest one that can express m, so that an older release can read the
-	// manifest of a tablet that uses no newer feature.
-	version := byte(manifestVersion)
-	switch {
-	case m.DeletionFiles:
-		version = manifestVersionFiles
-	case m.Reserved != reserve.Span{}:
-		version = manifestVersionReads
-	case m.Purge.At != 0:
-		version = manifestVersionPurge
-	case m.Openness != Openness{}:
-		version = manifestVersionSleep
-	case m.Freeze != m.Durable.Index:
-		version = manifestVersionIdle
-	case m.Schema != nil:
-		version = manifestVersionSchema
-	}
-
-	exempts := byte(min(len(m.Purge.exempt), 1))
-	var deletes, cold byte
-	if m.hasCold() {
-		cold = 1
-	}
-	if m.Deletes != (DeleteRecord{}) {
-		deletes = 1
-	}
-	b = append(b, version, exempts, deletes, cold)
-
-	// Each version has the fields of all earlier ones. Those with a flag do not depend on the
-	// version.
-	b = le.AppendUint64(b, m.Tablet)
-	b = le.AppendUint32(b, m.SchemaVersion)
-	if version != manifestVersion {
-		var text []byte
-		if m.Schema != nil {
-			text = m.Schema.Text()
-		}
-		b = le.AppendUint32(b, uint32(len(text)))
-		b = append(b, text...)
-	}
-	if version >= manifestVersionIdle {
-		b = le.AppendUint64(b, m.Freeze)
-	}
-	if version >= manifestVersionSleep {
-		b = le.AppendUint64(b, m.Closed)
-		b = le.AppendUint32(b, m.Wakes)
-	}
-	if version >= manifestVersionPurge {
-		b = le.AppendUint64(b, uint64(m.Purge.At))
-	}
-	if exempts != 0 {
-		b = AppendFingerprints(b, m.Purge.exempt)
-	}
-	if version >= manifestVersionReads {
-		b = le.AppendUint64(le.AppendUint64(b, m.Reserved.Term), uint64(m.Reserved.Until))
-	}
-	if deletes != 0 {
-		b = m.Deletes.appendTo(b)
-	}
-
-	b = le.AppendUint64(b, m.Durable.Index)
-	b = le.AppendUint64(b, m.Durable.Term)
-	b = le.AppendUint64(b, uint64(m.Timestamp))
-	b = le.AppendUint64(b, uint64(m.Horizon))
-	b = le.AppendUint64(b, m.Committed)
-	b = le.AppendUint64(b, m.Durable.MembersIndex)
-	b = le.AppendUint32(b, uint32(len(m.Durable.Members)))
-	b = append(b, m.Durable.Members...)
-	ledger := m.Ledger.AppendTo(nil)
-	b = le.AppendUint32(b, uint32(len(ledger)))
-	return append(b, ledger...)
 }
 
 // Parse decodes the output of AppendTo.
@@ -275,6 +204,83 @@ func (m *Manifest) String() string {
 	return out.String()
 }
 
+// appendHead encodes the part of m that precedes its rowsets.
+func (m *Manifest) appendHead(b []byte) []byte {
+	le := binary.LittleEndian
+
+	// The version is the lowest one that can express m, so that an older release can read the
+	// manifest of a tablet that uses no newer feature.
+	version := byte(manifestVersion)
+	switch {
+	case m.DeletionFiles:
+		version = manifestVersionFiles
+	case m.Reserved != reserve.Span{}:
+		version = manifestVersionReads
+	case m.Purge.At != 0:
+		version = manifestVersionPurge
+	case m.Openness != Openness{}:
+		version = manifestVersionSleep
+	case m.Freeze != m.Durable.Index:
+		version = manifestVersionIdle
+	case m.Schema != nil:
+		version = manifestVersionSchema
+	}
+
+	exempts := byte(min(len(m.Purge.exempt), 1))
+	var deletes, cold byte
+	if m.hasCold() {
+		cold = 1
+	}
+	if m.Deletes != (DeleteRecord{}) {
+		deletes = 1
+	}
+	b = append(b, version, exempts, deletes, cold)
+
+	// Each version has the fields of all earlier ones. Those with a flag do not depend on the
+	// version.
+	b = le.AppendUint64(b, m.Tablet)
+	b = le.AppendUint32(b, m.SchemaVersion)
+	if version != manifestVersion {
+		var text []byte
+		if m.Schema != nil {
+			text = m.Schema.Text()
+		}
+		b = le.AppendUint32(b, uint32(len(text)))
+		b = append(b, text...)
+	}
+	if version >= manifestVersionIdle {
+		b = le.AppendUint64(b, m.Freeze)
+	}
+	if version >= manifestVersionSleep {
+		b = le.AppendUint64(b, m.Closed)
+		b = le.AppendUint32(b, m.Wakes)
+	}
+	if version >= manifestVersionPurge {
+		b = le.AppendUint64(b, uint64(m.Purge.At))
+	}
+	if exempts != 0 {
+		b = AppendFingerprints(b, m.Purge.exempt)
+	}
+	if version >= manifestVersionReads {
+		b = le.AppendUint64(le.AppendUint64(b, m.Reserved.Term), uint64(m.Reserved.Until))
+	}
+	if deletes != 0 {
+		b = m.Deletes.appendTo(b)
+	}
+
+	b = le.AppendUint64(b, m.Durable.Index)
+	b = le.AppendUint64(b, m.Durable.Term)
+	b = le.AppendUint64(b, uint64(m.Timestamp))
+	b = le.AppendUint64(b, uint64(m.Horizon))
+	b = le.AppendUint64(b, m.Committed)
+	b = le.AppendUint64(b, m.Durable.MembersIndex)
+	b = le.AppendUint32(b, uint32(len(m.Durable.Members)))
+	b = append(b, m.Durable.Members...)
+	ledger := m.Ledger.AppendTo(nil)
+	b = le.AppendUint32(b, uint32(len(ledger)))
+	return append(b, ledger...)
+}
+
 // head decodes the output of appendHead.
 func (r *Decoder) head() (*Manifest, error) {
 	head := r.take(4)
@@ -289,7 +295,7 @@ func (r *Decoder) head() (*Manifest, error) {
 		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", version, manifestVersionFiles, why)
 	}
 
-	// The reader remembers its first error, so one check after the last field suffices.
+	// The Decoder remembers its first error, so one check after the last field suffices.
 	m := &Manifest{Tablet: r.Uint64(), SchemaVersion: r.Uint32(), DeletionFiles: version >= manifestVersionFiles}
 	if version != manifestVersion {
 		r.schema(m, version >= manifestVersionIdle)
@@ -349,10 +355,4 @@ func (r *Decoder) schema(m *Manifest, optional bool) {
 	if m.Schema, r.err = schema.ParseSchema(text); r.err == nil && m.Schema.Version != m.SchemaVersion {
 		r.err = fmt.Errorf("schema of version %d, want %d", m.Schema.Version, m.SchemaVersion)
 	}
-}
-
-// Openness records whether a tablet accepts rows, according to its log.
-type Openness struct {
-	Closed uint64 // index of the Close that is in effect, or 0 if the tablet is open
-	Wakes  uint32 // number of the last Open, or 0
 }

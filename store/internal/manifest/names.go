@@ -22,6 +22,9 @@ const (
 // OutputsMax is the maximum number of outputs of a Compact.
 const OutputsMax = 1 << 14
 
+// DeletionsSuffix ends the name of a deletion file.
+const DeletionsSuffix = ".deletions"
+
 // OutputID returns the id of output i of the Compact at index.
 func OutputID(index uint64, i int) uint64 { return index | uint64(i)<<indexBits }
 
@@ -75,6 +78,3 @@ func LogIndexOfFile(name string) (id uint64) {
 	fmt.Sscanf(name, "%d.", &id)
 	return id
 }
-
-// DeletionsSuffix ends the name of a deletion file.
-const DeletionsSuffix = ".deletions"

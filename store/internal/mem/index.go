@@ -13,7 +13,7 @@ import (
 func (m *RowSet) Indexed() bool { return m.index.slots != nil }
 
 // BuildIndex builds the index, unless it exists. It leaves out the rows that their own entry
-// deleted, as write does. The caller holds turn, and updates the Budget.
+// deleted, as Apply does. The caller holds turn, and updates the Budget.
 func (m *RowSet) BuildIndex() {
 	if m.Indexed() || m.released {
 		return

@@ -58,6 +58,21 @@ func newKeyCounters(s *schema.Schema) *keyCounters {
 	return nil
 }
 
+// ProveNew reports whether the keys of b differ from each other and from all keys of m, without the
+// index. If it returns true, b must be appended next. Otherwise the caller must call BuildIndex.
+func (m *RowSet) ProveNew(b *batch.Batch) bool { return m.counters.add(b, int(m.Rows)+b.Rows) }
+
+// ExcludeAbsent marks in skip the rows of b whose keys m certainly lacks, without the index.
+func (m *RowSet) ExcludeAbsent(b *batch.Batch, skip []bool) { m.counters.exclude(b, skip) }
+
+// CheckAbsent asserts that no row of m before end has a key whose lookup is skipped. It runs under
+// the invariants build tag, and examines only the first stored keys. BuildIndex checks the others.
+func (m *RowSet) CheckAbsent(key []byte, end uint32) {
+	for row := range min(int(end), m.Keys.Len(), 32) {
+		assert.That(!bytes.Equal(m.Keys.At(row), key), "store: the lookup of a key was skipped, but row %d has it", row)
+	}
+}
+
 func (c *keyCounters) bytes() int64 {
 	if c == nil {
 		return 0
@@ -139,19 +154,4 @@ func visitCounters[T int32 | int64](c *keyCounters, groups []int32, values []T, 
 		}
 	}
 	return true
-}
-
-// ProveNew reports whether the keys of b differ from each other and from all keys of m, without the
-// index. If it returns true, b must be appended next. Otherwise the caller must call BuildIndex.
-func (m *RowSet) ProveNew(b *batch.Batch) bool { return m.counters.add(b, int(m.Rows)+b.Rows) }
-
-// ExcludeAbsent marks in skip the rows of b whose keys m certainly lacks, without the index.
-func (m *RowSet) ExcludeAbsent(b *batch.Batch, skip []bool) { m.counters.exclude(b, skip) }
-
-// CheckAbsent asserts that no row of m before end has a key whose lookup is skipped. It runs under
-// the invariants build tag, and examines only the first stored keys. BuildIndex checks the others.
-func (m *RowSet) CheckAbsent(key []byte, end uint32) {
-	for row := range min(int(end), m.Keys.Len(), 32) {
-		assert.That(!bytes.Equal(m.Keys.At(row), key), "store: the lookup of a key was skipped, but row %d has it", row)
-	}
 }

@@ -2,7 +2,7 @@ package mem
 
 // The encoded keys of a MemRowSet, which a follower stores only when it needs them.
 //
-// A follower copies the leader's files instead of sorting its rows. If counters proves that its keys differ,
+// A follower copies the leader's files instead of sorting its rows. If keyCounters prove that its keys differ,
 // and nobody reads them, it never needs the keys, which are a quarter of the memory of narrow rows. A leader
 // stores them as they arrive, because its flush would otherwise block Apply to encode them.
 
@@ -37,17 +37,6 @@ func (m *RowSet) AppendKeys(b *batch.Batch, final func(keyBytes int) int) *batch
 // KeysOf returns a view of the keys of n consecutive rows. m must have its keys.
 func (m *RowSet) KeysOf(first uint32, n int) *batch.Keys { return part(m.Keys, int(first), n) }
 
-// growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
-// grow by append. The piece does not count towards the flush, so that all replicas are full together.
-func (m *RowSet) growKeys(bytes int) {
-	old := m.piece
-	m.piece, _ = m.pool.take((bytes + 7) / 8)
-	data := batch.BytesOf(m.piece)
-	m.Keys.Data = data[:copy(data, m.Keys.Data)]
-	m.base += 8 * int64(len(m.piece)-len(old))
-	m.pool.put(old)
-}
-
 // StoreKeys encodes the keys of all rows, unless m has them. The caller holds turn, and updates the Budget.
 func (m *RowSet) StoreKeys() {
 	if !m.keyless.Load() || m.released {
@@ -81,6 +70,17 @@ func (m *RowSet) KeyOf(row uint32, table *schema.Schema) []byte {
 	rows, at := m.Locate(row)
 	keys.Append(rows, at, at+1)
 	return keys.At(0)
+}
+
+// growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
+// grow by append. The piece does not count towards the flush, so that all replicas are full together.
+func (m *RowSet) growKeys(bytes int) {
+	old := m.piece
+	m.piece, _ = m.pool.take((bytes + 7) / 8)
+	data := batch.BytesOf(m.piece)
+	m.Keys.Data = data[:copy(data, m.Keys.Data)]
+	m.base += 8 * int64(len(m.piece)-len(old))
+	m.pool.put(old)
 }
 
 // part returns a view of the n keys starting at base.

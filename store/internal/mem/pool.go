@@ -30,6 +30,13 @@ type Pool struct {
 	}
 }
 
+const (
+	// The pool keeps at most budget/poolShare, which suffices because flushes are staggered.
+	poolShare = 8
+	// Smaller pieces are not worth the lock, and are not pooled.
+	poolWordsMin = 1 << 10
+)
+
 // NewPool returns an empty pool for a node whose Budget has this limit.
 func NewPool(budgetBytes int64) *Pool { return &Pool{limit: budgetBytes / poolShare} }
 
@@ -80,13 +87,6 @@ func (p *Pool) put(piece []uint64) {
 		p.mu.bytes += 8 << n
 	}
 }
-
-const (
-	// The pool keeps at most budget/poolShare, which suffices because flushes are staggered.
-	poolShare = 8
-	// Smaller pieces are not worth the lock, and are not pooled.
-	poolWordsMin = 1 << 10
-)
 
 // writePages prefaults new memory that will be accessed randomly. A page that is read first is
 // mapped to the zero page and copied on its first write, which interrupts every CPU that runs the

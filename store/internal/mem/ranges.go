@@ -61,6 +61,57 @@ func (m *RowSet) EachInRange(set *rowset.KeySet, end uint32, descending bool, vi
 	return ok
 }
 
+// keysPerLock is the number of keys that a scan examines before it lets Apply run.
+const keysPerLock = 4096
+
+// RowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
+// set, it uses the index, and returns only the newest such row of each key. It fails if the keys
+// have been released. It is safe for concurrent use.
+func (m *RowSet) RowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
+	if set.Keys == nil {
+		ok = m.EachInRange(set, end, false, func(row uint32, _ []byte) bool {
+			rows = append(rows, row)
+			return true
+		})
+		slices.Sort(rows)
+		return rows, ok
+	}
+
+	// The loop runs over the wanted keys if it has the index, and otherwise over all rows. It
+	// releases the lock regularly so that Apply can run, and a flush may release the keys
+	// meanwhile.
+	keys := set.Between(nil, nil)
+	count := int(end)
+	if indexed {
+		count = len(keys)
+	}
+	for at := 0; at < count; at += keysPerLock {
+		m.lookups.RLock()
+		if m.released {
+			m.lookups.RUnlock()
+			return nil, false
+		}
+		for i := at; i < min(at+keysPerLock, count); i++ {
+			if indexed {
+				// The index has the newest row, which may have arrived after the scan's time.
+				row1 := m.Find(xxhash.Sum64(keys[i]), keys[i])
+				for row1 > end {
+					row1 = m.PreviousOf(row1 - 1)
+				}
+				if row1 != 0 { // older versions were dead by this row's insert time
+					rows = append(rows, row1-1)
+				}
+			} else if set.Contains(m.Keys.At(i)) {
+				rows = append(rows, uint32(i))
+			}
+		}
+		m.lookups.RUnlock()
+	}
+
+	slices.Sort(rows)
+	return rows, true
+}
+
 // withKeys calls use, unless the keys have been released.
 func (m *RowSet) withKeys(use func()) (ok bool) {
 	m.lookups.RLock()
@@ -115,55 +166,4 @@ func (m *RowSet) filterRows(first, next int, set *rowset.KeySet, visit func(uint
 			visit(uint32(row), key)
 		}
 	}
-}
-
-// keysPerLock is the number of keys that a scan examines before it lets Apply run.
-const keysPerLock = 4096
-
-// RowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed is
-// set, it uses the index, and returns only the newest such row of each key. It fails if the keys
-// have been released. It is safe for concurrent use.
-func (m *RowSet) RowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
-	if set.Keys == nil {
-		ok = m.EachInRange(set, end, false, func(row uint32, _ []byte) bool {
-			rows = append(rows, row)
-			return true
-		})
-		slices.Sort(rows)
-		return rows, ok
-	}
-
-	// The loop runs over the wanted keys if it has the index, and otherwise over all rows. It
-	// releases the lock regularly so that Apply can run, and a flush may release the keys
-	// meanwhile.
-	keys := set.Between(nil, nil)
-	count := int(end)
-	if indexed {
-		count = len(keys)
-	}
-	for at := 0; at < count; at += keysPerLock {
-		m.lookups.RLock()
-		if m.released {
-			m.lookups.RUnlock()
-			return nil, false
-		}
-		for i := at; i < min(at+keysPerLock, count); i++ {
-			if indexed {
-				// The index has the newest row, which may have arrived after the scan's time.
-				row1 := m.Find(xxhash.Sum64(keys[i]), keys[i])
-				for row1 > end {
-					row1 = m.PreviousOf(row1 - 1)
-				}
-				if row1 != 0 { // older versions were dead by this row's insert time
-					rows = append(rows, row1-1)
-				}
-			} else if set.Contains(m.Keys.At(i)) {
-				rows = append(rows, uint32(i))
-			}
-		}
-		m.lookups.RUnlock()
-	}
-
-	slices.Sort(rows)
-	return rows, true
 }

@@ -21,8 +21,8 @@ type Batch struct {
 	First      uint32 // number of its first row in the MemRowSet
 	InsertTime Timestamp
 	Sum        uint32   // the entry's checksum
-	Version    uint32   // schema version of rows
-	Merged     bool     // Apply has computed rows, so sum does not cover them; set only under batch.SecondSemantics
+	Version    uint32   // schema version of Rows
+	Merged     bool     // Apply has computed Rows, so Sum does not cover them; set only under batch.SecondSemantics
 	Only       []uint32 // in a scan's copy, the rows of the MemRowSet that have the scan's keys; nil means all
 }
 
@@ -36,12 +36,13 @@ func (b *Batch) End() uint32 { return b.First + uint32(b.Rows.Rows) }
 // Such a row is deleted at its insert time, so no reader sees it. This avoids copying the columns
 // before the flush, which drops those rows, except for delete markers.
 //
-// The index is built when it is first needed. Until then, counters proves that all keys differ.
+// The index is built when it is first needed. Until then, keyCounters prove that all keys differ.
 //
 // Only the holder of turn modifies it. Once it is frozen, rows can only be deleted. Readers copy the
-// slice header of batches under Tablet.mu, and the elements that it covers never change.
+// slice header of Batches under the tablet's lock named mu, and the elements that it covers never
+// change.
 type RowSet struct {
-	// lookups guards keys, index, previous and released against scans, which hold it for reading. It
+	// lookups guards Keys, index, previous and released against scans, which hold it for reading. It
 	// is never held across I/O.
 	lookups  sync.RWMutex
 	released bool

@@ -127,6 +127,9 @@ func (s *Scan) Close() {
 	s.spool.close()
 }
 
+// HeldBytes returns the memory that the runs hold, for tests.
+func (s *Scan) HeldBytes() int64 { return s.merge.heldBytes() }
+
 // nextOf returns the next batch of a file.
 func (s *Scan) nextOf(scan FileScan) (*rowset.ScanBatch, error) {
 	if s.reader.IsTrying() {
@@ -160,9 +163,6 @@ func (s *Scan) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
 	}
 	return runs
 }
-
-// HeldBytes returns the memory that the runs hold, for tests.
-func (s *Scan) HeldBytes() int64 { return s.merge.heldBytes() }
 
 func (m *merge) heldBytes() (total int64) {
 	for _, r := range m.heads {

@@ -37,6 +37,8 @@ var (
 	spoolEncoder, spoolDecoder, errSpoolCodec = newSpoolCodec()
 )
 
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
 func newSpoolCodec() (*zstd.Encoder, *zstd.Decoder, error) {
 	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(4), zstd.WithEncoderCRC(false),
 		zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true))
@@ -134,5 +136,3 @@ func (s *spoolBlock) decode(columns []schema.Column) (*batch.Batch, error) {
 	}
 	return out, err
 }
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)

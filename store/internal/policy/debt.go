@@ -7,8 +7,8 @@ package policy
 //
 //	debt  effect                                    height  small files  dead share of the space
 //	0     compactions start to speed up             9       32           1/3
-//	1     they no longer pause (compact_pace.go)    14      64           1/2
-//	1.5   writes are slowed (throttle.go)           17      192          3/4
+//	1     they no longer pause                      14      64           1/2
+//	1.5   writes are slowed                         17      192          3/4
 
 import (
 	"sync"
@@ -28,7 +28,7 @@ type Shape struct {
 	aged        bool  // a rowset has dead rows whose deadline is near
 
 	picked sync.Once
-	next   []uint64 // the result of policy.pick
+	next   []uint64 // the result of Policy.pick
 
 	grouped sync.Once
 	groups  []scannedGroup
@@ -48,7 +48,7 @@ const (
 	agedDebt = 0.5
 )
 
-// ShapeOf summarizes rowsets.
+// ShapeOf summarizes rowsets. The caller sets Manifest.
 func (p Policy) ShapeOf(disks []*disk.RowSet) *Shape {
 	live, _ := splitByLiveRows(disks)
 	sh := &Shape{Policy: p, Height: newKeySpace(live).height(), size: disk.TotalBytes(disks)}
@@ -108,5 +108,5 @@ func (s *Shape) deadDebt() float64 {
 
 // tapered leaves a debt of up to 1 unchanged, and counts only an eighth of the excess. Small files and
 // dead rows do not slow lookups. So they bring compactions to full speed as height does, but they slow
-// writes much later: the debt must be 5 before it is tapered to debtSlow.
+// writes much later: the debt must be 5 before it is tapered to 1.5.
 func tapered(debt float64) float64 { return min(debt, 1+(debt-1)/8) }

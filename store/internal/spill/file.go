@@ -19,8 +19,8 @@ import (
 // is never synced, because a restart deletes it and replays the log.
 //
 // A column reads its values deep inside loops that cannot fail. So the file remembers its first read
-// error, as a bufio.Writer does. Apply, a flush, a Scanner and a Part check it before they return a
-// result, and the tablet then stops.
+// error, as a bufio.Writer does. Apply, a flush and the readers of package store check it before they
+// return a result, and the tablet then stops.
 type File struct {
 	name   string
 	owner  *disk.Directory
