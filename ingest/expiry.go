@@ -150,8 +150,8 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 		unordered = ordered
 	}
 
-	// A record without a timestamp, or with one from a wrong clock, keeps the time 0, at which nothing
-	// has expired.
+	// A record without a timestamp, or with one too far in the future, keeps the time 0, at which
+	// nothing has expired.
 	c.expiryColumn = expiry.Column
 	latest := (expiry.Now + clockAheadMax.Microseconds()) / 1000
 	for row, i := range c.records {

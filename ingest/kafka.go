@@ -85,7 +85,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 
-		// Control records have offsets too, and the watermark could not pass one that it never saw.
+		// Without the control records, the watermark would stay below one that ends the log.
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(),
 

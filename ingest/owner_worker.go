@@ -346,7 +346,7 @@ func (w *worker) fillChunk(c *chunk, records []*kgo.Record) fillEnd {
 			failed, waits = w.addRecord(c, record, int32(i))
 		}
 
-		// A record whose rows exceed the reservation needs no wait. The next chunk reserves enough.
+		// A record whose rows exceed the reservation needs no wait. The next chunk reserves more.
 		if waits == &convert.Outgrown {
 			waits, full = nil, true
 		}
@@ -455,7 +455,7 @@ func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed fa
 		failed = w.rejectRecord(record, why)
 	}
 
-	// An update that changes the primary key also deletes the former row, even if the new one is skipped.
+	// This follows every outcome, because the former row is deleted even if the new one is skipped.
 	if w.converter.ConvertFormer(record, why, c.rows) {
 		c.addFormer(record.Offset, index)
 	}

@@ -395,8 +395,8 @@ func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bo
 		return true
 	}
 
-	// One record is proof enough: the last stored one must be at its offset, and no data record may
-	// follow it below the checkpoint.
+	// The log differs if another record is at the offset of the last stored one, or a data record follows
+	// it below the checkpoint. A missing record proves nothing, because compaction may have removed it.
 	tail, same := c.mark.Tail, true
 	fromLast := Log{Source: c.source, Topic: c.topic, Range: offsets.Range{First: tail.Last, Next: start}}
 	_ = r.Read(ctx, fromLast, func(records []*kgo.Record) bool {

@@ -44,7 +44,7 @@ func (r *Rereader) checkStarts(ctx context.Context, starts kadm.ListedOffsets) e
 		}
 
 		// The entire topic may be newer than the connector, and then start_from was right. It was wrong
-		// only if the connector had already read from the topic when this partition got its first record.
+		// only if the connector has read records of a lower partition that are older than all of this one.
 		later, err := admin.ListOffsetsAfterMilli(ctx, written, source.Topic)
 		if err != nil {
 			return err

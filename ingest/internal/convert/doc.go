@@ -27,8 +27,10 @@
 // # Invariants
 //
 //   - A record is read again after a crash, and must then have the same outcome. So an outcome does
-//     not depend on a clock, or on the memory of the node. tombstones.go has the only outcome that
-//     depends on the preceding record.
+//     not depend on the time of reading, or on the memory of the node. Besides the record, it depends
+//     only on the registry (schemas.go), the history of the source (mirror.go), and for a tombstone
+//     the preceding record (tombstones.go). The caller must remember an unknown schema, because the
+//     registry may get it later.
 //   - Convert never blocks. All requests are in Rejection.Await, so that the caller can first send
 //     the rows that it has.
 //

@@ -10,7 +10,7 @@ import (
 
 // Size chooses how many bytes to fetch, so that the fetched batches stay near a memory target.
 //
-// The client decompresses an entire fetch before it can be Polled, so a batch's size in memory is
+// The client decompresses an entire fetch before it can be polled, so a batch's size in memory is
 // known only afterwards. A new client starts with small fetches and adapts. Kafka still returns a
 // batch that exceeds the requested size, on its own; otherwise a partition could stall.
 type Size struct {

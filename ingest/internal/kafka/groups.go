@@ -34,7 +34,7 @@ func DescribeGroups(ctx context.Context, admin *kadm.Client, names ...string) ma
 // DescribeMembers describes each group, or sets its Err. A group that does not exist is empty.
 //
 // Nodes use the classic group protocol. But one consumer with the protocol of Kafka 4 (KIP-848)
-// converts their group, and DescribeGroups then responds as if it did not exist.
+// converts their group, and the classic request then gets a response as if it did not exist.
 func DescribeMembers(ctx context.Context, admin *kadm.Client, names ...string) map[string]*Group {
 	out := describeClassic(ctx, admin, names)
 	var unknown []string
