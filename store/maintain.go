@@ -84,7 +84,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	}
 
 	// What the log has ordered is executed before anything new is proposed, and in log order. A
-	// command that fails is retried, unless it can never get its files.
+	// command that fails is retried, unless a damaged file can no longer be copied.
 	if len(s.waiting) > 0 {
 		err := t.executeCommit(ctx, s.waiting[0], s.generation)
 		if err != nil {

@@ -153,7 +153,8 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 		at.tree = cmp.Or(at.tree, &PathTree{})
 	}
 
-	// A hidden field is recognized before any case that would save its value as an unknown field.
+	// The value of a hidden field must not be saved as an unknown field. Only strays may precede
+	// that case, because they are taken only if no field is hidden.
 	mayStray := row.Options.Enclosing.strays && len(in.array) > 0 && in.array[0] == name
 	switch null := string(m.value) == "null"; {
 	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):

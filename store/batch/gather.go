@@ -81,7 +81,7 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 	dst = dst[:end]
 	clear(dst[end-columnsTail:])
 
-	// The buffer is not zeroed, and fill only sets bits. So describe clears all bitmaps first.
+	// The buffer is not zeroed, and fill only sets bits. So describe first clears what fill sets.
 	for i := range columns {
 		entry := dst[directory+i*directoryEntry:][:directoryEntry]
 		w.describe(dst, entry, &columns[i], &gathering.at[i])

@@ -136,7 +136,6 @@ func (t *insertTimes) parse(footer *keyFooter) error {
 		}
 	}
 
-	// The pass must have ended where the ids begin, and at the last time that the footer has.
 	if reader.mark.next != t.idsAt {
 		return corrupt("got %d bytes of ids, want %d", size-reader.mark.next, size-t.idsAt)
 	}

@@ -20,8 +20,8 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 		return d.textCell(column, f, d.writeField(f, data, s))
 	}
 
-	// The slot has the last occurrence, which is the value only if there is exactly one. An unset
-	// field has its default, and the occurrences of a message are merged.
+	// The slot has the last occurrence, which is not always the value. An unset field has its
+	// default, and the occurrences of a message are merged.
 	val := value{n: s.n, b: data[s.from:s.to]}
 	if s.count != 1 {
 		var reason decode.Reason
