@@ -209,8 +209,8 @@ func (p *peer) run() {
 			return
 		}
 
-		// From drop until the end of the pause, the peer is down, and requests fail without
-		// queueing.
+		// connect returns when the dial has failed or the connection has ended. From then until the
+		// end of the pause, the peer is down, and requests fail without queueing.
 		dialled := time.Now()
 		established, err := p.connect()
 		stopped := p.log.ctx.Err() != nil

@@ -144,8 +144,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 
 	// A duplicate is recognized before the conflicts, because it would conflict with the rebuild
-	// that it has begun. The name for the old table is checked now, so that the swap cannot fail on
-	// it.
+	// that it has begun. The name for the old table is checked now and then stays reserved, because
+	// the swap does not check it.
 	old, ok := view.Table(cmd.Spec.Name)
 	_, retiredNameTaken := view.Table(cmd.RetiredName())
 	switch busy := view.Conflict(JobRebuild, cmd.Old); {

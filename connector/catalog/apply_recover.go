@@ -164,7 +164,7 @@ func (s *Snapshot) IsGone(m Member) bool {
 
 // readAgain rewinds a connector's checkpoints to from, so that it sends the records again that
 // recovered tablets may have lost. No checkpoint is raised, and a source that from omits returns to
-// its start. It returns the changed connector, which the caller stores.
+// its start. None is rewound below RereadMin. The caller stores the returned connector.
 func (c *change) readAgain(old *Connector, from []Position) *Connector {
 	// A new settings version and incarnation stop the current owners, which are beyond the lost
 	// records. The version starts at the former checkpoints, so it is created before they are

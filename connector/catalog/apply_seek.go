@@ -99,8 +99,8 @@ func (cmd Seek) apply(c *change) Result {
 		return reject(Malformed, "connector %s: the fingerprint of a copy is out of bounds", old.Name)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
-	// A duplicate is recognized before the checks below, which it would fail, because it has
-	// changed the settings version.
+	// A duplicate is recognized before the checks below, which would reject it as stale: the seek
+	// has announced the next settings version.
 	case old.Run == cmd.Version+1 && cmd.started(c.checkpoints):
 		return c.unchanged()
 	case old.Desired == Running:

@@ -120,7 +120,6 @@ func Open(o Options) (*Catalog, error) {
 		return nil, err
 	}
 
-	// The catalog starts empty, and stays so if there is no file.
 	c.mu.checkpoints = &offsets.Checkpoints{}
 	c.view.Store(newSnapshot())
 	data, err := vfs.ReadFile(o.FS, c.file)

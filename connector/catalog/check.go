@@ -48,8 +48,7 @@ func (s *Snapshot) Check() []error {
 		fault("format %d, want at most %d: it was written by a newer nyala", s.Format, NewestFormat)
 	}
 
-	// All lookups below are binary searches, so nothing else can be checked if a list is not
-	// sorted.
+	// The checks below find elements by binary search, so they cannot run if a list is not sorted.
 	if !ascending(s.Nodes, func(n *Node) string { return n.Name }) ||
 		!ascending(s.Connectors, func(c *Connector) string { return c.Name }) ||
 		!ascending(s.Tables, tableID) || !ascending(s.Tablets, tabletID) {

@@ -32,8 +32,7 @@ func (t *Table) Altered(spec TableSpec) *Table {
 	former := spec.Former()
 	next := current.Next()
 
-	// Drops come first, so that another column can be renamed to the name of a dropped one. The key
-	// and the versions decide which row wins, so their columns cannot be dropped.
+	// The key and the versions decide which row wins, so their columns cannot be dropped.
 	for _, name := range former.Dropped {
 		position := next.Position(name)
 		if position < 0 || slices.Contains(next.Key, position) {
