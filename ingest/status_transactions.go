@@ -51,6 +51,8 @@ func identifyTransactions(ctx context.Context, admin *kadm.Client, open []*openT
 	if len(open) == 0 {
 		return
 	}
+
+	// Only the offset at which each transaction began is known. Its partition maps that to a producer.
 	var partitions kadm.TopicsSet
 	for _, t := range open {
 		partitions.Add(t.topic, t.partition)
@@ -65,6 +67,9 @@ func identifyTransactions(ctx context.Context, admin *kadm.Client, open []*openT
 			}
 		}
 	}
+
+	// The coordinator maps the producer to the id that an operator can act on, and may know that the
+	// transaction is older than this node has seen.
 	for _, d := range describeTransactionsOf(ctx, admin, producers) {
 		began := usableTime(time.UnixMilli(d.StartTimestamp), time.Now())
 		for _, t := range open {

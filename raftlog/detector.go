@@ -175,6 +175,9 @@ func (g *Group) check(v *visit) {
 	if g.tr.isClosed() {
 		return
 	}
+
+	// The term is read twice, so that it is the one in which this node leads. A follower only needs to
+	// know that its leader is alive.
 	term := r.CurrentTerm()
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
 		if c := g.election.liveLeader(v.at, l.silenceLimit()); c != nil {
@@ -185,6 +188,8 @@ func (g *Group) check(v *visit) {
 		g.election.startSearch()
 		return
 	}
+
+	// A leader that cannot hear a quorum cannot commit, and must let the others elect a new one.
 	g.election.hear(l.o.Node, term)
 	var voters, heard int
 	for _, s := range g.servers() {

@@ -98,6 +98,8 @@ func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 		if d.err != nil || i > uint64(len(r.groups)) {
 			return false
 		}
+
+		// Number 0 is the roster itself, and the others are its groups.
 		var a raft.AppendEntriesResponse
 		err := decodeAnswer(body, r.to, &a)
 		running := err == nil && a.Success
@@ -105,6 +107,7 @@ func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 			known = running
 			continue
 		}
+
 		led := r.groups[i-1]
 		if a.Term > led.term {
 			led.group.election.stepDown(a.Term, "a follower is in a later term")
@@ -137,6 +140,7 @@ func (c *inbound) heartbeats(m *message) error {
 		if d.err != nil {
 			return d.err
 		}
+
 		var meta []byte
 		switch g := c.group(group); {
 		case group == identityGroup:
@@ -151,10 +155,12 @@ func (c *inbound) heartbeats(m *message) error {
 		default:
 			meta = encodeAnswer(g.heartbeat(c.from.node, term, heard), nil)
 		}
+
 		e.u64(id)
 		e.u16(uint16(len(meta)))
 		e.b = append(e.b, meta...)
 	}
+
 	c.put(&message{kind: kindBeatReply, id: m.id, meta: e.b})
 	return d.finish()
 }

@@ -116,6 +116,8 @@ func (g *Group) enqueue(p *proposal) {
 		}
 		p.delay = delay
 	}
+
+	// The proposal is queued and registered under one lock, so a stop cannot miss it.
 	_, elsewhere := g.election.otherLeader()
 	g.mu.Lock()
 	stopping := g.mu.stopping
@@ -129,6 +131,8 @@ func (g *Group) enqueue(p *proposal) {
 		}
 	}
 	g.mu.Unlock()
+
+	// The callback runs without the lock.
 	switch {
 	case elsewhere:
 		p.done(nil, fmt.Errorf("raftlog: group %d: another node is the leader: %w", g.id, ErrUnavailable))
@@ -286,7 +290,6 @@ func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byt
 	if err != nil {
 		if ctx.Err() == nil && errors.Is(err, context.Canceled) { // the caller must not take it for its own cancellation
 			outcome := ErrUnavailable
-
 			if errors.Is(err, ErrUnknown) {
 				outcome = ErrUnknown
 			}

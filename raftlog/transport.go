@@ -234,7 +234,7 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	if !peer.reserve(abort, t.log.o.Timings.Append) {
 		return nil, fmt.Errorf("%w: queue to %s stays full", errUnsent, id)
 	}
-	t.updateProgress(id, q.Term, func(peer *progress) { peer.attempted = time.Now() })
+	t.updateProgress(id, q.Term, func(p *progress) { p.attempted = time.Now() })
 
 	parts := splitAppend(q)
 	call := &appendCall{t: t, id: id, peer: peer, q: q, resp: resp, done: done}

@@ -497,6 +497,8 @@ func (t *Tablet) checkSegments(parsed *batch.Parsed, result Result) Result {
 				ledger.Advance(earlier)
 			}
 		}
+
+		// The sender learns which segment was rejected, and for a hole where it must resume.
 		err := ledger.Check(segment)
 		var stale *offsets.StaleError
 		if errors.As(err, &stale) {
@@ -515,6 +517,7 @@ func (t *Tablet) checkSegments(parsed *batch.Parsed, result Result) Result {
 			result.Outcome = Malformed
 			return result
 		}
+
 		t.scratch.floors = append(t.scratch.floors, ledger.Next(segment.Source))
 	}
 	return result

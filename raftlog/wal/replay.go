@@ -69,6 +69,7 @@ func (r *replay) record(seg *segment, raw *rawRecord) error {
 		g = &replayed{}
 		r.groups[raw.group] = g
 	}
+
 	switch raw.typ {
 	case entryRecord:
 		if raw.Index == 0 {

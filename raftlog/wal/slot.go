@@ -85,6 +85,8 @@ func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 	if s.direct == s.file {
 		return s.file.WritevAt(bufs, off)
 	}
+
+	// The buffer grows with the largest write, so a quiet log keeps little memory.
 	all := 0
 	for _, b := range bufs {
 		all += len(b)
@@ -92,6 +94,7 @@ func (s *slot) write(bufs [][]byte, off int64, gather *[]byte) (int, error) {
 	if len(*gather) < min(all, gatherBytes) {
 		*gather = vfs.AlignedBytes(min(max(gatherFirst, 1<<bits.Len(uint(all-1))), gatherBytes))
 	}
+
 	total, used := 0, 0
 	flush := func() error {
 		n, err := s.direct.WriteAt((*gather)[:used], off+int64(total))

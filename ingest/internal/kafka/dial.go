@@ -22,6 +22,7 @@ func (c Connection) dial(ctx context.Context, network, address string) (net.Conn
 	if c.TLS == nil {
 		return dial(ctx, network, address)
 	}
+
 	config, err := c.TLS()
 	if err != nil {
 		return nil, err
@@ -30,6 +31,8 @@ func (c Connection) dial(ctx context.Context, network, address string) (net.Conn
 	if err != nil {
 		return nil, err
 	}
+
+	// The name to verify is that of each broker, so the shared configuration must not be changed.
 	config = config.Clone()
 	if config.ServerName == "" {
 		if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
@@ -37,6 +40,8 @@ func (c Connection) dial(ctx context.Context, network, address string) (net.Conn
 			return nil, fmt.Errorf("ingest: broker address %s: %w", address, err)
 		}
 	}
+
+	// A port that does not speak TLS may never respond to the handshake.
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	secure := tls.Client(conn, config)
