@@ -35,24 +35,27 @@ const (
 //	OAUTHBEARER   Token, Extensions
 //	AWS_MSK_IAM   AccessKey, SecretKey, SessionToken
 //	GSSAPI        Principal (NAME@REALM), ServiceName, and the content of Keytab and KerberosConfig
-type Credentials = kafka.Credentials
+type Credentials kafka.Credentials
 
 // connection turns the fixed certificates and password, if it uses those, into current ones.
 func (k Kafka) connection() kafka.Connection {
 	c := kafka.Connection{
 		Name: k.Name, Brokers: k.Brokers, ClientID: k.ClientID, Rack: k.Rack, Dial: k.Dial, TLS: k.CurrentTLS,
-		Mechanism: k.SASL.Mechanism, Credentials: k.Credentials, RereadError: k.RereadError,
+		Mechanism: k.SASL.Mechanism, Credentials: k.credentials, RereadError: k.RereadError,
 	}
 	if config := k.TLS; c.TLS == nil && config != nil {
 		c.TLS = func() (*tls.Config, error) { return config, nil }
 	}
-	if c.Credentials == nil {
-		login := k.SASL
-		c.Credentials = func(context.Context) (Credentials, error) {
-			return Credentials{Username: login.Username, Password: login.Password}, nil
-		}
-	}
 	return c
+}
+
+// credentials returns the input of the next login.
+func (k Kafka) credentials(ctx context.Context) (kafka.Credentials, error) {
+	if k.Credentials == nil {
+		return kafka.Credentials{Username: k.SASL.Username, Password: k.SASL.Password}, nil
+	}
+	current, err := k.Credentials(ctx)
+	return kafka.Credentials(current), err
 }
 
 // newClient creates a client of the cluster. The caller closes it.

@@ -30,7 +30,7 @@ type Logs struct {
 }
 
 // Log is a partition (Source and Topic), with the offsets that Kafka has (an embedded offsets.Range).
-type Log = kafka.Log
+type Log kafka.Log
 
 // OpenLogs lists the partitions of a connector's existing topics. The caller must call Close.
 func OpenLogs(ctx context.Context, o Options) (*Logs, error) {

@@ -216,5 +216,5 @@ type Obstacle = kafka.Obstacle
 
 // Inspect finds out why a consumer does not advance from the start of a log's range to its end.
 func (l *Lister) Inspect(ctx context.Context, log Log) (Obstacle, error) {
-	return kafka.NewReader(l.client).Inspect(ctx, log)
+	return kafka.NewReader(l.client).Inspect(ctx, kafka.Log(log))
 }

@@ -96,6 +96,11 @@ type logReader struct{ *kafka.Reader }
 
 func newLogReader(client *kgo.Client) *logReader { return &logReader{kafka.NewReader(client)} }
 
+// Read is that of kafka.Reader, for this package's Log.
+func (r *logReader) Read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
+	return r.Reader.Read(ctx, kafka.Log(log), visit)
+}
+
 func (o *Options) keepsPositions() bool {
 	positions := o.host().Positions()
 	return positions != nil && positions.Kept()

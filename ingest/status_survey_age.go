@@ -66,7 +66,8 @@ func (v *surveyor) dateOwned(ctx context.Context, owners map[topicPartition]*own
 
 // date returns the time of the record at p.Next, or p.Oldest if it has no usable timestamp.
 func (v *surveyor) date(ctx context.Context, topics kadm.TopicDetails, p *UnreadPartition) (time.Time, bool) {
-	log := Log{Source: offsets.Source{Topic: p.TopicID, Partition: p.Partition}, Topic: p.Topic, Range: offsets.Range{First: p.Next}}
+	source := offsets.Source{Topic: p.TopicID, Partition: p.Partition}
+	log := kafka.Log{Source: source, Topic: p.Topic, Range: offsets.Range{First: p.Next}}
 	at, err := kafka.NewReader(v.client).BatchTime(ctx, topics[p.Topic].Partitions[p.Partition].Leader, log)
 	if err != nil {
 		v.options.Logger.Debug("cannot determine the age of an unread record", "topic", p.Topic, "partition", p.Partition,

@@ -97,7 +97,7 @@ func (t *Tablet) applyErase(entry Entry, header batch.Header, body []byte, resul
 		t.quiet = time.Now()
 		t.expects = false
 		if at := min(erase.Purge, result.Timestamp); at > 0 {
-			state.purge = state.purge.With(at, erase.Exempt)
+			state.purge = state.purge.With(at, erase.Exempt.RowSets, erase.Exempt.Basis)
 			state.purgeSeen = time.Now()
 		}
 	}

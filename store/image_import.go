@@ -94,7 +94,8 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest.Manifest, error
 	m.Wakes = 0
 
 	// Rowsets are named after log indexes, and Commits up to m.committed count as executed.
-	m.Durable, err = o.Seed(max(m.Durable.Index, m.Committed))
+	durable, err := o.Seed(max(m.Durable.Index, m.Committed))
+	m.Durable = manifest.Durable(durable)
 	return m, err
 }
 

@@ -87,7 +87,7 @@ func TestInstallRejectsWrongManifest(t *testing.T) {
 		t.Error("another tablet's manifest")
 	}
 	m = emptyManifest(s.Spec())
-	m.Durable = Durable{Index: 9, Term: 1}
+	m.Durable = manifest.Durable{Index: 9, Term: 1}
 	if err := s.Restore(Durable{Index: 8, Term: 1}, m.AppendTo(nil)); err == nil {
 		t.Error("a manifest of another index")
 	}

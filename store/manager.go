@@ -32,7 +32,7 @@ import (
 // compaction, and each open tablet has one more. Close waits for all of them.
 type Manager struct {
 	options         ManagerOptions
-	budget          budget.Owner
+	budget          *budget.Budget
 	workers         chan *worker  // idle workers; limits concurrent encoding
 	copies          chan struct{} // semaphore for flushes that are being copied
 	compactionSlots chan struct{} // semaphore for the compactions that this node proposes
@@ -112,15 +112,8 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 // started.
 func (m *Manager) WrittenAgain() int64 { return m.compactedBytes.Load() }
 
-// Budget accounts for the memory that a node uses for rows. Its Acquire blocks while that memory is
-// exhausted, which provides the node's backpressure. Package internal/budget has the rules.
-type Budget = budget.Budget
-
-// Usage breaks down the bytes in use in a Budget.
-type Usage = budget.Usage
-
 // Budget returns the memory budget that MemRowSets and ingestion share.
-func (m *Manager) Budget() *Budget { return m.budget.Budget }
+func (m *Manager) Budget() *Budget { return (*Budget)(m.budget) }
 
 func (m *Manager) dirOf(id ID) string {
 	return path.Join(m.options.Home(id), strconv.FormatUint(uint64(id), 10))

@@ -16,7 +16,7 @@ import (
 func (t *Tablet) manifestOf(s *state, at Timestamp) manifest.Manifest {
 	return manifest.Manifest{
 		Tablet: uint64(t.spec.ID), SchemaVersion: s.schema.Version, Schema: t.spec.changedSchema(s.schema),
-		Durable: Durable{Index: s.applied, Term: s.term, Members: s.members, MembersIndex: s.membersAt}, Freeze: s.lastFreeze,
+		Durable: manifest.Durable{Index: s.applied, Term: s.term, Members: s.members, MembersIndex: s.membersAt}, Freeze: s.lastFreeze,
 		Timestamp: at, Horizon: s.horizon, Purge: s.purge, Reserved: s.reserved, Openness: s.Openness, Ledger: s.ledger.Clone(),
 		Deletes: s.deletes,
 	}

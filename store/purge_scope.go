@@ -13,7 +13,15 @@ import (
 )
 
 // Exemption lists the rowsets that a purge need not rewrite. The zero value exempts none.
-type Exemption = manifest.Exemption
+type Exemption struct {
+	RowSets []uint64 `json:"rowsets"` // sorted fingerprints
+	Basis   uint64   `json:"basis"`   // digest of the earlier purges, which need none of them rewritten either
+}
+
+// And returns the exemption for the keys of both e and o.
+func (e Exemption) And(o Exemption) Exemption {
+	return Exemption{RowSets: manifest.Intersection(e.RowSets, o.RowSets), Basis: o.Basis}
+}
 
 // Exempt returns the rowsets without any version of these encoded keys. Files are immutable, so they
 // lack the keys on every replica, however far this one lags.

@@ -20,7 +20,7 @@ func TestRefill(t *testing.T) {
 		const size = 3 << 20
 		mem, content, hasher := vfs.NewMem(), bytes.Repeat([]byte{7}, size), rowset.NewHasher()
 		hasher.Write(content)
-		want := manifest.File{size, hasher.Sum()}
+		want := manifest.File{Size: size, Hash: hasher.Sum()}
 		m, err := NewManager(ManagerOptions{FS: mem, Dir: "t", RefillRate: 1 << 20})
 		for _, err := range []error{err, mem.MkdirAll("t/5"), vfs.ReplaceFile(mem, "t/5/good", content),
 			vfs.ReplaceFile(mem, "t/5/bad", make([]byte, size)), m.SetAside(5)} {

@@ -120,7 +120,7 @@ func verifyFileAs(fsys vfs.FS, fullPath, name string, want manifest.File) error 
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("store: %s: %w", name, err)
 	}
-	if got := (manifest.File{size, hash}); got != want {
+	if got := (manifest.File{Size: size, Hash: hash}); got != want {
 		return fmt.Errorf("store: %s: got %d bytes of hash %s, want %d of %s: %w", name, got.Size, got.Hash, want.Size, want.Hash,
 			rowset.ErrCorrupt)
 	}

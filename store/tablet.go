@@ -47,8 +47,8 @@ type Spec struct {
 }
 
 // Durable is the position up to which a tablet is on disk. Its manifest includes all entries up to
-// Index.
-type Durable = manifest.Durable
+// Index, whose term is Term. Members is the newest membership entry by then, at MembersIndex, and is opaque.
+type Durable manifest.Durable
 
 // Entry is a committed log entry. The tablet retains Data while its rows are in memory.
 type Entry struct {
@@ -165,7 +165,7 @@ type state struct {
 	lastFreeze   uint64
 	waiting      []waitingCommit // Commits, Compacts and Offloads that are applied but not yet executed, in log order
 	committed    uint64          // index of the last of those that was executed
-	durable      Durable
+	durable      manifest.Durable
 	saved        *manifest.Manifest // the durable manifest, except for its rowsets, which are disks
 	writes       int                // Writes since the last Freeze that no manifest includes
 	generation   int                // counts Restores
@@ -335,7 +335,7 @@ func (t *Tablet) Ledger() *offsets.Ledger {
 func (t *Tablet) Durable() Durable {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.mu.durable
+	return Durable(t.mu.durable)
 }
 
 // Manifest returns the durable manifest, and keeps its files for as long as another replica is
@@ -348,7 +348,7 @@ func (t *Tablet) Manifest() (Durable, []byte, error) {
 	if s.files == nil { // the tablet is closed
 		return Durable{}, nil, s.failed
 	}
-	return s.durable, s.manifestBody(), nil
+	return Durable(s.durable), s.manifestBody(), nil
 }
 
 // Err returns the error that stopped the tablet from applying entries, or nil.

@@ -67,15 +67,11 @@ const (
 	workShare = 4
 )
 
-// Owner is the engine's side of a Budget. It has the operations that package store does not offer
-// to its callers.
-type Owner struct{ *Budget }
-
 // New returns a Budget of limit bytes, of which nothing is set aside.
-func New(limit int64) Owner {
+func New(limit int64) *Budget {
 	b := &Budget{limit: limit, pressure: make(chan struct{}, 1)}
 	b.released.changed = make(chan struct{})
-	return Owner{b}
+	return b
 }
 
 // Cache returns the statistics of the cache.
@@ -183,17 +179,17 @@ func (b *Budget) Lend(n int64) { b.adjust(Share{}, n) }
 func (b *Budget) AddResident(n int64) { b.adjust(Share{Resident: n}, 0) }
 
 // SetLimit changes the limit. Only tests call it, while nothing else uses the Budget.
-func (b Owner) SetLimit(limit int64) { b.limit = limit }
+func (b *Budget) SetLimit(limit int64) { b.limit = limit }
 
 // CacheOfFiles returns the cache through which all files are read.
-func (b Owner) CacheOfFiles() *rowset.Cache { return &b.cache }
+func (b *Budget) CacheOfFiles() *rowset.Cache { return &b.cache }
 
 // Pressure is signalled when rows should be flushed.
-func (b Owner) Pressure() <-chan struct{} { return b.pressure }
+func (b *Budget) Pressure() <-chan struct{} { return b.pressure }
 
 // SetAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
 // of its share.
-func (b Owner) SetAside(cache, compactions int64) {
+func (b *Budget) SetAside(cache, compactions int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.cacheMin = cache
@@ -203,7 +199,7 @@ func (b Owner) SetAside(cache, compactions int64) {
 }
 
 // AddCompaction accounts for n bytes of a compaction, or releases them if n is negative.
-func (b Owner) AddCompaction(n int64) {
+func (b *Budget) AddCompaction(n int64) {
 	b.mu.Lock()
 	b.mu.compacting += n
 	b.grantLocked()
@@ -218,24 +214,24 @@ type Share struct{ Rows, Resident int64 }
 func (u Share) Minus(o Share) Share { return Share{u.Rows - o.Rows, u.Resident - o.Resident} }
 
 // Add adjusts the usage without blocking.
-func (b Owner) Add(u Share) { b.adjust(u, 0) }
+func (b *Budget) Add(u Share) { b.adjust(u, 0) }
 
 // HasRoomFor reports whether rows may grow by n bytes.
-func (b Owner) HasRoomFor(n int64) bool {
+func (b *Budget) HasRoomFor(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.rows+b.mu.acquired+n <= b.workLocked()
 }
 
 // IsOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
-func (b Owner) IsOverdrawn() bool {
+func (b *Budget) IsOverdrawn() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.rows > b.workLocked()
 }
 
 // UnderPressure reports whether rows should be flushed now.
-func (b Owner) UnderPressure() bool {
+func (b *Budget) UnderPressure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.underPressureLocked()

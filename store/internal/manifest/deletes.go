@@ -57,31 +57,22 @@ func (p Purge) Exempts(a Added) bool {
 	return found
 }
 
-// With adds a purge. If another one began since its search, only what both exempt stays exempt.
-func (p Purge) With(at Timestamp, e Exemption) Purge {
-	if e.Basis != p.Digest() {
-		e.RowSets = intersection(e.RowSets, p.exempt)
+// With adds a purge that exempts some rowsets. basis is the Digest of the purges that its search has
+// seen. If another one began since, only what both exempt stays exempt.
+func (p Purge) With(at Timestamp, exempt []uint64, basis uint64) Purge {
+	if basis != p.Digest() {
+		exempt = Intersection(exempt, p.exempt)
 	}
-	return Purge{At: max(p.At, at), exempt: e.RowSets}
+	return Purge{At: max(p.At, at), exempt: exempt}
 }
 
-// Digest identifies p, as the Basis of an Exemption.
+// Digest identifies p, so that With can tell whether a search has seen it.
 func (p Purge) Digest() uint64 {
 	return xxhash.Sum64(AppendFingerprints(binary.LittleEndian.AppendUint64(nil, uint64(p.At)), p.exempt))
 }
 
-// Exemption lists the rowsets that a purge need not rewrite. The zero value exempts none.
-type Exemption struct {
-	RowSets []uint64 `json:"rowsets"` // sorted fingerprints
-	Basis   uint64   `json:"basis"`   // digest of the earlier purges, which need none of them rewritten either
-}
-
-// And returns the exemption for the keys of both e and o.
-func (e Exemption) And(o Exemption) Exemption {
-	return Exemption{RowSets: intersection(e.RowSets, o.RowSets), Basis: o.Basis}
-}
-
-func intersection(a, b []uint64) (both []uint64) {
+// Intersection returns the fingerprints that are in both sorted lists.
+func Intersection(a, b []uint64) (both []uint64) {
 	for _, n := range a {
 		if _, found := slices.BinarySearch(b, n); found {
 			both = append(both, n)
