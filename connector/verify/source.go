@@ -12,7 +12,7 @@ import (
 // listSourceChanges counts each change that nobody has acknowledged as a difference.
 func (r *Run) listSourceChanges(difference func(*api.Difference) error) error {
 	for _, k := range r.o.Connectors {
-		//lint:ignore SA1019 a program may still set the released field in place of a Host
+		// A program may still set the released field in place of a Host.
 		mirrors := k.Mirrors
 		if k.Host != nil {
 			mirrors = k.Host.Mirrors()
