@@ -107,15 +107,15 @@ func (s *simulation) checkSessions() {
 	if s.sessions == nil {
 		return
 	}
-	s.sessions.rows = append(s.sessions.rows, s.sessions.held...)
+	want := slices.Concat(s.sessions.rows, s.sessions.held)
 	s.await(time.Now().Add(endLimit), func() error {
 		rows, err := s.Table("n1", sessionsTable, "id", "events")
-		if err != nil || !slices.EqualFunc(s.sessions.rows, rows, slices.Contains) {
-			return errors.Join(err, fmt.Errorf("%s: got %q, want %q", sessionsTable, rows, s.sessions.rows))
+		if err != nil || !slices.EqualFunc(want, rows, slices.Contains) {
+			return errors.Join(err, fmt.Errorf("%s: got %q, want %q", sessionsTable, rows, want))
 		}
 		var restarted int64
 		for i, row := range rows {
-			if row != s.sessions.rows[i][0] { // it expired before its refresh, so verify can only bound its total
+			if row != want[i][0] { // it expired before its refresh, so verify can only bound its total
 				restarted++
 			}
 		}
