@@ -267,7 +267,9 @@ var flushRules = []rule{
 		}`}}},
 	{"a manifest has later deletions", []edit{{"store/internal/manifest/listing.go",
 		`s.Recent.Between(0, s.Rows, since, m.Timestamp,`,
-		`s.Recent.Between(0, s.Rows, since, map[bool]Timestamp{false: m.Timestamp, true: 1 << 62}[$broken],`}}},
+		`s.Recent.Between(0, s.Rows, since, map[bool]Timestamp{false: m.Timestamp, true: 1 << 62}[$broken],`}, {"store/commit.go",
+		`t.newDeletionJob(commit.index, saved.Timestamp)`,
+		`t.newDeletionJob(commit.index, map[bool]Timestamp{false: saved.Timestamp, true: 1 << 62}[$broken])`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/internal/manifest/delta.go",
 		`known := &before`, `$code
 		if $broken && i < kept {

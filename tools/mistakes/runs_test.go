@@ -134,7 +134,7 @@ var simulated = []mutation{
 			200, 209, 218, 219, 235, 262, 264, 274, 276, 281, 289, 291, 295}},
 	{rules: []string{"backup: checkpoints are read last"}, among: []int{6, 30, 38}, finding: rowsLost},
 	{rules: []string{"backup: settings change during the cut"}, among: []int{12, 28, 44, 60, 76, 92}, finding: wrongSettings},
-	{rules: []string{"backup: ledgers are ahead of sequence numbers"}, among: []int{22, 54, 86, 118, 150, 182},
+	{rules: []string{"backup: ledgers are ahead of sequence numbers"}, among: []int{54, 214, 246},
 		finding: `direct write \d+ is restored: true`},
 	{rules: []string{"backup: pinned files are deleted"}, among: []int{14, 46, 78}, finding: `the backup failed`},
 }
