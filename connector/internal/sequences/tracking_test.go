@@ -23,7 +23,7 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-var trackingSeeds = flag.String("tracking.fixed", "1-4", "the seeds of TestFixedTracking, such as 3,7-9")
+var trackingSeeds = flag.String("tracking.fixed", "1-8", "the seeds of TestFixedTracking, such as 3,7-9")
 
 // After each step, every replica has the rows of the model, and a reader that asks for the rows after the highest
 // write time that it has seen gets exactly those that the step wrote.

@@ -91,7 +91,7 @@ func TestKeepDeletedCoversADeleteAfterTheClaim(t *testing.T) {
 				}
 				return nil
 			}
-			got, err := c.ReplayOn("n1", replay.Request{KeepDeleted: true})
+			got, err := c.ReplayOn("n1", replay.Request{KeepDeleted: true, Overwrite: true})
 			if (err == nil) != (last == "none") {
 				c.T.Fatalf("interrupted after %s: got %+v, %v", last, got, err)
 			}
