@@ -91,6 +91,7 @@ func TestSeekMakesTheTimeUnknown(t *testing.T) {
 		w.wantUnknown("events")
 
 		release := w.holdFetches()
+		defer release()
 		w.SetDesired(catalog.Running)
 		w.wantHeld(1, api.HoldLag, "partition 0 of app")
 		release()
@@ -137,6 +138,7 @@ func TestRecoveryMakesTheTimeUnknown(t *testing.T) {
 	run(t, 3, func(w *world) {
 		w.awaitComplete("events", w.send("app", 0))
 		release := w.holdFetches()
+		defer release()
 		w.Kill("n2", 0)
 		w.Kill("n3", 0)
 		time.Sleep(time.Minute)

@@ -69,6 +69,7 @@ func TestLagHoldsTheTime(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.awaitComplete("events", now())
 		release := w.holdFetches()
+		defer release()
 		sent := w.send("app", 1)
 		w.wantHeld(sent, api.HoldLag, "has not read partition 1 of app up to offset 1")
 		release()

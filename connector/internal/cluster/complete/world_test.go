@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,7 +135,8 @@ func (w *world) wantUnknown(table string) {
 	}
 }
 
-// holdFetches withholds all records until release is called.
+// holdFetches withholds all records until release is called. Defer it too, because the cluster cannot
+// stop meanwhile.
 func (w *world) holdFetches() (release func()) {
 	released := make(chan struct{})
 	w.Broker.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -142,7 +144,7 @@ func (w *world) holdFetches() (release func()) {
 		return nil, nil, false
 	})
 	time.Sleep(time.Second) // for the fetches that have already arrived
-	return func() { close(released) }
+	return sync.OnceFunc(func() { close(released) })
 }
 
 // connector returns the definition of a connector of the table events.
