@@ -32,8 +32,8 @@ func (c *change) view() *Snapshot {
 
 // edit returns the mutable state. A command calls it only once it can no longer be rejected.
 func (c *change) edit() *Snapshot {
-	if c.work == nil {
-		c.work = c.base.edit()
+	if c.work == nil || c.work.isMinor() {
+		c.work = c.view().edit()
 	}
 	c.work.Generation = c.index
 	return c.work
@@ -88,6 +88,20 @@ func (c *change) withTablet(next *Tablet) Result {
 func (c *change) withTable(next *Table) Result {
 	s := c.edit()
 	s.Tables = put(s.Tables, next, tableID)
+	return c.done()
+}
+
+// withWriter completes a command that changed only one writer of a table. The first writer is more than
+// that: a recovery reads from the file whether the table has direct writes.
+func (c *change) withWriter(t *Table, w Writer) Result {
+	if len(t.Writers) == 0 {
+		return c.withTable(t.withWriter(w))
+	}
+	if c.work == nil {
+		c.work = c.base.editWriters()
+	}
+	c.work.Generation = c.index
+	c.work.Tables = put(c.work.Tables, t.withWriter(w), tableID)
 	return c.done()
 }
 

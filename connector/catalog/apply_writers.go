@@ -218,7 +218,7 @@ func (cmd BeginWrite) apply(c *change) Result {
 	} else {
 		writer.Written += cmd.Rows
 	}
-	return c.withTable(table.withWriter(writer))
+	return c.withWriter(table, writer)
 }
 
 // newWriter returns a writer that fills a vacancy, or else has a ledger name that no other has.
@@ -245,7 +245,7 @@ func (cmd ForgetWriter) apply(c *change) Result {
 	w = w.withoutWrites()
 	w.Ledger = cmp.Or(w.Ledger, w.Name)
 	w.Name = vacantMark + w.Ledger
-	return c.withTable(t.withWriter(w))
+	return c.withWriter(t, w)
 }
 
 func (cmd FinishWrite) apply(c *change) Result {
@@ -265,7 +265,7 @@ func (cmd FinishWrite) apply(c *change) Result {
 		last.Timestamp = c.now
 	}
 	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)
-	return c.withTable(t.withWriter(w))
+	return c.withWriter(t, w)
 }
 
 func (cmd CancelWrite) apply(c *change) Result {
@@ -280,7 +280,7 @@ func (cmd CancelWrite) apply(c *change) Result {
 	}
 	last.Timestamp, last.Cancelled = c.now, true
 	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)
-	return c.withTable(t.withWriter(w))
+	return c.withWriter(t, w)
 }
 
 // withWriter returns a copy of the table with w as the most recent writer.

@@ -24,14 +24,15 @@ import (
 // fileName is the catalog's file in its directory.
 const fileName = "catalog"
 
-// Options configure where a catalog is stored and how often it is saved.
+// Options configure where a catalog is stored and how often it is saved. A large file is saved less
+// often than SaveEntries, SaveBytes and SaveAge say: see Run.
 type Options struct {
 	FS          vfs.FS
 	Dir         string
 	SaveEntries int           // save after this many entries; 0 means 10,000
 	SaveBytes   int64         // or after this many bytes of entries; 0 means 4 MiB
 	SaveAge     time.Duration // or after this time, so that the log can be truncated; 0 means 30s
-	SaveSoon    time.Duration // or this long after the view changes, because a start uses the file; 0 means 2s
+	SaveSoon    time.Duration // or this long after a view is superseded, because a start uses the file; 0 means 2s
 	Logger      *slog.Logger  // nil means slog.Default
 	Reached     func(Point)   // called at each failpoint; only tests set it
 }
@@ -80,7 +81,7 @@ type Catalog struct {
 	view     atomic.Pointer[Snapshot]
 	saving   chan struct{} // holds one element while the file is being written
 	due      chan struct{} // signals that enough entries have accumulated for a Save
-	changed  chan struct{} // signals that the view has changed
+	changed  chan struct{} // signals that the view was superseded
 	promised reserve.Floor
 	mu       struct {
 		sync.Mutex
@@ -93,6 +94,7 @@ type Catalog struct {
 		manifest    []byte // the file's content
 		entries     int    // applied but not saved
 		bytes       int64
+		needed      bool // the next periodic save must not be skipped; reset by a save that succeeds
 	}
 }
 
@@ -161,7 +163,7 @@ func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.entries, c.mu.bytes = 0, 0
 	old := c.view.Swap(saved.state)
 	c.mu.Unlock()
-	close(old.superseded)
+	old.yieldTo(saved.state)
 }
 
 // Snapshot returns the latest view.
@@ -176,7 +178,7 @@ func (c *Catalog) Await(ctx context.Context, generation uint64) (*Snapshot, erro
 			return s, nil
 		}
 		select {
-		case <-s.superseded:
+		case <-s.replaced:
 		case <-ctx.Done():
 			return nil, fmt.Errorf("catalog: at generation %d, waiting for %d: %w", s.Generation, generation, context.Cause(ctx))
 		}
@@ -274,13 +276,15 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 		}
 		c.view.Store(batch.work)
 	}
+	superseded := batch.work != nil && !batch.work.isMinor()
+	c.mu.needed = c.mu.needed || superseded
 	due := c.dueLocked()
 	c.mu.Unlock()
 
-	// Waiters are woken only after the new view has been stored, or they would find the old one
-	// again.
 	if batch.work != nil {
-		close(base.superseded)
+		base.yieldTo(batch.work)
+	}
+	if superseded {
 		signal(c.changed)
 	}
 	if due {
@@ -291,7 +295,30 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 
 // dueLocked reports whether enough entries have accumulated for a save.
 func (c *Catalog) dueLocked() bool {
-	return c.mu.entries >= c.options.SaveEntries || c.mu.bytes >= c.options.SaveBytes
+	return (c.mu.entries >= c.options.SaveEntries || c.mu.bytes >= c.options.SaveBytes) && c.worthSavingLocked()
+}
+
+// A save writes the entire file, however little has changed. These bound that cost for each entry.
+const (
+	smallFileBytes   = 256 << 10 // such a file is always worth saving
+	fileBytesPerLog  = 4         // a larger one only if it has at most this many bytes for each byte of the log
+	entryHeaderBytes = 32        // about what the log adds to the data of an entry
+	skippedSavesMax  = 19        // in a row; with the default SaveAge, the file is at most 10 minutes old
+)
+
+// worthSavingLocked reports whether the entries since the last save justify the size of the file.
+func (c *Catalog) worthSavingLocked() bool {
+	fileBytes := int64(len(c.mu.manifest))
+	logBytes := c.mu.bytes + int64(c.mu.entries)*entryHeaderBytes
+	return fileBytes <= max(smallFileBytes, fileBytesPerLog*logBytes)
+}
+
+// RequestSave makes Run save within SaveAge, however large the file is. The log is shared with the
+// tablets, so a few old entries of the catalog can keep many of theirs.
+func (c *Catalog) RequestSave() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.needed = true
 }
 
 func signal(c chan struct{}) {
@@ -349,7 +376,7 @@ func (c *Catalog) Restore(d Durable, manifest []byte) error {
 
 // Save writes the applied state to the file, unless the file is current. After an error, the
 // durable state is the previous one or a newer one.
-func (c *Catalog) Save(ctx context.Context) error {
+func (c *Catalog) Save(ctx context.Context) (err error) {
 	// Only one write of the file may run at a time. The state is read after that wait, so that an
 	// older state never replaces a newer one.
 	select {
@@ -362,6 +389,7 @@ func (c *Catalog) Save(ctx context.Context) error {
 	// Only the capture needs the lock. The view is immutable and the checkpoints are copied, so
 	// Apply continues while they are encoded and written.
 	c.mu.Lock()
+	c.mu.needed = false
 	if c.mu.applied.Index == c.mu.durable.Index {
 		c.mu.Unlock()
 		return nil
@@ -373,6 +401,11 @@ func (c *Catalog) Save(ctx context.Context) error {
 	saved := image{durable: c.mu.applied, state: &state, checkpoints: c.mu.checkpoints.Clone()}
 	entries, size := c.mu.entries, c.mu.bytes
 	c.mu.Unlock()
+	defer func() {
+		if err != nil {
+			c.RequestSave()
+		}
+	}()
 
 	data, err := saved.encode()
 	if err != nil {
@@ -418,14 +451,19 @@ func (c *Catalog) saveInTime(ctx context.Context) error {
 	}
 }
 
-// Run saves after enough entries, bytes or time, and shortly after a change of the view. It calls
-// saved when the durable index has advanced, so that the log can be truncated. It returns nil when
-// ctx is done, or the first error. It does not save before it returns: for a graceful stop, the
+// Run saves shortly after a view is superseded, because a start and a recovery use the file before the
+// log is replayed. Checkpoints and direct writes are saved after enough entries, bytes or time. If the
+// file is large, they also wait until their entries have a quarter of its size, for at most 20 times
+// SaveAge.
+//
+// Run calls saved when the durable index has advanced, so that the log can be truncated. It returns nil
+// when ctx is done, or the first error. It does not save before it returns: for a graceful stop, the
 // caller calls Save.
 func (c *Catalog) Run(ctx context.Context, saved func()) error {
 	ticker := time.NewTicker(c.options.SaveAge)
 	defer ticker.Stop()
 	var soon <-chan time.Time
+	skipped := 0
 	for {
 		select {
 		case <-ctx.Done():
@@ -440,6 +478,13 @@ func (c *Catalog) Run(ctx context.Context, saved func()) error {
 		case <-soon:
 			soon = nil
 		case <-ticker.C:
+			c.mu.Lock()
+			wanted := c.mu.needed || c.worthSavingLocked()
+			c.mu.Unlock()
+			if !wanted && skipped < skippedSavesMax {
+				skipped++
+				continue
+			}
 		case <-c.due:
 			c.mu.Lock()
 			due := c.dueLocked()
@@ -451,6 +496,7 @@ func (c *Catalog) Run(ctx context.Context, saved func()) error {
 
 		// A save that a shutdown has interrupted is not an error. One that had nothing to write
 		// does not advance the durable index, and is not reported.
+		skipped = 0
 		before := c.Durable().Index
 		if err := c.saveInTime(ctx); err != nil {
 			if ctx.Err() != nil {

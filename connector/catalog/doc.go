@@ -19,9 +19,10 @@
 // # Reading
 //
 // Snapshot returns an immutable view without locking. The view is replaced after each Apply that
-// changes anything other than checkpoints, and Superseded signals this. Checkpoints advance every
-// second, so they are read from the Catalog under its lock instead, to avoid waking routers.
-// The same holds for the times through which connectors are complete (completeness.go).
+// changes anything other than checkpoints. Superseded signals this, unless only direct writes were
+// recorded (succession.go). Checkpoints advance every second, so they are read from the Catalog under
+// its lock instead, to avoid waking routers. The same holds for the times through which connectors
+// are complete (completeness.go).
 //
 // A view may be stale: after a restart, a node sees the catalog as of its file until the log is
 // replayed. It is always safe to start a replica that a view lists, but not to delete one that it

@@ -116,7 +116,7 @@ func readImage(b []byte) (image, error) {
 // parseState parses a state whose checksum is valid. An unknown format or field is therefore not
 // corruption.
 func parseState(b []byte) (*Snapshot, error) {
-	s := &Snapshot{superseded: make(chan struct{})}
+	s := &Snapshot{succession: newSuccession()}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	switch err := d.Decode(s); {

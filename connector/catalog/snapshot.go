@@ -436,17 +436,17 @@ type Snapshot struct {
 	// Complete is Catalog.Completeness. It is set only in the file.
 	Complete []Completeness `json:"complete,omitempty"`
 
-	superseded chan struct{}
+	succession
 }
 
 func newSnapshot() *Snapshot {
-	return &Snapshot{Format: FirstFormat, NextTable: 1, NextTablet: SystemTablet + 1, superseded: make(chan struct{})}
+	return &Snapshot{Format: FirstFormat, NextTable: 1, NextTablet: SystemTablet + 1, succession: newSuccession()}
 }
 
 // edit returns a shallow copy. Its lists may be modified, but not their elements.
 func (s *Snapshot) edit() *Snapshot {
 	c := *s
-	c.superseded = make(chan struct{})
+	c.succession = newSuccession()
 	c.Nodes = slices.Clone(s.Nodes)
 	c.Tables = slices.Clone(s.Tables)
 	c.Tablets = slices.Clone(s.Tablets)
@@ -454,10 +454,11 @@ func (s *Snapshot) edit() *Snapshot {
 	return &c
 }
 
-// Superseded is closed when the Catalog has a newer view.
+// Superseded is closed when the Catalog has a newer view that differs in more than Table.Writers.
+// Catalog.Await also notices the others.
 func (s *Snapshot) Superseded() <-chan struct{} { return s.superseded }
 
-// AwaitChange returns when the Catalog has a newer view, after limit, or when ctx is done.
+// AwaitChange returns when the view is superseded, after limit, or when ctx is done.
 func (s *Snapshot) AwaitChange(ctx context.Context, limit time.Duration) {
 	select {
 	case <-s.superseded:

@@ -74,7 +74,7 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	h.listen(view, system.Status().Peers, time.Now())
 	h.load.ask(ctx, h.Node)
 	queried := h.queryStorage(ctx, view)
-	if !queried && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
+	if !queried && !h.load.Fresh && len(h.silent) == 0 && view.SameExceptWriters(h.healthy) && h.Status() != nil {
 		return
 	}
 	healing := catalog.Heal(view, catalog.Presence{

@@ -125,7 +125,7 @@ func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 // round plans it again.
 func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot) {
 	replanAfter := min(replanPerTable*time.Duration(len(view.Tables)), replanMax)
-	if view == l.converged && time.Since(l.planned) < replanAfter {
+	if view.SameExceptWriters(l.converged) && time.Since(l.planned) < replanAfter {
 		return
 	}
 

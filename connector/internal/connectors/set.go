@@ -181,7 +181,7 @@ func (s *Set) follow(view *catalog.Snapshot, c configs.Connector, running *Insta
 	if !known || wanted.Table != c.Table { // catalog.Plan reports the latter as a configuration error
 		return
 	}
-	if running == nil || running.view != view { // the search is linear
+	if running == nil || !view.SameExceptWriters(running.view) { // the search is linear
 		if _, ok := view.Table(c.Table); !ok {
 			return
 		}

@@ -107,7 +107,7 @@ func (k *Keeper) Active(view *catalog.Snapshot) (*configs.Config, error) {
 func (k *Keeper) At(view *catalog.Snapshot) *Running {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.mu.view != view {
+	if !view.SameExceptWriters(k.mu.view) {
 		k.mu.view, k.mu.running = view, k.chooseLocked(view)
 	}
 	return k.mu.running

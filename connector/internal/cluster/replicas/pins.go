@@ -15,7 +15,7 @@ const (
 
 // releaseIdlePins makes the idle tablets that pin the oldest segment write their manifests now. One entry is
 // enough for a pin, such as that of a new leader or of a read. The tablet would wait up to two minutes by itself,
-// and the log would keep everything that the node has ingested meanwhile.
+// and the log would keep everything that the node has ingested meanwhile. The same holds for a large catalog.
 func (r *Set) releaseIdlePins() {
 	if time.Since(r.pinsChecked) < ReconcileInterval {
 		return
@@ -26,7 +26,9 @@ func (r *Set) releaseIdlePins() {
 		if pin.Segment != pins[0].Segment || pin.Bytes <= pinnedSegmentsMax*r.Log.RetireBytes() || released == releasesAtOnce {
 			return
 		}
-		if tablet := r.Tablet(catalog.TabletID(pin.Group)); tablet != nil && tablet.SaveIfIdle() {
+		if catalog.TabletID(pin.Group) == catalog.SystemTablet {
+			r.catalog.RequestSave()
+		} else if tablet := r.Tablet(catalog.TabletID(pin.Group)); tablet != nil && tablet.SaveIfIdle() {
 			released++
 		}
 	}

@@ -255,7 +255,7 @@ func (r *Set) reconcileNow() {
 // be read is restarted, since disk errors may be transient. One that stopped applying, or cannot be
 // opened, is repaired first.
 func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
-	if r.view != view {
+	if !view.SameExceptWriters(r.view) {
 		r.view, r.placed = view, view.ReplicasOn(r.self)
 	}
 	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return t.Asleep != nil && r.slept[t.ID] })
@@ -419,7 +419,7 @@ func (r *Set) stop(id catalog.TabletID) error {
 
 // findUnplaced lists the held replicas that the catalog does not assign to this node.
 func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
-	if r.tidy == view {
+	if view.SameExceptWriters(r.tidy) {
 		return nil
 	}
 	placed := func(id catalog.TabletID) bool {

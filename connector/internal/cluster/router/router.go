@@ -59,7 +59,7 @@ func (r *Router) Layout(table string) (*ingest.Layout, error) {
 
 func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout, error) {
 	c := r.cache.Load()
-	if c == nil || c.view != view {
+	if c == nil || !view.SameExceptWriters(c.view) {
 		before := c
 		if c == nil || c.view.Format != view.Format {
 			before = &layouts{}

@@ -67,7 +67,7 @@ func (r *Recorder) Run(ctx context.Context) {
 		if !first { // a rate needs two readings
 			r.keep(sample)
 		}
-		if view := r.View(); view != observed {
+		if view := r.View(); !view.SameExceptWriters(observed) {
 			observed = view
 			r.events.add(catalogEvents(view)...)
 		}
