@@ -83,7 +83,7 @@ func TestRecoveryNamesTheTimeOfLostPuts(t *testing.T) {
 				c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "kept"))
 			}
 			time.Sleep(5 * time.Second)
-			earliest := time.Now().Truncate(time.Second)
+			earliest := time.Now().Add(-2 * time.Second).Truncate(time.Second) // the clocks may differ by that much
 			_, err := c.Nodes["n1"].System.Latest(t.Context())
 			c.Must(err)
 			c.Count("n1", 0) // advances all tablets

@@ -5,7 +5,10 @@ package clustertest
 import (
 	"encoding/json"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"nyala/connector/api"
 )
@@ -23,6 +26,26 @@ func (c *Cluster) Recovery(node, method string, lost ...string) (out api.Recover
 	}
 	defer res.Body.Close()
 	return out, json.NewDecoder(res.Body).Decode(&out)
+}
+
+var lossTime = regexp.MustCompile(`(the catalog|table \S+) may (?:lack|lose) .*?after (\S+Z)`)
+
+// WantTimesBefore checks the times from which a recovery says to repeat writes. Those of the
+// subjects, such as "table events" or "the catalog", must precede a write that was lost. It returns
+// how many it has compared.
+func (c *Cluster) WantTimesBefore(report api.Recovery, lost time.Time, subjects ...string) (compared int) {
+	c.T.Helper()
+	for _, loss := range report.Losses {
+		found := lossTime.FindStringSubmatch(loss)
+		if found == nil || !slices.Contains(subjects, found[1]) {
+			continue
+		}
+		compared++
+		if at, err := time.Parse(time.RFC3339, found[2]); err != nil || !at.Before(lost) {
+			c.T.Errorf("a write of %s is lost, but the recovery says: %s", lost.UTC().Format(time.RFC3339Nano), loss)
+		}
+	}
+	return compared
 }
 
 // Lose finds a tablet of a table with replicas on two nodes that the catalog can spare, and on a

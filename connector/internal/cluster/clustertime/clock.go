@@ -189,10 +189,29 @@ func (c *Clock) TimestampAt(t int64) (timestamp int64, ok bool) {
 // TimeOf converts a recent timestamp to the wall-clock time at which the cluster had it.
 func (c *Clock) TimeOf(t int64) int64 {
 	now, timestamp := c.Read()
-	if max(timestamp-now, now-timestamp) <= slack {
+
+	// Until the clocks are agreed, timestamps continue from the stored one. They are then behind by
+	// the node's downtime, which says nothing about the time at which the cluster had t.
+	isDowntime := timestamp < now && !c.Agreed()
+	if isDowntime || max(timestamp-now, now-timestamp) <= slack {
 		return t
 	}
 	return min(t+now-timestamp, now)
+}
+
+// Before returns a wall-clock time that precedes everything that the cluster has stamped after t.
+// Unlike TimeOf, it is a bound, and t may be old: timestamps that are behind now need not have been
+// behind then, and those that are ahead were further ahead.
+//
+// A lead that has ended, or that the node's downtime hides, is unknown here. The result is then
+// too late by that lead, but never later than t.
+func (c *Clock) Before(t int64) int64 {
+	now, timestamp := c.Read()
+	if timestamp > now+slack {
+		span := timestamp - t
+		t = min(t, now-span-span/9) // the inverse of slowed
+	}
+	return min(t, now) - slack // the node that stamped t may have been ahead of the others
 }
 
 func (c *Clock) uptime() int64 { return time.Since(c.start).Microseconds() }

@@ -107,3 +107,32 @@ func TestClocksCatchUpWithTimestamps(t *testing.T) {
 		m.want(t, 0, 0)
 	})
 }
+
+func TestDowntimeIsNotASkew(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stored := in(-time.Hour)
+		c := New(time.Now)
+		c.Resume(stored)
+		if got := c.TimeOf(stored); got != stored {
+			t.Errorf("without a quorum, got the time %s, want %s", time.UnixMicro(got), time.UnixMicro(stored))
+		}
+	})
+}
+
+func TestBeforePrecedesTheTimeOfATimestamp(t *testing.T) {
+	for name, change := range map[string]struct{ lead, step time.Duration }{
+		"right clocks":            {},
+		"timestamps are ahead":    {lead: time.Hour},
+		"the clocks have stepped": {step: day},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := start(0, change.lead)
+			now, timestamp := m.Read()
+			time.Sleep(30 * time.Minute)
+			m.off = change.step
+			if early := now - m.Before(timestamp); early <= 0 || early > 3*second {
+				t.Errorf("%s: the time is early by %d microseconds, want up to 3 s", name, early)
+			}
+		})
+	}
+}

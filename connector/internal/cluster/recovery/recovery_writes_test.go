@@ -133,3 +133,34 @@ func TestRecoveredTabletGetsTheColumnsThatItMissed(t *testing.T) {
 		}
 	})
 }
+
+// TestPrintedTimesPrecedeLostWrites: the only remaining node was down during the writes, and is
+// started after the loss. Its timestamps are then behind by its downtime.
+func TestPrintedTimesPrecedeLostWrites(t *testing.T) {
+	for name, write := range map[string]func(*clustertest.Cluster){
+		"put":   func(c *clustertest.Cluster) { c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "lost")) },
+		"purge": func(c *clustertest.Cluster) { c.DeleteEvents("id = 0", true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+				c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "kept"))
+				time.Sleep(5 * time.Second)
+				c.Kill("n3", 1)
+				time.Sleep(time.Second)
+				written := time.Now()
+				write(c)
+				time.Sleep(20 * time.Second)
+				c.Kill("n1", 0)
+				c.Kill("n2", 0)
+				c.Start("n3")
+				time.Sleep(5 * time.Second)
+				for _, method := range []string{http.MethodGet, http.MethodPost} {
+					report, err := c.Recovery("n3", method, "n1", "n2")
+					if c.WantTimesBefore(report, written, "table events", "the catalog") < 2 {
+						t.Errorf("%s: got %q, %v, want a time for the table and one for the catalog", method, report.Losses, err)
+					}
+				}
+			})
+		})
+	}
+}

@@ -24,7 +24,7 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 		}
 		if until, incomplete := p.completeUntil[t.ID]; incomplete {
 			u := view.Unrecoverable(t, view.Cluster, clock)
-			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.Clocks.TimeOf(int64(until))))...)
+			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.Clocks.Before(int64(until))))...)
 			p.Losses = append(p.Losses, u.PurgeWarnings(until)...)
 		}
 		p.warnOfSums(t)
@@ -32,6 +32,6 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 	if p.Catalog != "" {
 		p.Losses = append(p.Losses, fmt.Sprintf("the catalog may lack what happened after %s, including a table's first put: repeat the "+
 			"changes of the definition, direct writes, deletes and purges since then, for every table",
-			time.UnixMicro(r.Clocks.TimeOf(int64(clock))).UTC().Format(time.RFC3339)))
+			time.UnixMicro(r.Clocks.Before(int64(clock))).UTC().Format(time.RFC3339)))
 	}
 }
