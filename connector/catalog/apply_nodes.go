@@ -91,6 +91,7 @@ func (cmd RegisterNode) apply(c *change) Result {
 			next.Past = append(slices.Clone(old.Past), old.Incarnation)
 		} else {
 			next.Registered = old.Registered
+			next.Disk = old.Disk
 			if old.Peer == next.Peer && old.HTTP == next.HTTP && old.Rack == next.Rack && old.State == next.State {
 				return c.unchanged()
 			}

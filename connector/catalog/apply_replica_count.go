@@ -210,7 +210,10 @@ func (h *healer) removeOne(t *Tablet, staying []Replica) {
 	}
 	worth := func(r Replica) [3]int { // the smallest is removed
 		c := h.nodeLoad(r.Node)
-		if c == nil || !c.takes() || !h.answers(r.Member) {
+		if !h.answers(r.Member) {
+			return [3]int{-2, 0, 0}
+		}
+		if !c.takes() {
 			return [3]int{-1, 0, 0}
 		}
 		return [3]int{0, -h.rackUse(t, r.Member, c), -c.replicas}

@@ -142,7 +142,7 @@ func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
 	if below > t.Floor || (len(t.Dropped) > 0 && s.isForgotten(t, t.Dropped[0], at.Timestamp)) {
 		return []Command{DropRanges{t.Name, below, archives}}
 	}
-	return nil
+	return s.planOvertaking(t, at)
 }
 
 // Retained returns the lower bound of the ranges that the table's retention keeps at a time. Ranges

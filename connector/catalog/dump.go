@@ -176,7 +176,11 @@ func (p *printer) cluster(s *Snapshot) {
 func (p *printer) nodes(s *Snapshot) {
 	p.line("\nnode\tpeer\thttp\track\tstate\tsince\tpast")
 	for _, node := range s.Nodes {
-		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", node.Member(), node.Peer, node.HTTP, cmp.Or(node.Rack, "-"), node.State, node.Since.text(),
+		state := string(node.State)
+		if node.Disk != DiskWell {
+			state += ", disk " + string(node.Disk)
+		}
+		p.line("%s\t%s\t%s\t%s\t%s\t%s\t%s", node.Member(), node.Peer, node.HTTP, cmp.Or(node.Rack, "-"), state, node.Since.text(),
 			cmp.Or(strings.Join(node.Past, " "), "-"))
 	}
 }

@@ -90,6 +90,8 @@ var featureOfKind = map[Kind]Feature{
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,
+	KindSetDiskState:   FeatureDiskStates,
+	KindOvertakeInput:  FeatureDiskStates,
 	KindHoldExpiry:     FeatureExpiryInApply,
 	KindHoldTable:      FeatureTableHolds,
 	KindSetDuties:      FeatureDuties,

@@ -56,6 +56,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			CreateTable{tiered}, SetCold{}, PermitOffload{}, NoteRecalled{}, FinishRecall{}, ClaimCold{}, DisputeCold{}, NoteCold{},
 		},
 		10: {
+			SetDiskState{}, OvertakeInput{},
 			NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}, AskCold{}, NoteColdCopy{}, AccountCold{}, ForgetCold{},
 			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{}, NoteManifest{}, YieldCold{},
 		},

@@ -110,6 +110,12 @@ const (
 	KindNoteDuties
 )
 
+// The kinds of FeatureDiskStates.
+const (
+	KindSetDiskState Kind = iota + 106
+	KindOvertakeInput
+)
+
 // KindHoldExpiry is the kind of HoldExpiry.
 const KindHoldExpiry Kind = 180
 
@@ -246,6 +252,8 @@ var kinds = map[Kind]struct {
 	KindAdoptKafka:        {"adopt_kafka", parseJSON[AdoptKafka]},
 	KindNoteDivergence:    {"note_divergence", parseJSON[NoteDivergence]},
 	KindSetTabletLimit:    {"set_tablet_limit", parseJSON[SetTabletLimit]},
+	KindSetDiskState:      {"set_disk_state", parseJSON[SetDiskState]},
+	KindOvertakeInput:     {"overtake_input", parseJSON[OvertakeInput]},
 	KindSetCold:           {"set_cold", parseJSON[SetCold]},
 	KindPermitOffload:     {"permit_offload", parseJSON[PermitOffload]},
 	KindNoteRecalled:      {"note_recalled", parseJSON[NoteRecalled]},

@@ -165,6 +165,8 @@ func (h *healer) busiestToMove(load func(*nodeLoad) int64, may func(*Tablet, pai
 type Storage struct {
 	Nodes map[string]NodeStorage // omits nodes that did not respond
 	Bytes map[TabletID]int64     // size of one replica of each awake tablet
+	// Catalog is the view from before the nodes were queried. If it is nil, no replica has moved since.
+	Catalog *Snapshot
 	// Fresh means that no replica has moved since shortly before the nodes were queried.
 	Fresh bool
 	// Returning means that a node is back after its replicas were re-replicated, and may not have
@@ -214,7 +216,7 @@ func (h *healer) relieve() {
 		return
 	}
 	for _, from := range h.nodes {
-		for from.takes() && from.fill(0) >= crowdedFrom {
+		for from.silent == 0 && from.fill(0) >= crowdedFrom {
 			t, to := h.largestToMove(from)
 			if t == nil {
 				break

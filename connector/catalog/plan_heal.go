@@ -14,7 +14,8 @@ import (
 type Presence struct {
 	// Silent is how long each unresponsive node has been silent. Responsive nodes are not listed.
 	Silent      map[string]time.Duration
-	RepairAfter time.Duration // the replicas of a node that is silent for this long are re-replicated
+	RepairAfter time.Duration        // the replicas of a node that is silent for this long are re-replicated
+	Disks       map[string]DiskState // as each node reports it with its pings; omits nodes that do not
 	Storage     Storage
 	Load        Load
 	Times       Times
@@ -41,18 +42,21 @@ const (
 	leadersAtOnce = 16               // leader changes per round
 )
 
-// Heal plans the next steps: first for the replicas of lost nodes, then for those of drained nodes,
-// for tables whose replica count differs from their setting, for replicas that missed a sleep, and for
-// tablets with a quorum in one rack. Only when none of that is pending does it balance disk space,
-// load, replicas and leaders.
+// Heal plans the next steps: first for the replicas of lost nodes, then for quorums without disk space,
+// for the replicas of drained nodes, for tables whose replica count differs from their setting, for
+// replicas that missed a sleep, and for tablets with a quorum in one rack. Only when none of that is
+// pending does it balance disk space, load, replicas and leaders.
 //
 // Each step depends only on the current catalog and heartbeats. So a new leader continues where the
 // old one stopped, and a node that returns keeps the replicas that have not been moved yet.
 func Heal(s *Snapshot, p Presence) Healing {
 	h := newHealer(s.WithoutDropped(), p)
 	h.noteStates()
+	h.noteDisks()
+	h.countArrivals()
 	h.replaceLost()
 	h.repair()
+	h.regainSpace()
 	h.drain()
 	h.fitCounts()
 	h.catchUp()
@@ -146,8 +150,8 @@ func (h *healer) nodeLoad(name string) *nodeLoad {
 	return h.nodes[i]
 }
 
-// takes reports whether the node may receive replicas.
-func (c *nodeLoad) takes() bool { return c.silent == 0 && c.State != NodeDraining }
+// takes reports whether the node may receive replicas and leaders.
+func (c *nodeLoad) takes() bool { return c.silent == 0 && c.Eligible() }
 
 // answers reports whether a replica's node is up, with the same data directory.
 func (h *healer) answers(m Member) bool {
@@ -171,9 +175,13 @@ func (h *healer) noteStates() {
 	}
 }
 
-// noteState does not cancel a drain that started after the catalog was read.
+// noteState does not cancel a drain that started after the catalog was read. The later steps of the round
+// already use the new state.
 func (h *healer) noteState(c *nodeLoad, to NodeState) {
 	h.out.Commands = append(h.out.Commands, SetNodeState{Name: c.Name, Incarnation: c.Incarnation, State: to, From: c.State})
+	next := *c.Node
+	next.State = to
+	c.Node = &next
 }
 
 // replaceLost handles nodes that returned without their data, and changes that are stuck.
@@ -204,13 +212,17 @@ func (h *healer) awakeFirst() []*Tablet {
 }
 
 // nodeFor chooses the node for a replica of t that replaces old. That is the successor of old's
-// node, unless its rack would hold a quorum and there is a better one. It returns nil if no node is
-// eligible.
+// node, unless its rack would hold a quorum and there is a better one. It returns nil if no node has
+// the space for it.
 func (h *healer) nodeFor(t *Tablet, old Member) *nodeLoad {
-	best := h.bestNode(t, old, func(*nodeLoad) bool { return true })
+	best := h.bestNode(t, old, func(c *nodeLoad) bool { return h.hasSpace(t, c) })
+	if best == nil {
+		return h.slowNodeFor(t, old)
+	}
 	if from := h.nodeLoad(old.Node); from != nil {
 		next := h.nodeLoad(from.Successor)
-		if next != nil && h.mayJoin(t, old, next) && (!h.givesQuorum(t, old, next) || h.rackUse(t, old, next) == h.rackUse(t, old, best)) {
+		usable := next != nil && h.mayJoin(t, old, next) && h.hasSpace(t, next)
+		if usable && (!h.givesQuorum(t, old, next) || h.rackUse(t, old, next) == h.rackUse(t, old, best)) {
 			return next
 		}
 	}
@@ -237,8 +249,13 @@ func (h *healer) bestNode(t *Tablet, old Member, accept func(*nodeLoad) bool) (b
 
 // mayJoin reports whether a node can take a replica of t that replaces old.
 func (h *healer) mayJoin(t *Tablet, old Member, c *nodeLoad) bool {
-	return c.takes() && !slices.ContainsFunc(t.Replicas, func(r Replica) bool {
-		return r.Member == c.Member() || (r.Node == c.Name && !r.Leaving && r.Member != old)
+	return c.takes() && !t.excludes(old, c.Node)
+}
+
+// excludes reports whether a node cannot replace old, because it has a replica of t itself.
+func (t *Tablet) excludes(old Member, n *Node) bool {
+	return slices.ContainsFunc(t.Replicas, func(r Replica) bool {
+		return r.Member == n.Member() || (r.Node == n.Name && !r.Leaving && r.Member != old)
 	})
 }
 

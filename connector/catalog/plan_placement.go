@@ -21,30 +21,35 @@ type candidate struct {
 	here, leadsIn int // across the tablets being placed, which are written together
 }
 
+// rank puts the eligible nodes first, and orders the others by how much use a replica is there.
 func (c *candidate) rank() int {
-	switch c.node.State {
-	case NodeUp:
+	switch n := c.node; {
+	case n.Eligible():
 		return 0
-	case NodeDown:
+	case n.State == NodeUp && n.Disk == DiskSlow:
 		return 1
+	case n.State == NodeUp:
+		return 2
+	case n.State == NodeDown:
+		return 3
 	}
-	return 2
+	return 4
 }
 
 // Place chooses nodes for count tablets of one partition. For each replica, it prefers a node that
-// is up, then the rack that this tablet uses least, the fewest replicas of this partition, the
-// fewest in total, and finally the first name. Down or draining nodes are used only if there are no
-// others, and never so many that a tablet could not start. The preferred leader is the replica's
+// is eligible, then the rack that this tablet uses least, the fewest replicas of this partition, the
+// fewest in total, and finally the first name. Other nodes are used only if too few are eligible,
+// and never so many down ones that a tablet could not start. The preferred leader is the replica's
 // node that leads the fewest tablets of this partition, and then in total. Existing replicas are
 // never moved.
 //
 // Apply calls it, so it must depend only on its arguments, and its results are part of command
-// version 1.
+// version 1. Below FeatureDiskStates, no node has a state of its disks.
 func Place(nodes []*Node, replicas, count int, existing []*Tablet) ([]Placement, error) {
 	candidates := load(nodes, existing)
 	up := 0
 	for _, c := range candidates {
-		if c.rank() != 1 {
+		if c.node.State != NodeDown {
 			up++
 		}
 	}
@@ -142,13 +147,13 @@ type Transfer struct {
 
 // Rebalance lists up to limit tablets, by id, that are not led by their preferred leader. leaders
 // has the current leaders. It skips tablets that are not in that map, and those whose preferred
-// leader is not up, is not a voter, or is leaving. A drained node gives up all its leaderships.
+// leader is not eligible, is not a voter, or is leaving. A node that Yields gives up all its leaderships.
 // Before a transfer, the caller must check with the group that the target has caught up.
 func Rebalance(s *Snapshot, leaders map[TabletID]string, limit int) []Transfer {
 	var transfers []Transfer
 	for _, t := range s.Tablets {
 		now, known := leaders[t.ID]
-		if len(transfers) >= limit || !known || (now == t.Leader && !s.drains(now)) {
+		if len(transfers) >= limit || !known || (now == t.Leader && !s.Yields(now)) {
 			continue
 		}
 		var may []string
@@ -157,17 +162,18 @@ func Rebalance(s *Snapshot, leaders map[TabletID]string, limit int) []Transfer {
 				may = append(may, r.Node)
 			}
 		}
+
+		// Without an eligible voter, one with a bad disk still leads, because a leader that is drained or
+		// leaving needs a successor.
+		if slices.ContainsFunc(may, s.IsEligible) {
+			may = slices.DeleteFunc(may, s.Yields)
+		}
 		switch {
-		case slices.Contains(may, t.Leader):
+		case slices.Contains(may, t.Leader) && now != t.Leader:
 			transfers = append(transfers, Transfer{t.ID, now, t.Leader})
-		case s.drains(now) && len(may) > 0: // the tablet id spreads the leaders over the other nodes
+		case s.Yields(now) && len(may) > 0 && !slices.Contains(may, now): // the tablet id spreads the leaders over the other nodes
 			transfers = append(transfers, Transfer{t.ID, now, may[int(t.ID)%len(may)]})
 		}
 	}
 	return transfers
-}
-
-func (s *Snapshot) drains(node string) bool {
-	n, ok := s.Node(node)
-	return ok && n.State == NodeDraining
 }

@@ -64,10 +64,13 @@ func (h *healer) spreadRacks() (noSpace int) {
 		fits := func(c *nodeLoad) bool { // every node has a copy of the catalog already
 			return spreads(c) && (t.ID == SystemTablet || h.hasCapacity(t, pair{from, c}))
 		}
+		lacksOnlyDisk := func(c *nodeLoad) bool {
+			return c.silent == 0 && c.State == NodeUp && !t.excludes(old, c.Node) && spreads(c)
+		}
 		if to := h.bestNode(t, old, fits); to != nil {
 			h.repairing = true
 			h.change(t, old, to)
-		} else if h.bestNode(t, old, spreads) != nil {
+		} else if slices.ContainsFunc(h.nodes, lacksOnlyDisk) {
 			noSpace++
 		}
 	}
@@ -76,8 +79,8 @@ func (h *healer) spreadRacks() (noSpace int) {
 
 func (h *healer) waitForSpace(tablets int) {
 	if tablets > 0 {
-		h.wait(BlockedRepair{}, "%s cannot be spread over the racks, because the nodes of the other racks lack disk space: "+
-			"add disks or nodes there", english.Plural(tablets, "tablet", ""))
+		h.wait(BlockedRepair{}, "%s cannot be spread over the racks, because the nodes of the other racks lack disk space "+
+			"or have slow disks: add disks or nodes there", english.Plural(tablets, "tablet", ""))
 	}
 }
 

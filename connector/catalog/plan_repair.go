@@ -57,7 +57,7 @@ func (h *healer) repair() {
 	if len(due) == 0 {
 		return
 	}
-	h.empty(due, "%s is still down, and no other node can take %s: restart it, or add a node")
+	h.empty(due, "%s is still down, and no other node can take %s: restart it, or add a node or disk space")
 }
 
 // whyWait returns why the silent nodes may all return by themselves, or "" if that is unlikely.

@@ -27,7 +27,7 @@ func TestRepair(t *testing.T) {
 		{"one is gone", 4, 0, silent{"n1": long}, true, ""},
 		{"one is gone, and another restarts", 4, 0, silent{"n1": long, "n2": restart}, false, "only 2 of 4 nodes respond"},
 		{"one of three is gone", 3, 0, silent{"n1": long}, false,
-			"n1 is still down, and no other node can take 9 replicas: restart it, or add a node"},
+			"n1 is still down, and no other node can take 9 replicas: restart it, or add a node or disk space"},
 		{"two of three are gone", 3, 0, silent{"n1": long, "n2": long}, false, "only 1 of 3 nodes respond"},
 		{"two of five are gone", 5, 0, silent{"n1": long, "n2": long}, true, "cannot be re-replicated"},
 		{"three of five are gone", 5, 0, silent{"n1": long, "n2": long, "n3": long}, false, "only 2 of 5 nodes respond"},

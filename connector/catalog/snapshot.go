@@ -91,6 +91,8 @@ type Node struct {
 	// TabletLimit bounds its awake replicas (awake.go). SetTabletLimit writes it, and a registration
 	// that changes the node resets it.
 	TabletLimit int `json:"tabletLimit,omitempty"`
+	// Disk is written by SetDiskState, from format 10 on. A new data directory resets it.
+	Disk DiskState `json:"disk,omitempty"`
 }
 
 // Member is the node as a member of groups.
@@ -130,6 +132,9 @@ type Table struct {
 	Refused []int64 `json:"refused,omitempty"`
 	// Dropped are the ranges below Floor that historical reads may still need, oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
+	// Overtaken is the time up to which retention does not wait for the table's input. OvertakeInput writes it,
+	// from format 10 on.
+	Overtaken Micros `json:"overtaken,omitempty"`
 	// Forgotten is the drop time of the most recently deleted range, or the time of a later Loss. A read at
 	// or before that time would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`

@@ -74,6 +74,7 @@ func (h *Healer) queryStorage(ctx context.Context, view *catalog.Snapshot) bool 
 		return false
 	}
 	h.storage = h.Node.Nodes(ctx).storage(h.DiskPercent)
+	h.storage.Catalog = view
 	h.queried, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageDelay
 	h.storage.Returning = time.Since(h.returned) < storageReturn
 	return true

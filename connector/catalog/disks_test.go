@@ -1,0 +1,166 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// withDiskStates returns a balanced cluster in the newest format.
+func withDiskStates(t *testing.T, nodes, racks int) *healed {
+	h := newHealed(t, nodes, racks, 4, 3)
+	h.want(Done, RaiseFormat{NewestFormat})
+	h.converge()
+	return h
+}
+
+func (h *healed) setDisks(state DiskState, nodes ...int) {
+	for _, n := range nodes {
+		h.want(Done, SetDiskState{member(n), state})
+	}
+}
+
+func TestHealRecordsDiskStates(t *testing.T) {
+	reported := Presence{Disks: map[string]DiskState{"n1": DiskFull, "n2": "molten", "n3": DiskWell}}
+	isState := func(c Command) bool { return c.Kind() == KindSetDiskState }
+	h := newHealed(t, 3, 0, 1, 3)
+	if got := Heal(h.Snapshot(), reported).Commands; slices.ContainsFunc(got, isState) {
+		t.Errorf("got %+v in an old format", got)
+	}
+
+	h = withDiskStates(t, 3, 0)
+	if got := Heal(h.Snapshot(), reported).Commands; len(got) != 1 || got[0] != (SetDiskState{member(1), DiskFull}) {
+		t.Errorf("got %+v, want only the state of n1", got)
+	}
+	h.want(Malformed, SetDiskState{member(1), "molten"})
+	h.want(NodeNotFound, SetDiskState{Member{"n1", "other"}, DiskFull})
+
+	// The state belongs to the data directory.
+	h.setDisks(DiskFull, 1)
+	h.want(Done, register(1, 1))
+	if h.Snapshot().IsEligible("n1") {
+		t.Error("a restart has made a full node eligible")
+	}
+	h.want(Done, register(1, 11))
+	if !h.Snapshot().IsEligible("n1") {
+		t.Error("a new data directory has inherited the state of the old one")
+	}
+}
+
+// TestSickNodeGetsNoWork: n6 is new, so every choice would prefer it.
+func TestSickNodeGetsNoWork(t *testing.T) {
+	for _, state := range []DiskState{DiskFull, DiskSlow} {
+		h := withDiskStates(t, 5, 0)
+		h.join(6, 0)
+		h.setDisks(state, 6)
+		check := func(after string) {
+			t.Helper()
+			h.converge()
+			if loads, _ := h.loads(); loads["n6"] > 0 {
+				t.Fatalf("after %s, a %s node has %d replicas", after, state, loads["n6"])
+			}
+		}
+		check("balancing")
+		h.want(Done, EnsureRange{Table: "ranged", Value: day(9)})
+		check("a new range")
+		h.silent["n1"] = time.Hour
+		check("a repair")
+		h.want(Done, ReplaceNode{"n2", member(2).Incarnation, "n6"})
+		check("a replacement")
+
+		// Without another node, a slow replica is better than none. A full node stays spared.
+		h.silent["n3"] = time.Hour
+		h.converge()
+		if loads, _ := h.loads(); (loads["n6"] > 0) != (state == DiskSlow) {
+			t.Errorf("as the last resort, a %s node has got %d replicas", state, loads["n6"])
+		}
+	}
+}
+
+func TestSickNodeGivesUpItsLeaders(t *testing.T) {
+	h := withDiskStates(t, 3, 0)
+	h.setDisks(DiskSlow, 1)
+	leaders := map[TabletID]string{}
+	for _, tablet := range h.Snapshot().Tablets {
+		leaders[tablet.ID] = tablet.Leader
+	}
+	for _, move := range Rebalance(h.Snapshot(), leaders, len(leaders)) {
+		leaders[move.Tablet] = move.To
+	}
+	for id, leader := range leaders {
+		if leader == "n1" {
+			t.Errorf("n1 leads tablet %d", id)
+		}
+	}
+	if again := Rebalance(h.Snapshot(), leaders, len(leaders)); again != nil {
+		t.Errorf("leaders move again: %+v", again)
+	}
+}
+
+// TestRepairFillsNoNode: each survivor has space for one more replica, and reports its usage only once.
+func TestRepairFillsNoNode(t *testing.T) {
+	h := withDiskStates(t, 4, 0)
+	before, _ := h.loads()
+	reported := Storage{Nodes: map[string]NodeStorage{}, Bytes: map[TabletID]int64{}, Catalog: h.Snapshot()}
+	for _, tablet := range h.Snapshot().Tablets[1:] {
+		reported.Bytes[tablet.ID] = 100
+	}
+	for name := range before {
+		reported.Nodes[name] = NodeStorage{Used: 780, Limit: 1000}
+	}
+	h.storage = func() Storage { return reported }
+	h.silent["n4"] = time.Hour
+	waits := h.converge()
+	after, _ := h.loads()
+	for _, name := range []string{"n1", "n2", "n3"} {
+		if got := after[name] - before[name]; got != 1 {
+			t.Errorf("%s got %d replicas, want 1", name, got)
+		}
+	}
+	if len(waits) != 1 || !strings.Contains(waits[0], "disk space") {
+		t.Errorf("got the waits %q", waits)
+	}
+}
+
+func TestTablePausesWhileAQuorumLacksSpace(t *testing.T) {
+	h := withDiskStates(t, 6, 0)
+	table, _ := h.Snapshot().Table("flat")
+	tablet, _ := h.Snapshot().Tablet(table.Partitions[0].Tablets[0])
+	want := func(when, text string) {
+		t.Helper()
+		if got := h.Snapshot().SpaceShortage(table.ID); !strings.Contains(got, text) || (got == "") != (text == "") {
+			t.Fatalf("%s: got %q, want %q", when, got, text)
+		}
+	}
+	h.want(Done, SetDiskState{tablet.Replicas[0].Member, DiskFull})
+	want("with one full node", "")
+
+	// The replica leaves the full node long before the repair of the silent one is due.
+	silent := tablet.Replicas[1]
+	h.silent[silent.Node] = time.Minute
+	h.want(Done, SetNodeState{Name: silent.Node, Incarnation: silent.Incarnation, State: NodeDown})
+	want("with one full and one down", "has no quorum without")
+	h.converge()
+	want("after the moves", "")
+
+	for _, n := range h.Snapshot().Nodes {
+		h.propose(SetDiskState{n.Member(), DiskFull})
+	}
+	want("with all nodes full", "most nodes")
+}
+
+// TestFewerReplicasKeepTheSlowOne: the last replica must not be the silent one.
+func TestFewerReplicasKeepTheSlowOne(t *testing.T) {
+	h := withDiskStates(t, 3, 0)
+	table, _ := h.Snapshot().Table("flat")
+	h.setDisks(DiskSlow, 1, 2)
+	h.silent["n3"] = time.Second
+	h.want(Done, SetReplicas{table.Name, 1})
+	h.converge()
+	for _, id := range table.Partitions[0].Tablets {
+		if tablet, _ := h.Snapshot().Tablet(id); tablet.hasReplicaOn("n3") {
+			t.Errorf("tablet %d has the replicas %v", id, tablet.Replicas)
+		}
+	}
+}
