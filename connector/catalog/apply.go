@@ -91,12 +91,8 @@ func (c *change) withTable(next *Table) Result {
 	return c.done()
 }
 
-// withWriter completes a command that changed only one writer of a table. The first writer is more than
-// that: a recovery reads from the file whether the table has direct writes.
+// withWriter completes a command that changed only one writer of a table, which must be that of the view.
 func (c *change) withWriter(t *Table, w Writer) Result {
-	if len(t.Writers) == 0 {
-		return c.withTable(t.withWriter(w))
-	}
 	if c.work == nil {
 		c.work = c.base.editWriters()
 	}

@@ -11,7 +11,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// withLargeFile returns a catalog with 1,500 tablets, and a table that has had a direct write.
+// withLargeFile returns a catalog with 1,500 tablets, and a table for direct writes.
 func withLargeFile(t *testing.T) (*replica, TableID) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -20,11 +20,6 @@ func withLargeFile(t *testing.T) (*replica, TableID) {
 		r.want(Done, CreateTable{events(fmt.Sprint("wide", i), 250, 0)})
 	}
 	table := r.want(Done, CreateTable{events("counters", 1, 0)}).Table
-	before := r.Snapshot()
-	r.write(table, 0)
-	if r.Snapshot().SameExceptWriters(before) {
-		t.Fatal("the first writer of a table does not supersede the view, so a recovery may not learn of it")
-	}
 	return r, table
 }
 
@@ -61,8 +56,8 @@ func TestDirectWritesLeaveTheViewInForce(t *testing.T) {
 			written, _ := s.TableByID(table)
 			return len(written.Writer("w").Writes)
 		}
-		if writes(before) != 1 || writes(after) != 2 {
-			t.Errorf("the views have %d and %d writes, want 1 and 2", writes(before), writes(after))
+		if writes(before) != 0 || writes(after) != 1 {
+			t.Errorf("the views have %d and %d writes, want 0 and 1", writes(before), writes(after))
 		}
 		if isClosed(before.Superseded()) || !after.SameExceptWriters(before) || &after.Tablets[0] != &before.Tablets[0] {
 			t.Error("the write has superseded the view, or copied its tablets")
