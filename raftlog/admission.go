@@ -244,7 +244,7 @@ func (l *Log) Hears(node, incarnation string) bool {
 // Dialled reports whether any other node has a connection open to this one.
 //
 // Deprecated: use Hears or Peer, which say which node.
-func (l *Log) Dialled() bool { return len(l.inbounds) > 0 }
+func (l *Log) Dialled() bool { return len(l.inbounds)+len(l.sending)+l.waiting.count() > 0 }
 
 // Rejections lists the peers whose last handshake was rejected, by name.
 func (l *Log) Rejections() []*RejectedError {

@@ -173,7 +173,9 @@ func (l *Log) sendFiles(conn net.Conn) error {
 		var m *message
 		err := conn.SetDeadline(time.Now().Add(l.o.Timings.Stall))
 		if err == nil {
+			requested := l.await(conn)
 			m, err = (&frameReader{r: conn}).next()
+			requested()
 		}
 		if err == nil {
 			err = l.sendFile(conn, m)

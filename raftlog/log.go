@@ -62,7 +62,8 @@ type Log struct {
 	wg             sync.WaitGroup
 	done           chan struct{} // closed when the node must stop
 	truncateWanted chan struct{} // capacity 1: a group's log should be truncated
-	inbounds       chan struct{} // semaphore for inbound connections
+	inbounds       chan struct{} // semaphore for inbound connections that carry messages
+	waiting        waitingConns
 	calls          chan struct{} // semaphore for calls being served
 	sending        chan struct{} // semaphore for files being sent
 	replays        chan struct{} // semaphore for followers replaying a long log after the start

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	inboundMax = 1024 // inbound connections, of any purpose
+	inboundMax = 1024 // inbound connections for Raft's messages; no other purpose takes their places
 	filesMax   = 16   // files being sent
 	callsMax   = 256  // calls from other nodes being served
 )
@@ -58,23 +58,13 @@ func (l *Log) accept() {
 		}
 		pauses.Reset()
 
-		// A connection beyond the limit is closed, so that its dialler fails at once and backs off.
-		select {
-		case l.inbounds <- struct{}{}:
-		default:
-			l.logger.Warn("connection rejected, too many are open", "remote", conn.RemoteAddr(), "open", inboundMax)
-			conn.Close()
-			continue
-		}
-		l.wg.Go(func() {
-			defer func() { <-l.inbounds }()
-			l.serve(conn)
-		})
+		greeted := l.await(conn)
+		l.wg.Go(func() { l.serve(conn, greeted) })
 	}
 }
 
-// serve owns one connection that another node opened.
-func (l *Log) serve(conn net.Conn) {
+// serve owns one connection that another node opened. It calls greeted after the handshake.
+func (l *Log) serve(conn net.Conn, greeted func()) {
 	handedOver := false // passed to Options.HTTP, which closes it
 	defer func() {
 		if !handedOver {
@@ -86,6 +76,7 @@ func (l *Log) serve(conn net.Conn) {
 
 	limitWriteBuffer(conn)
 	greeting, peer, err := l.acceptHandshake(conn)
+	greeted()
 	if err != nil {
 		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
 			l.logger.Warn("peer rejected", "remote", conn.RemoteAddr(), "err", err)
@@ -102,6 +93,15 @@ func (l *Log) serve(conn net.Conn) {
 		if err := l.sendFiles(conn); err != nil {
 			l.logger.Info("file not sent", "peer", greeting.node, "err", err)
 		}
+		return
+	}
+
+	// A connection beyond the limit is closed, so that its dialler fails at once and backs off.
+	select {
+	case l.inbounds <- struct{}{}:
+		defer func() { <-l.inbounds }()
+	default:
+		l.logger.Warn("connection rejected, too many are open", "remote", conn.RemoteAddr(), "open", inboundMax)
 		return
 	}
 

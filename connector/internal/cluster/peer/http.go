@@ -24,6 +24,13 @@ const (
 	peerRetryAfter = time.Minute            // after a failure, the node's http address is used for this long
 )
 
+// These bound the idle connections. Without the total, a node among 100 would keep 1,600 of them, and get
+// as many from the others. Those take the file descriptors that Raft's connections need too.
+const (
+	idlePerNodeMax = 16
+	idleMax        = 256
+)
+
 // Client sends HTTP requests to other nodes. It tries the peer port first, and falls back to the
 // http address, because the node may be opening its files.
 type Client struct {
@@ -55,7 +62,8 @@ func NewClient(nodes *directory.Directory, dial func(ctx context.Context, addr s
 	client := func(dial func(ctx context.Context, addr string) (net.Conn, error)) *http.Client {
 		return &http.Client{Transport: clusterTransport{c, &http.Transport{
 			DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) },
-			MaxIdleConnsPerHost: 16,
+			MaxIdleConns:        idleMax,
+			MaxIdleConnsPerHost: idlePerNodeMax,
 			IdleConnTimeout:     time.Minute,
 		}}}
 	}
