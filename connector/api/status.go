@@ -40,6 +40,14 @@ type Status struct {
 	BrokenLinks []Link `json:"broken_links,omitempty"`
 }
 
+// The values of the parameter "tablets" of GET /api/v1/status, which select Status.Tablets. A node of
+// 0.6.0 ignores it, and lists all.
+const (
+	TabletsAll        = "all"
+	TabletsIncomplete = "incomplete" // those that lack a replica or a leader, without Replica.Hash
+	TabletsNone       = "none"
+)
+
 // Link is a connection that fails from one running node to another.
 type Link struct {
 	From   string `json:"from"`

@@ -47,7 +47,7 @@ looks empty, because of a missing mount or a wrong endpoint.`,
 			return usageError("to claim the cold storage without confirmation, pass --yes")
 		}
 		var s api.Status
-		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
+		if _, err := getStatus(ctx, client, api.TabletsNone, &s); err != nil {
 			return err
 		}
 		fmt.Fprintf(p.stderr, claimColdWarning, s.Cluster, client.Server) // both clusters have the same name

@@ -133,6 +133,16 @@ func get(ctx context.Context, client *api.Client, path string, out any) (json.Ra
 	return decodeResponse(res, client.Server+" for "+path, out)
 }
 
+// getStatus gets the status with some of its tablets. A node of 0.6.0 lists all.
+func getStatus(ctx context.Context, client *api.Client, tablets string, out *api.Status) (json.RawMessage, error) {
+	const path = "/api/v1/status"
+	res, err := client.Do(ctx, http.MethodGet, path, url.Values{"tablets": {tablets}}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return decodeResponse(res, client.Server+" for "+path, out)
+}
+
 // call is get for any method and query.
 func call(ctx context.Context, client *api.Client, method, path string, query url.Values, out any) (json.RawMessage, error) {
 	res, err := client.Do(ctx, method, path, query, nil)

@@ -173,7 +173,7 @@ func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.N
 		p.showProgress("%s and %s left ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
 		wait.Sleep(ctx, pause)
 		var s api.Status
-		if _, err := get(ctx, client, "/api/v1/status", &s); err != nil {
+		if _, err := getStatus(ctx, client, api.TabletsNone, &s); err != nil {
 			return nil, err
 		}
 		for _, what := range s.Healing.Waits {

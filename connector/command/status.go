@@ -42,7 +42,11 @@ responds.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print the full status as JSON")
 	c.RunE = t.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 		var s api.Status
-		raw, err := get(ctx, client, "/api/v1/status", &s)
+		tablets := api.TabletsIncomplete
+		if asJSON {
+			tablets = api.TabletsAll
+		}
+		raw, err := getStatus(ctx, client, tablets, &s)
 		if err != nil {
 			return err
 		}

@@ -93,7 +93,7 @@ table of that engine. Notes about them go to standard error.`,
 			return p.printDDL(&d, sql)
 		}
 		var s api.Status
-		_, err = get(ctx, client, "/api/v1/status", &s)
+		_, err = getStatus(ctx, client, api.TabletsNone, &s)
 		if remote, ok := errors.AsType[*api.RemoteError](err); ok && (remote.Code == "forbidden" || remote.Code == "unauthorized") {
 			_, err = get(ctx, client, "/api/v1/tables", &s.Tables) // a reader sees all but the connectors
 		}

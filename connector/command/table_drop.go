@@ -41,7 +41,7 @@ start_from, regardless of what their consumer group has committed.`,
 		}
 		if !yes {
 			var s api.Status
-			if _, err := get(c.Context(), client, "/api/v1/status", &s); err != nil {
+			if _, err := getStatus(c.Context(), client, api.TabletsNone, &s); err != nil {
 				return err
 			}
 			if err := p.confirmDrop(&s, name); err != nil {

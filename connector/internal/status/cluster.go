@@ -80,9 +80,9 @@ func (n *Cluster) PeerCalls() []peer.Handler {
 }
 
 // Nodes queries the status of every node. One that does not respond, or cannot follow the catalog, is
-// reported as down.
+// reported as down. The replicas have no hashes.
 func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
-	return withUnlinkedDown(n.nodes(ctx, false))
+	return withUnlinkedDown(n.nodes(ctx, true))
 }
 
 // nodes omits the replicas' hashes if brief is set.
@@ -260,6 +260,7 @@ func TableDetail(t *catalog.Table) api.TableDetail {
 type Shared struct {
 	*Cluster
 	statuses wait.Shared[api.Status]
+	briefs   wait.Shared[api.Status]
 	reports  wait.Shared[control.Nodes]
 	offsets  wait.Shared[[]api.Offset]
 }

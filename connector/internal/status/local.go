@@ -322,9 +322,12 @@ func replicaStatus(r *replicas.Replica, node string, t store.Status) api.Replica
 	g := r.Group.Status()
 	out := api.Replica{
 		Node: node, State: api.ReplicaRunning, Leader: g.State == "Leader",
-		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed, Hash: hex.EncodeToString(t.Hash[:]),
+		AppliedIndex: g.Applied, DurableIndex: t.Durable, CommittedIndex: t.Committed,
 		Rows: t.Rows, Bytes: t.Bytes, DiskRowSets: t.RowSets, Height: t.Height, DeadRows: t.Deleted, DeadBytes: t.DeadBytes,
 		OldestDead: t.OldestDead, MergesBehind: t.Behind, ColdBytes: t.ColdBytes, WarmBytes: t.WarmBytes,
+	}
+	if t.Hash != (store.Status{}).Hash { // Brief omits it
+		out.Hash = hex.EncodeToString(t.Hash[:])
 	}
 	switch {
 	case t.Failed != nil:

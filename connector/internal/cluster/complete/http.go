@@ -57,7 +57,7 @@ func (s *Service) getCompleteness(w http.ResponseWriter, r *http.Request) error 
 		}
 	}
 	if explained {
-		addCauses(&out, s.SharedCluster.Status(r.Context()))
+		addCauses(&out, s.SharedCluster.Brief(r.Context()))
 	}
 	return web.WriteJSON(w, out)
 }

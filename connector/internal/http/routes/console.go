@@ -54,7 +54,7 @@ func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
 
 // overview omits the tablets, which make up megabytes of a large cluster's status.
 func (s *Routes) overview(r *http.Request) api.Overview {
-	out := api.Overview{Status: s.SharedCluster.Status(r.Context()), Node: s.System.Self.Node, Admin: access.Allows(r.Context(), "admin")}
+	out := api.Overview{Status: s.SharedCluster.Brief(r.Context()), Node: s.System.Self.Node, Admin: access.Allows(r.Context(), "admin")}
 	who := s.session(r) // after the status, so that it has the same tables or newer ones
 	out.Time, out.Secured, out.User, out.Readable = who.Time, who.Secured, who.User, who.Readable
 	for _, t := range out.Tablets {
@@ -73,7 +73,7 @@ func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
 		return web.NoTable(name)
 	}
 	out := []api.TabletSummary{}
-	for _, t := range s.SharedCluster.Status(r.Context()).Tablets {
+	for _, t := range s.SharedCluster.Brief(r.Context()).Tablets {
 		if table, ok := view.Table(t.Table); ok && (name == "" || name == t.Table) {
 			out = append(out, api.TabletSummary{ID: t.ID, Table: t.Table, Range: t.Range, Bucket: t.Bucket,
 				State: tabletState(t, table.Replicas), Leader: t.Leader, Rows: t.Rows, Bytes: t.Bytes,

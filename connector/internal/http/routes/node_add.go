@@ -56,7 +56,7 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 		return nil
 	}
 	runs := func(n api.Node) bool { return n.ID == node.ID && n.State != api.StateDown }
-	if slices.ContainsFunc(s.SharedCluster.Status(ctx).Nodes, runs) {
+	if slices.ContainsFunc(s.SharedCluster.Brief(ctx).Nodes, runs) {
 		return web.Errorf(http.StatusConflict, "node_exists",
 			"node %s is running at %s: choose a new id, or stop it before you change its addresses or rack", node.ID, old.Peer)
 	}

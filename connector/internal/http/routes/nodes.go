@@ -19,7 +19,7 @@ import (
 )
 
 func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.SharedCluster.Status(r.Context()).Nodes)
+	return web.WriteJSON(w, s.SharedCluster.Brief(r.Context()).Nodes)
 }
 
 // drainNode moves a node's replicas and leaderships away, and keeps new ones off it.
@@ -28,7 +28,7 @@ func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
 		if node.State == catalog.NodeDraining {
 			return nil
 		}
-		if why := cannotSpare(view, s.SharedCluster.Status(ctx).Nodes, node.Name); why != "" {
+		if why := cannotSpare(view, s.SharedCluster.Brief(ctx).Nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be drained: %s", node.Name, why)
 		}
 		return s.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeDraining})
@@ -48,7 +48,7 @@ func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 // replaceNode moves all of a node's replicas to another node.
 func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node) error {
-		nodes, by := s.SharedCluster.Status(ctx).Nodes, r.URL.Query().Get("by")
+		nodes, by := s.SharedCluster.Brief(ctx).Nodes, r.URL.Query().Get("by")
 		i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == by })
 		if _, ok := view.Node(by); !ok || i < 0 {
 			return noNode(nodes, by)
@@ -75,7 +75,7 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
-		return noNode(s.SharedCluster.Status(r.Context()).Nodes, r.PathValue("node"))
+		return noNode(s.SharedCluster.Brief(r.Context()).Nodes, r.PathValue("node"))
 	}
 	if why := cannotLose(view, node.Name); why != "" {
 		return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be removed: %s", node.Name, why)
@@ -125,7 +125,7 @@ func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
 	name, view := r.PathValue("node"), s.Catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {
-		return noNode(s.SharedCluster.Status(r.Context()).Nodes, name)
+		return noNode(s.SharedCluster.Brief(r.Context()).Nodes, name)
 	}
 	if err := do(r.Context(), view, node); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
 
 // writeNode responds with a node's status.
 func (s *Routes) writeNode(w http.ResponseWriter, r *http.Request, name string) error {
-	nodes := s.SharedCluster.Status(r.Context()).Nodes
+	nodes := s.SharedCluster.Brief(r.Context()).Nodes
 	i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == name })
 	if i < 0 {
 		return noNode(nodes, name)

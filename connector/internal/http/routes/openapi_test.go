@@ -50,7 +50,9 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 					continue
 				}
 				line := method + " " + fill.Replace(path) + "?" + p.Name
-				c.RequestAs(c.Security.Admin, line+"_=1").Want(400, "unknown_parameter")
+				if path != "/api/v1/status" { // it was released without parameters, and ignores unknown ones
+					c.RequestAs(c.Security.Admin, line+"_=1").Want(400, "unknown_parameter")
+				}
 				twice := c.RequestAs(c.Security.Admin, line+"=1&"+p.Name+"=1").Text
 				if p.Description == "" || strings.Contains(twice, "unknown_parameter") ||
 					strings.Contains(twice, "want it once") == (p.Schema.Type == "array") {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -219,12 +220,13 @@ func (s *Routes) getReady(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getStatus(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.SharedCluster.Status(r.Context()))
+	tablets := strings.ToLower(strings.TrimSpace(r.URL.Query().Get("tablets")))
+	return web.WriteJSON(w, s.SharedCluster.Listing(r.Context(), tablets))
 }
 
 func (s *Routes) getLocal(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Has("brief") {
-		return web.WriteJSON(w, s.Local.Report((*store.Tablet).Brief))
+		return web.WriteCompactJSON(w, s.Local.Report((*store.Tablet).Brief))
 	}
 	return web.WriteJSON(w, s.Local.Report((*store.Tablet).Status))
 }
@@ -234,11 +236,11 @@ func (s *Routes) getOffsets(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getConnectors(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, append([]api.Connector{}, s.SharedCluster.Status(r.Context()).Connectors...))
+	return web.WriteJSON(w, append([]api.Connector{}, s.SharedCluster.Brief(r.Context()).Connectors...))
 }
 
 func (s *Routes) getTables(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.SharedCluster.Status(r.Context()).Tables), func(t api.Table) bool {
+	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.SharedCluster.Brief(r.Context()).Tables), func(t api.Table) bool {
 		return !mayUse(r, t.Name)
 	}))
 }

@@ -53,6 +53,8 @@ func (s *Routes) clusterRoutes() []feature.Route {
 	return []feature.Route{
 		feature.UserRoute(access.Monitor, "GET /api/v1/status", s.getStatus, openapi.Operation{
 			ID: "getStatus", Summary: "The health of the cluster, with reasons", Out: api.Status{}, Lenient: true,
+			Query: []openapi.Parameter{openapi.Optional("tablets", openapi.Enum{api.TabletsAll, api.TabletsIncomplete, api.TabletsNone},
+				"Which tablets to list: all by default, or only those that lack a replica or a leader, or none.")},
 		}),
 		feature.UserRoute(access.Monitor, "GET /api/v1/nodes", s.getNodes, openapi.Operation{
 			ID: "listNodes", Summary: "The nodes and their load", Out: []api.Node{}, Lenient: true,
