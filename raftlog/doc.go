@@ -54,7 +54,7 @@
 //	peer.run                     one per peer; dials and writes, plus a reader and a pinger while
 //	                             connected
 //	transport.pump               one per group; passes inbound requests to raft, one at a time
-//	Group.propose                one per group; timestamps and proposes entries in log order
+//	Group.propose                one per group; timestamps, joins and proposes entries in log order
 //	Group.complete               one per group; waits for the results of proposals
 //	Group.catchUp                one per group that starts with a long log, until that is applied
 //	election.search              one per group without a leader, plus one per voter that it polls

@@ -1,7 +1,12 @@
 package raftlog
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -45,4 +50,82 @@ func TestGathering(t *testing.T) {
 		}
 		w.finish()
 	})
+}
+
+// Proposals that arrive together share an entry, in their order, and each gets its own result.
+func TestJoining(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.truth.joins = true
+		w.boot("n1", "n2", "n3")
+		leader := w.stableLeader()
+		log := leader.log.wal.Group(uint64(leader.group().id))
+
+		// propose makes the proposals 100 microseconds apart, on one node after the other. It returns
+		// the names in each new entry, and how long the last proposal took. A name that starts with
+		// "put" may not be delayed, and one with "gone" is withdrawn. One that ends with ! cannot be joined.
+		propose := func(names ...string) (entries string, took time.Duration) {
+			var all sync.WaitGroup
+			before := log.Last()
+			for i, name := range names {
+				time.Sleep(100 * time.Microsecond)
+				all.Go(func() {
+					ctx, n := t.Context(), w.nodes[i%len(w.nodes)]
+					if !strings.HasPrefix(name, "put") {
+						ctx = wait.WithDelay(ctx)
+					}
+					if name == "gone" {
+						ctx, cancel := context.WithTimeout(ctx, 10*time.Microsecond)
+						defer cancel()
+						if _, err := leader.group().Propose(ctx, command(name)); !errors.Is(err, ErrUnavailable) {
+							t.Errorf("a withdrawn proposal: got %v", err)
+						}
+						return
+					}
+
+					began := time.Now()
+					result, err := n.group().Propose(ctx, command(name))
+					if i == len(names)-1 {
+						took = time.Since(began)
+					}
+					if err != nil {
+						t.Error(err)
+						return
+					}
+					entry, _ := log.Get(binary.LittleEndian.Uint64(result))
+					if own := namesIn(entry.Data)[append(result[8:], 0)[0]]; own != name {
+						t.Errorf("%s got the result of %s", name, own)
+					}
+				})
+			}
+			all.Wait()
+
+			for index := before + 1; index <= log.Last(); index++ {
+				entry, _ := log.Get(index)
+				entries += fmt.Sprint(namesIn(entry.Data))
+			}
+			time.Sleep(time.Second)
+			return entries, took
+		}
+
+		w.net.SetLatency(0, 1)
+		propose("x", "y", "z") // connects the followers
+		if got, _ := propose("a", "b", "gone", "c"); got != "[a b c]" {
+			t.Errorf("rows of three nodes: got the entries %s", got)
+		}
+		if got, took := propose("d", "e", "put"); got != "[d e put]" || took >= gatherFor/2 {
+			t.Errorf("a put among rows: got the entries %s after %v", got, took)
+		}
+		if got, _ := propose("f", "g", "put!", "h", "i"); got != "[f g][put!][h i]" {
+			t.Errorf("a command among rows: got the entries %s", got)
+		}
+		w.finish()
+	})
+}
+
+func namesIn(entry []byte) (names []string) {
+	for command := range bytes.SplitSeq(entry, []byte("|")) {
+		names = append(names, string(command[stampBytes:]))
+	}
+	return names
 }

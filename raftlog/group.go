@@ -117,7 +117,7 @@ type Group struct {
 	raft    atomic.Pointer[raft.Raft] // nil until start sets it
 
 	proposals    chan *proposal
-	futures      chan *proposal
+	futures      chan []*proposal // the proposals of each entry that raft has yet to respond to
 	stopping     chan struct{}
 	stopped      chan struct{}
 	wg           sync.WaitGroup
@@ -125,7 +125,7 @@ type Group struct {
 	election     election
 	arrival      arrival
 	transferring atomic.Bool                   // TransferLeadership is in progress, and proposals are rejected
-	stamped      atomic.Uint64                 // counts the proposals that the proposer has begun to stamp
+	stamped      atomic.Uint64                 // counts the entries that the proposer has begun to stamp
 	fastest      atomic.Pointer[raft.ServerID] // the voter that completed the last confirmation of a read
 	watch        watch                         // owned by the housekeeper
 	mu           struct {
@@ -134,13 +134,13 @@ type Group struct {
 		stopping  bool               // stop was called
 		err       error              // why the group failed; set by halt
 		open      map[*proposal]bool // proposals awaiting a result
-		completed uint64             // counts the stamped proposals that raft has responded to
+		completed uint64             // counts the stamped entries that raft has responded to
 		reads     []waitingRead
 	}
 }
 
 func newGroup(l *Log, id GroupID, sm StateMachine) *Group {
-	g := &Group{log: l, id: id, sm: sm, proposals: make(chan *proposal, proposalsMax), futures: make(chan *proposal, proposalsMax),
+	g := &Group{log: l, id: id, sm: sm, proposals: make(chan *proposal, proposalsMax), futures: make(chan []*proposal, proposalsMax),
 		stopping: make(chan struct{}), stopped: make(chan struct{})}
 	g.mu.open = map[*proposal]bool{}
 	g.store = newLogStore(g, l.wal.Group(uint64(id)))

@@ -73,6 +73,18 @@ func openMachine(node string, fsys vfs.FS, dir string, tr *truth) (*chainMachine
 
 func (m *chainMachine) Stamp(data []byte) { m.truth.stamp(data) }
 
+func (m *chainMachine) MayJoin(entry []byte) bool { return m.truth.joins && entry[len(entry)-1] != '!' }
+
+func (*chainMachine) Join(entries [][]byte) []byte { return bytes.Join(entries, []byte("|")) }
+
+// Split appends its position to the result of each entry.
+func (*chainMachine) Split(result []byte, count int) (results [][]byte) {
+	for i := range count {
+		results = append(results, append(bytes.Clone(result), byte(i)))
+	}
+	return results
+}
+
 func (m *chainMachine) Prefetch([]byte) error {
 	if prefetch := m.prefetch.Load(); prefetch != nil {
 		return (*prefetch)()
@@ -256,6 +268,7 @@ func (m *chainMachine) kill() {
 // truth is what all replicas must agree on, and what was acknowledged to writers.
 type truth struct {
 	urgent bool // half of the entries are; set before the nodes start
+	joins  bool // leaders join the entries that do not end with !; set likewise
 
 	mu struct {
 		sync.Mutex

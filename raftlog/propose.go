@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,7 @@ type proposal struct {
 	stamped  chan struct{}   // closed when the proposer no longer writes to data
 	gathered <-chan struct{} // if not nil, it is not proposed before this is closed
 	delay    time.Duration   // see Throttler
+	joins    bool            // it may share an entry with others; see Joiner
 	future   raft.ApplyFuture
 	done     func(result []byte, err error) // called once, by Group.finish; must not block
 }
@@ -87,7 +89,7 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 	p := &proposal{data: data, stamped: make(chan struct{})}
 	p.done = func(result []byte, err error) { ch <- outcome{result: result, err: err} }
 	if wait.MayDelay(ctx) {
-		p.gathered = g.log.gathering.join()
+		p.gathered = g.log.gather()
 	}
 	g.enqueue(p)
 	select {
@@ -115,6 +117,11 @@ func (g *Group) enqueue(p *proposal) {
 			return
 		}
 		p.delay = delay
+	}
+
+	// A throttled proposal is not joined, because it would delay those before it.
+	if sm, ok := g.sm.(Joiner); ok {
+		p.joins = p.delay == 0 && sm.MayJoin(p.data)
 	}
 
 	// The proposal is queued and registered under one lock, so a stop cannot miss it.
@@ -161,7 +168,11 @@ func (g *Group) propose() {
 	for {
 		select {
 		case p := <-g.proposals:
-			g.proposeOne(p)
+			for p != nil {
+				var together []*proposal
+				together, p = g.collect(p)
+				g.proposeEntry(g.take(together))
+			}
 		case <-g.stopping:
 			for {
 				select {
@@ -175,45 +186,60 @@ func (g *Group) propose() {
 	}
 }
 
-func (g *Group) proposeOne(p *proposal) {
-	// All waiting comes before the proposal is taken. Until then its caller can withdraw it, and
+// take returns those of the proposals that are neither withdrawn nor fail. raft decides their outcome.
+func (g *Group) take(together []*proposal) []*proposal {
+	// All waiting comes before any proposal is taken. Until then its caller can withdraw it, and
 	// knows for certain that it was not applied.
-	if p.gathered != nil {
-		<-p.gathered
+	for _, p := range together {
+		g.throttle(p)
+		if err := g.prefetch(p); err != nil {
+			p.withdraw()
+			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
+		}
 	}
-	g.throttle(p)
-	if err := g.prefetch(p); err != nil {
-		p.withdraw()
-		g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
-		return
-	}
-	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
+	return slices.DeleteFunc(together, func(p *proposal) bool { return !p.state.CompareAndSwap(proposalWaits, proposalTaken) })
+}
+
+// proposeEntry passes proposals that were taken to raft, as one entry. Those who failed to withdraw a
+// proposal wait for its stamped, so every path closes that.
+func (g *Group) proposeEntry(together []*proposal) {
+	if len(together) == 0 {
 		return
 	}
 
-	// Those who failed to withdraw the proposal wait for stamped, so every path below closes it.
 	r := g.running()
+	why := ""
 	if r.State() != raft.Leader {
-		close(p.stamped)
-		g.finish(p, nil, fmt.Errorf("raftlog: group %d: not the leader: %w", g.id, ErrUnavailable))
-		return
+		why = "not the leader"
+	} else if g.transferring.Load() {
+		why = "leadership is being transferred"
 	}
-	if g.transferring.Load() {
-		close(p.stamped)
-		g.finish(p, nil, fmt.Errorf("raftlog: group %d: leadership is being transferred: %w", g.id, ErrUnavailable))
+	if why != "" {
+		for _, p := range together {
+			close(p.stamped)
+			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %s: %w", g.id, why, ErrUnavailable))
+		}
 		return
 	}
 
-	// Stamp writes in place, and an earlier attempt with this buffer may still be stored or sent.
-	if g.log.uncertain.has(p.data) {
-		p.data = bytes.Clone(p.data)
-	}
 	g.stamped.Add(1) // first, so that a read either waits for this entry or has raised its timestamp
-	g.sm.Stamp(p.data)
-	close(p.stamped)
+	for _, p := range together {
+		// Stamp writes in place, and an earlier attempt with this buffer may still be stored or sent.
+		if g.log.uncertain.has(p.data) {
+			p.data = bytes.Clone(p.data)
+		}
+		g.sm.Stamp(p.data)
+	}
+	entry := g.entryOf(together)
+	for _, p := range together {
+		close(p.stamped)
+	}
 
-	p.future = r.Apply(p.data, 0)
-	g.futures <- p
+	future := r.Apply(entry, 0)
+	for _, p := range together {
+		p.future = future
+	}
+	g.futures <- together
 }
 
 // Throttler is a StateMachine that slows its group's proposals while it cannot keep up with them.
@@ -249,18 +275,26 @@ func (g *Group) prefetch(p *proposal) error {
 // complete runs in a goroutine of the group, the completer. It waits for the results of proposals
 // in log order. raft responds to every proposal while it runs; see stop.
 func (g *Group) complete() {
-	for p := range g.futures {
-		err := p.future.Error()
+	for together := range g.futures {
+		future := together[0].future
+		err := future.Error()
 		g.completeReads(err)
+
 		switch {
 		case err == nil:
-			result, _ := p.future.Response().([]byte)
-			g.finish(p, result, nil)
+			result, _ := future.Response().([]byte)
+			for i, result := range g.resultsOf(result, len(together)) {
+				g.finish(together[i], result, nil)
+			}
 		case errors.Is(err, raft.ErrNotLeader):
-			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnavailable, err))
+			for _, p := range together {
+				g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnavailable, err))
+			}
 		default:
-			g.log.uncertain.add(p.data)
-			g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnknown, err))
+			for _, p := range together {
+				g.log.uncertain.add(p.data)
+				g.finish(p, nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, ErrUnknown, err))
+			}
 		}
 	}
 }

@@ -239,7 +239,7 @@ func (c *inbound) propose(m *message) error {
 
 	p := &proposal{data: m.parts[0], stamped: make(chan struct{})}
 	if m.kind == kindGather {
-		p.gathered = c.log.gathering.join()
+		p.gathered = c.log.gather()
 	}
 	p.done = func(result []byte, err error) {
 		switch {

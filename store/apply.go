@@ -89,9 +89,10 @@ func (m *Manager) semanticsOf(kind batch.Kind) batch.Semantics {
 	return batch.FirstSemantics
 }
 
-// Apply applies committed entries in order and returns an encoded Result for each. The results
-// depend only on the state and the entries. Apply performs no I/O, except to read the keys,
-// deletions, versions and values of stored rows that are not in the cache, and to spill large values.
+// Apply applies committed entries in order and returns an encoded Result for each, or for a joined
+// entry the input of SplitResult. The results depend only on the state and the entries. Apply performs
+// no I/O, except to read the keys, deletions, versions and values of stored rows that are not in the
+// cache, and to spill large values.
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
@@ -102,18 +103,19 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	for i, entry := range entries {
 		frozenBefore := len(t.mu.frozen)
 		waitingBefore := len(t.mu.waiting)
-		result := t.apply(entry)
-
-		// An entry that completes rows reserves their memory while it runs. The reservation is
-		// replaced with the actual usage at once, because the next entry must see what is left.
-		if reserved := t.endEntry(); reserved > 0 {
-			used := t.mu.usage()
-			t.manager.budget.Add(used.Minus(charged).Minus(budget.Share{Rows: reserved}))
-			charged = used
+		start := len(buf)
+		if writes := writesOf(entry); writes != nil {
+			buf = append(buf, joinedResults)
+			for k, write := range writes {
+				part := Entry{Index: entry.Index, Term: entry.Term, Data: write}
+				buf = appendJoinedResult(buf, t.apply(part, k == len(writes)-1))
+				charged = t.chargeReservation(charged)
+			}
+		} else {
+			buf = t.apply(entry, true).Append(buf)
+			charged = t.chargeReservation(charged)
 		}
 
-		start := len(buf)
-		buf = result.Append(buf)
 		results[i] = buf[start:len(buf):len(buf)]
 		freezes = freezes || len(t.mu.frozen) != frozenBefore
 		commits = commits || len(t.mu.waiting) != waitingBefore
@@ -147,8 +149,22 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	return results
 }
 
-// apply applies one entry of any kind. The caller holds turn.
-func (t *Tablet) apply(entry Entry) Result {
+// chargeReservation replaces the memory that an entry has reserved while it completed rows with the
+// actual usage. That cannot wait for the end of Apply, because the next entry must see what is left.
+// charged is the usage that the Budget knows, before and after.
+func (t *Tablet) chargeReservation(charged budget.Share) budget.Share {
+	reserved := t.endEntry()
+	if reserved == 0 {
+		return charged
+	}
+	used := t.mu.usage()
+	t.manager.budget.Add(used.Minus(charged).Minus(budget.Share{Rows: reserved}))
+	return used
+}
+
+// apply applies one entry of any kind, or one Write of a joined entry. isLast is false if more Writes
+// of that entry follow. The caller holds turn.
+func (t *Tablet) apply(entry Entry, isLast bool) Result {
 	state := &t.mu.state
 	result := Result{Index: entry.Index, Outcome: Applied}
 	if state.failed != nil {
@@ -178,7 +194,7 @@ func (t *Tablet) apply(entry Entry) Result {
 	// effect. So does a Drop, which may fail the tablet. A Write also verifies its own checksums.
 	data := aligned(entry.Data)
 	if len(data) >= batch.HeaderSize && batch.Kind(data[4]) == batch.KindWrite {
-		return t.applyEntry(entry, data, result)
+		return t.applyEntry(entry, data, result, isLast)
 	}
 	header, body, err := batch.Open(data)
 	if err != nil {
@@ -349,7 +365,7 @@ func (s *state) queueCommit(body []byte, result Result) Result {
 
 // applyEntry applies a Write atomically. If a segment would leave a gap, or the entry does not
 // match the table, only the tablet's timestamp changes.
-func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
+func (t *Tablet) applyEntry(entry Entry, data []byte, result Result, isLast bool) Result {
 	state := &t.mu.state
 
 	// If an entry with correct checksums cannot be parsed, all replicas reject it alike. A wrong
@@ -419,7 +435,11 @@ func (t *Tablet) applyEntry(entry Entry, data []byte, result Result) Result {
 		}
 	}
 	state.last = result.Timestamp
-	state.applied, state.term = entry.Index, entry.Term
+
+	// A caller that waits for the index of a joined entry expects all of its Writes.
+	if isLast {
+		state.applied, state.term = entry.Index, entry.Term
+	}
 	return result
 }
 

@@ -222,6 +222,8 @@ func Validate(entry []byte) error {
 	switch header.Kind {
 	case batch.KindWrite:
 		_, err = batch.ParseSparse(aligned(entry))
+	case batch.KindJoined:
+		err = validateJoined(body)
 	case batch.KindFreeze:
 		_, err = parseFreeze(body)
 	case batch.KindCommit:
@@ -280,6 +282,8 @@ func dumpBody(header batch.Header, entry, body []byte) (text string, err error) 
 		for _, s := range write.Segments {
 			text += fmt.Sprintf(" %s%s decision %d", s.Source, s.Range, s.Settings)
 		}
+	case batch.KindJoined:
+		return dumpJoined(body)
 	case batch.KindFreeze:
 		c, err := parseFreeze(body)
 		return fmt.Sprintf(" horizon %d after %d%s", c.horizon, c.after, dumpFormat(c.format)), err

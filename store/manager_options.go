@@ -62,6 +62,8 @@ type ManagerOptions struct {
 	DeletionFiles, SplitCompactions func() bool
 	// SecondSemantics, ThirdSemantics and FourthSemantics are the same for those of package batch.
 	SecondSemantics, ThirdSemantics, FourthSemantics func() bool
+	// Joins is the same for joined entries.
+	Joins func() bool
 	// Format returns the format of a tablet's new files, which all nodes must support. Nil means
 	// DefaultFormat.
 	Format func(Spec) rowset.Format
@@ -114,6 +116,7 @@ func (o *ManagerOptions) fill() error {
 	}
 	for _, supported := range []*func() bool{
 		&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics, &o.ThirdSemantics, &o.FourthSemantics,
+		&o.Joins,
 	} {
 		if *supported == nil {
 			*supported = func() bool { return true }

@@ -126,6 +126,9 @@ const FeatureUploadMarks Feature = "marks of unfinished uploads"
 // FeatureFourthSemantics: any node applies entries of batch.FourthSemantics.
 const FeatureFourthSemantics Feature = "the fourth semantics of writes"
 
+// FeatureJoinedEntries: a tablet's log may have entries that consist of several writes.
+const FeatureJoinedEntries Feature = "joined entries"
+
 // FeatureColumnBounds: a column may have past and future, and a new table has defaults for them.
 const FeatureColumnBounds Feature = "bounds of the times in any column"
 
@@ -217,6 +220,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
 	FeatureHDFS:            10,
+	FeatureJoinedEntries:   10,
 	FeatureColumnBounds:    10,
 	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,

@@ -14,7 +14,7 @@
 //	header, 40 bytes
 //	 0  4  magic "NYE1"
 //	 4  1  kind: 1 Write, 2 Rows (between nodes, never in a log), 3 Freeze, 4 Commit,
-//	       5 Advance, 6 Fence, 7 Schema, 8 Compact, 9 Close, 10 Open
+//	       5 Advance, 6 Fence, 7 Schema, 8 Compact, 9 Close, 10 Open, 11 Erase, 12 Offload, 13 Drop, 14 Joined
 //	 5  1  format version, 1
 //	 6  1  of a Write or an Erase: its Semantics, 0 before data format 8
 //	 7  1  zero
@@ -65,6 +65,9 @@
 // dictionary, the buffer of its offsets has a code of 1 byte a row, zeros to 8 bytes, and then the
 // offsets of the dictionary's values, as many as the highest code needs. With a prefix, the values
 // start with the bytes that all rows share, the first offset is their length, and the rows lack them.
+//
+// The body of a Joined entry (data format 10) consists of one or more Writes, each with its own header.
+// Only those have timestamps.
 //
 // Every part is aligned to 8 bytes.
 package batch

@@ -14,7 +14,7 @@ import (
 // Kind is the type of a log entry. The values are stored in logs, and must never change.
 type Kind uint8
 
-// The kinds of entries. All but Write and Rows are commands of the storage engine.
+// The kinds of entries. All but Write, Rows and Joined are commands of the storage engine.
 const (
 	KindWrite   Kind = 1
 	KindRows    Kind = 2 // not a log entry, but rows that are sent to a reader
@@ -29,6 +29,7 @@ const (
 	KindErase   Kind = 11
 	KindOffload Kind = 12
 	KindDrop    Kind = 13
+	KindJoined  Kind = 14 // several Writes
 )
 
 // HeaderSize is the length of an entry's header in bytes.
@@ -139,5 +140,5 @@ func (k Kind) String() string {
 var kindNames = map[Kind]string{
 	KindWrite: "write", KindRows: "rows", KindFreeze: "freeze", KindCommit: "install", KindAdvance: "advance",
 	KindFence: "fence", KindSchema: "schema", KindCompact: "compact", KindClose: "close", KindOpen: "open", KindErase: "erase",
-	KindOffload: "offload", KindDrop: "drop",
+	KindOffload: "offload", KindDrop: "drop", KindJoined: "joined",
 }

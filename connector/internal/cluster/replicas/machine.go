@@ -23,6 +23,7 @@ type tabletMachine struct {
 var (
 	_ raftlog.Throttler  = tabletMachine{}
 	_ raftlog.Prefetcher = tabletMachine{}
+	_ raftlog.Joiner     = tabletMachine{}
 )
 
 // Apply implements raftlog.StateMachine.
@@ -40,6 +41,14 @@ func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {
 // Awaited tells raftlog whether the node that forwarded an entry should learn of its commit at once.
 // For rows that would cost two more messages, and a read requests it when needed.
 func (tabletMachine) Awaited(entry []byte) bool { return !batch.IsWrite(entry) }
+
+// Join implements raftlog.Joiner.
+func (tabletMachine) Join(entries [][]byte) []byte { return batch.Join(entries) }
+
+// Split implements raftlog.Joiner.
+func (tabletMachine) Split(result []byte, count int) [][]byte {
+	return store.SplitResult(result, count)
+}
 
 // Durable implements raftlog.StateMachine.
 func (m tabletMachine) Durable() raftlog.Durable { return raftlog.Durable(m.Tablet.Durable()) }

@@ -146,6 +146,7 @@ func Open(o Options) (r *Set, err error) {
 	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
 	s.ThirdSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) }
 	s.FourthSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureFourthSemantics) }
+	s.Joins = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureJoinedEntries) }
 	s.DeletionFiles = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureDeletionFiles) }
 	s.SplitCompactions = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSplitCompactions) }
 	s.HorizonMax = func(id store.ID) store.Timestamp {
