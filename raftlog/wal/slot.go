@@ -310,6 +310,7 @@ func (w *WAL) fill(s *slot) error {
 		clear(header)
 	}
 
+	var syncs int64 // of the writer, as of the last chunk
 	for s.size < w.opts.SegmentBytes {
 		before := s.size
 		began := time.Now()
@@ -321,7 +322,7 @@ func (w *WAL) fill(s *slot) error {
 				return err
 			}
 		}
-		if s.size < w.opts.SegmentBytes && !w.yieldDisk(time.Since(began)) {
+		if s.size < w.opts.SegmentBytes && !w.yieldDisk(time.Since(began), &syncs) {
 			return ErrClosed
 		}
 	}
@@ -338,12 +339,17 @@ func (w *WAL) fill(s *slot) error {
 const fillRest, fillRestMax = 15, 10 * time.Millisecond
 
 // yieldDisk briefly yields the disk to the writer, unless the file being filled is needed next or
-// other work is pending. It returns false if the log is closing.
-func (w *WAL) yieldDisk(wrote time.Duration) bool {
+// other work is pending. Nor does it if the writer has not synced since the last call: a new node then
+// has its files before its first rows arrive, instead of filling them beside those. It returns false if
+// the log is closing.
+func (w *WAL) yieldDisk(wrote time.Duration, syncs *int64) bool {
 	w.mu.Lock()
 	hurry := len(w.mu.spares) == 0 || len(w.mu.freed) > 0 || w.mu.syncFirst
+	idle := w.mu.stats.Syncs == *syncs
+	*syncs = w.mu.stats.Syncs
 	w.mu.Unlock()
-	if !hurry {
+
+	if !hurry && !idle {
 		time.Sleep(min(fillRest*wrote, fillRestMax))
 	}
 	select {
