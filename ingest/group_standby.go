@@ -15,7 +15,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"nyala/ingest/internal/kafka"
@@ -27,15 +26,10 @@ const (
 	standbyTimeout = 10 * time.Second
 )
 
-// rank returns this node's position in the connector's order of nodes.
+// rank returns this node's position in the connector's order of nodes, which the assignor follows too.
 func (o *Options) rank() int {
-	members := o.host().Members()
-	at := slices.Index(members, o.Kafka.ClientID)
-	n := len(members)
-	if at < 0 {
-		return 0
-	}
-	return (at + int(xxhash.Sum64String(o.Name)%uint64(n))) % n
+	members := slices.SortedFunc(slices.Values(o.host().Members()), orderOfNodes(o.Name))
+	return max(slices.Index(members, o.Kafka.ClientID), 0)
 }
 
 // standBy blocks while the group has a member for each partition. It reports whether this node should

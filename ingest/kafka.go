@@ -73,7 +73,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 	opts := []kgo.Opt{
 		kgo.WithContext(s.ctx),
 		kgo.ConsumerGroup(o.Group),
-		kgo.Balancers(kgo.CooperativeStickyBalancer()),
+		kgo.Balancers(newAssignor(o.Name)),
 		kgo.SessionTimeout(s.connector.sessionTimeout()),
 		kgo.HeartbeatInterval(o.Heartbeat),
 		kgo.RebalanceTimeout(o.DrainTimeout + requestTimeout + rebalanceSlack),

@@ -13,6 +13,7 @@ import (
 	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/cluster/router"
 	"nyala/ingest"
+	"nyala/internal/kafkaname"
 	"nyala/offsets"
 )
 
@@ -100,7 +101,7 @@ func (h *instanceHost) HoldExpiry(ctx context.Context, since int64) error {
 // Members implements ingest.Host.
 func (h *instanceHost) Members() (ids []string) {
 	for _, node := range h.set.Directory.IDs() {
-		ids = append(ids, clientID(node))
+		ids = append(ids, kafkaname.ClientID(node))
 	}
 	slices.Sort(ids)
 	return ids

@@ -24,9 +24,6 @@ import (
 // kafkaDialLimit is how long a broker may take to accept a connection.
 const kafkaDialLimit = 5 * time.Second
 
-// clientID returns a node's Kafka client id.
-func clientID(node string) string { return "nyala-" + node }
-
 // Kafka returns the options with which this node connects to a Kafka cluster. The name is that in a
 // connector's kafka key.
 func (s *Set) Kafka(name string) (ingest.Kafka, error) {
@@ -68,7 +65,7 @@ func kafkaOptions(settings *configs.Kafka, node string, connect dialer, logger *
 		return connect(ctx, addr)
 	}
 	out, err := login.Kafka(settings, login.Options{Dial: dial, Env: os.LookupEnv, Logger: logger})
-	out.ClientID = clientID(node)
+	out.ClientID = kafkaname.ClientID(node)
 	return out, err
 }
 
