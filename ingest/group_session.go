@@ -145,6 +145,7 @@ func (s *session) poll() {
 	defer close(s.ended)
 	defer s.client.AllowRebalance() // leaving the group waits for it
 
+	var window fetchWindow
 	for {
 		// A command must not wait for records. It is either queued by now, or its sender finds this
 		// interrupt.
@@ -158,6 +159,7 @@ func (s *session) poll() {
 			cancel()
 		}
 
+		window.await(ctx, s.options.Sender)
 		s.awaitMemory(ctx)
 		fetches := s.client.PollFetches(ctx)
 		cancel()
@@ -167,6 +169,7 @@ func (s *session) poll() {
 			return
 		}
 
+		window.polled(fetches)
 		for i := range fetches {
 			s.fetched(&fetches[i])
 		}

@@ -52,8 +52,10 @@ type SenderOptions struct {
 	EntryRows  int // no piece is added to an entry beyond this many rows; 0 means 16384
 	EntryBytes int // likewise in bytes; 0 means 512 KiB
 	EntryRate  int // maximum entries per second over all tablets; 0 means 500 times GOMAXPROCS
-	Logger     *slog.Logger
-	Reached    func(Point) // called at each failpoint; set only by tests
+	// Nodes returns the number of the cluster's nodes. It must be fast. Nil means one.
+	Nodes   func() int
+	Logger  *slog.Logger
+	Reached func(Point) // called at each failpoint; set only by tests
 }
 
 // Sender delivers rows to tablets. It has one queue and at most one entry in flight per tablet.
@@ -115,6 +117,10 @@ func NewSender(o SenderOptions) *Sender {
 	setDefault(&o.EntryBytes, 512<<10) // entries of 2 MiB were no faster
 	setDefault(&o.EntryRate, entriesPerProcessor*runtime.GOMAXPROCS(0))
 	setDefault(&o.Logger, slog.Default())
+	if o.Nodes == nil {
+		o.Nodes = func() int { return 1 }
+	}
+
 	s := &Sender{options: o, limiter: newEntryLimiter(o.EntryRate), slots: make(chan struct{}, scatteredInFlight)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.queues = map[uint64]*tabletQueue{}
@@ -381,9 +387,13 @@ func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err er
 	tries := 0
 	ctx := q.sender.ctx
 	began, logAfter := time.Now(), quietFor
-	if pieces[len(pieces)-1].ticks {
+
+	// The leader may hold the entry until those of the other nodes have arrived. In a large cluster that
+	// pays for any small entry, also between ticks.
+	if pieces[len(pieces)-1].ticks || (q.sender.cadence().isLarge && loadOf(pieces).small()) {
 		ctx = wait.WithDelay(ctx)
 	}
+
 	err = retry(q.sender.ctx, func() error {
 		// The log may still hold the first attempt's bytes, and a leader writes its timestamp into
 		// them.

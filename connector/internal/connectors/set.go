@@ -91,7 +91,8 @@ func New(h *feature.Host, o Options) *Set {
 	s.mu.running = map[string]*Instance{}
 	s.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: h.Router.WriteRowsTracked, EntryRows: h.EntryRows, Logger: h.Logger, Reached: failpoint.ByName[ingest.Point](h.Reached),
-		Wake: func(ctx context.Context, tablet uint64) { _ = h.Router.Awaken(ctx, tablet) }, // Write tries again
+		Wake:  func(ctx context.Context, tablet uint64) { _ = h.Router.Awaken(ctx, tablet) }, // Write tries again
+		Nodes: func() int { return len(h.Catalog.Snapshot().Nodes) },
 	})
 	return s
 }
