@@ -42,6 +42,7 @@ var parts = map[string]func(*testing.T){
 	"cold":     testCold,
 	"counters": testCounters,
 	"jobs":     testJobs,
+	"nodes":    testNodes,
 	"reads":    testReads,
 	"tracking": testTracking,
 }
