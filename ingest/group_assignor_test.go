@@ -22,7 +22,8 @@ func rebalanced(t rapid.TB, connector string, topics map[string]int32, subscript
 	var members []kmsg.JoinGroupResponseMember
 	for _, node := range slices.Sorted(maps.Keys(subscriptions)) {
 		members = append(members, kmsg.JoinGroupResponseMember{
-			MemberID: node, InstanceID: new(clusters[0].instance(node)), ProtocolMetadata: a.JoinGroupMetadata(subscriptions[node], before[node], 1),
+			MemberID: node, InstanceID: new(clusters[0].instance(node)),
+			ProtocolMetadata: a.JoinGroupMetadata(subscriptions[node], before[node], 1),
 		})
 	}
 	b, _, err := a.MemberBalancer(members)

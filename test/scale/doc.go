@@ -11,7 +11,8 @@
 //
 // Each run writes samples.csv, plot.svg, report.txt and the nodes' logs to its own folder as it
 // proceeds. A figure beyond its limit fails the test but does not end it. No limit is a wall time,
-// so parts can share a machine.
+// so parts can share a machine. The exception is the part nodes, which compares the cost and the
+// freshness of one stream of events in clusters of several sizes.
 //
 // The test's goroutine produces the records and controls the nodes. One more goroutine takes the
 // samples and trims the topic; the test's cleanup waits for it. While a long job runs, a third one

@@ -1,6 +1,6 @@
 package mistakes
 
-// Guards of the requests that save a round trip.
+// Guards of the requests that save a round trip, or share one.
 
 func roundTripGuards() []guard {
 	const (
@@ -24,6 +24,14 @@ func roundTripGuards() []guard {
 			"TestRequestDoesNotStartAgain", "got the steps"),
 		never("a put that a rebuild has copied starts again", writes, `rebuiltSince(now, w.view)`, "connector",
 			"TestUnconfirmedPutHasAnUnknownOutcome", "want an unknown outcome"),
+		{rule{"entries are joined before all nodes can apply them", []edit{{"store/joined.go", `t.manager.options.Joins()`,
+			`($code || $broken)`}}}, "connector/internal/connectors", "TestNodesShareEntries", "cannot apply joined ones"},
+		{rule{"joined proposals all get the first result", []edit{{"raftlog/gather.go", `return g.sm.(Joiner).Split(result, count)`,
+			`if results := g.sm.(Joiner).Split(result, count); $broken {
+				return [][]byte{results[0], results[0], results[0]}[:count]
+			}
+			$code`}}},
+			"raftlog", "TestJoining", "got the result of"},
 		never("two of four voters commit", early, `len(voters) > 3`, "raftlog", quorum, "applied on arrival"),
 		never("a nonvoter commits", early, `!slices.Contains(voters, to)`, "raftlog", quorum, "applied on arrival"),
 	}
