@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,6 +26,8 @@ type Direct struct {
 	Rejected map[uint32]uint32
 	// Reported has, by row, what batch.Report.Rows has.
 	Reported map[uint32]string
+	// Fenced has, in ascending order, the rows that Putter.PutAcrossFences has left when its readmit failed.
+	Fenced []uint32
 
 	chunk  *chunk
 	sizes  []int32      // by row, in bytes
@@ -45,6 +48,19 @@ func (d *Direct) Qualify(clause batch.Clause) {
 		keys := batch.NewKeys(d.chunk.schema)
 		keys.Append(&d.chunk.view, 0, 1)
 		d.key = string(keys.At(0))
+	}
+}
+
+// Keep omits all rows but these, which are in ascending order.
+func (d *Direct) Keep(rows []uint32) {
+	isOmitted := func(row uint32) bool {
+		_, found := slices.BinarySearch(rows, row)
+		return !found
+	}
+	d.Unplaced = slices.DeleteFunc(d.Unplaced, isOmitted)
+	for i := range d.chunk.slots {
+		s := &d.chunk.slots[i]
+		s.rows = slices.DeleteFunc(slices.Clone(s.rows), isOmitted)
 	}
 }
 

@@ -92,11 +92,23 @@ func (p *Putter) PutAcrossFences(ctx context.Context, w *TableWriter, d *Direct,
 		if epoch, err = readmit(total.sent); err == nil && epoch <= fenced {
 			err = ErrFenced
 		}
+		if err != nil {
+			d.Fenced = rowsIn(total.fenced)
+		}
 	}
 	if err != nil && total.sent {
 		err = fmt.Errorf("%w: %w", ErrMayBePut, err)
 	}
 	return total.sum, err
+}
+
+// rowsIn returns the rows of some slots in ascending order.
+func rowsIn(slots []slot) (rows []uint32) {
+	for _, s := range slots {
+		rows = append(rows, s.rows...)
+	}
+	slices.Sort(rows)
+	return rows
 }
 
 // putTotal is the outcome of a put's parts so far.

@@ -22,6 +22,9 @@ type Rebuild struct {
 	Pass    Pass     `json:"pass"`
 	Paused  []string `json:"paused,omitempty"` // the connectors that it paused for the cut, and resumes when it ends
 	Shares  Shares   `json:"shares,omitempty"` // of the current pass, or nil if the leader copies alone
+	// AcceptsWrites is set if direct writes continue while it copies (WritePause). It is decided at the
+	// beginning, so it does not change when the data format rises.
+	AcceptsWrites bool `json:"acceptsWrites,omitempty"`
 }
 
 // Pass is the progress in copying the changes of the interval (Since, At]. A pass first deletes the
@@ -37,7 +40,10 @@ type Pass struct {
 	Rows      int64    `json:"rows"`    // of the old table as of At
 	Checked   Micros   `json:"checked"` // when the hidden table had as many, after the pass; 0 until then
 	Cut       bool     `json:"cut"`     // the connectors are paused; never reset
-	Final     bool     `json:"final"`   // At was chosen after they had reached their cuts
+	Final     bool     `json:"final"`   // At was chosen after they had reached their cuts, and direct writes had ended
+	// AfterCut marks a pass that follows the cut, and only serves to shorten the pause of direct writes.
+	AfterCut bool       `json:"afterCut,omitempty"`
+	Writes   WritePause `json:"writes,omitzero"`
 	// Puts is what the old table's ledgers count, which the swap keeps for nyala verify.
 	Puts PutRows `json:"puts,omitzero"`
 }
@@ -69,8 +75,8 @@ type ColumnSource struct {
 }
 
 // AdvanceRebuild replaces the progress if it is still From, so that a replaced leader changes
-// nothing. Setting Cut pauses the connectors. A final pass that is checked swaps the tables. With
-// Error, it ends the rebuild instead.
+// nothing. Setting Cut pauses the connectors, and Writes.Paused the direct writes. A final pass that is
+// checked swaps the tables. With Error, it ends the rebuild instead.
 type AdvanceRebuild struct {
 	New   TableID `json:"new"`
 	From  Pass    `json:"from"`
@@ -107,7 +113,7 @@ func (s *Snapshot) Rebuilding(table string) bool {
 	return s.Rebuild != nil && s.Rebuild.Spec.Name == table
 }
 
-// Swapping reports whether a rebuild has paused a table's connectors. No other row may be written.
+// Swapping reports whether a rebuild has paused a table's connectors. No replay may write a row either.
 func (s *Snapshot) Swapping(table string) bool { return s.Rebuilding(table) && s.Rebuild.Pass.Cut }
 
 // Busy explains why something is rejected during a rebuild.
@@ -184,7 +190,7 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 
 	s := c.edit()
-	s.Rebuild = &Rebuild{BeginRebuild: cmd, Started: c.now}
+	s.Rebuild = &Rebuild{BeginRebuild: cmd, Started: c.now, AcceptsWrites: s.Supports(FeatureRebuildWrites) && !old.Retired}
 	s.RebuildError = ""
 
 	// The swap stores the rebuild's revision, and would undo whatever edited configuration files
@@ -210,10 +216,10 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 		return needsFeature("a share of a rebuild", FeatureRebuildShares)
 	case cmd.Share != nil:
 		return c.advanceShare(*rebuild, *cmd.Share)
-	// A direct write that is unfinished at the cut would be applied again by its retry after the
-	// swap.
-	case cmd.To.Cut && c.view().Supports(featureUnfinishedWrites) && c.view().AwaitedWrite() != "":
-		return reject(Conflict, "%s", c.view().AwaitedWrite())
+	// A direct write after the final pass would be lost, and an unfinished one would be applied again
+	// by its retry after the swap.
+	case c.view().writeInTheWay(cmd.To) != "":
+		return reject(Conflict, "%s", c.view().writeInTheWay(cmd.To))
 	// A row that a connector wrote after the final pass would be missing from the new table.
 	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(rebuild.Spec.Name), c.mayWrite):
 		return reject(Conflict, "a connector of table %s has not reached its cut", rebuild.Spec.Name)
@@ -233,6 +239,11 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 		next.Shares = nil
 	}
 
+	// The pause raises PutFloor, with which the puts in flight are then fenced.
+	if cmd.To.Writes.Paused && !rebuild.Pass.Writes.Paused {
+		c.edit().NextTable++
+	}
+
 	// The cut pauses the connectors. Only those that were running are recorded, so that the end of
 	// the rebuild does not resume one that the operator has paused.
 	for _, connector := range c.view().ConnectorsOf(rebuild.Spec.Name) {
@@ -243,19 +254,6 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 	}
 	c.edit().Rebuild = &next
 	return c.done()
-}
-
-// AwaitedWrite describes an unfinished direct write to the table that is being rebuilt, or returns
-// "". Its retry after the swap would be applied again.
-func (s *Snapshot) AwaitedWrite() string {
-	t, _ := s.TableByID(s.Rebuild.Old)
-	for _, w := range t.Writers {
-		if last, ok := w.Unfinished(); ok {
-			return fmt.Sprintf("sequence %d of source %s is unfinished: send it again, or run nyala job cancel '%s-%s'",
-				last.Sequence, w.Name, JobWrite, WriteKey(t, w))
-		}
-	}
-	return ""
 }
 
 func (c *change) mayWrite(k *Connector) bool { return k.Coming != nil || !k.AtCut(c.checkpoints.Get) }

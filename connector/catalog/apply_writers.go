@@ -113,7 +113,7 @@ func (w Writer) Unfinished() (Write, bool) {
 // PutFloor returns the epoch of the puts that this snapshot admits, as the floor that fences those
 // of lower epochs. A rebuild takes a table id, so the floor of a snapshot that has the rebuild fences
 // the puts that were admitted before it, and none that is admitted after it was cancelled. The
-// revocation of a PutLease takes one too.
+// revocation of a PutLease takes one too, and so does a WritePause.
 func (s *Snapshot) PutFloor() offsets.SettingsFloor {
 	return offsets.SettingsFloor{Connector: offsets.PutConnector, Version: uint32(s.NextTable)}
 }

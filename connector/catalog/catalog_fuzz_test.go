@@ -58,6 +58,7 @@ func commands() []Command {
 		ReplaceNode{"n1", "00000001", "n2"}, Revise{Revision{Number: 1, Text: "tables: []"}, true, "f00d", "events", nil},
 		MatchFiles{1, "f00d"}, SetBuckets{1, 3}, Revise{Revision: Revision{Number: 1, Text: "a"}, Renames: []Rename{{1, "b"}}},
 		BeginRebuild{Old: 1, New: 2, Spec: events("events", 2, 1)}, AdvanceRebuild{New: 2, To: Pass{Cut: true}}, CancelRebuild{2},
+		ResumeWrites{New: 2, Resumed: 1},
 		Fenced{Revision: 1, Command: SetHistory{"events", 1}}, SetRemoved{"app", true}, Reserve{7}, ForgetWriter{1, "s", 7},
 		SetDiskState{member(1), DiskFull}, OvertakeInput{1, 7},
 		SetTabletLimit{"n1", 1}, Wake{2, 0, 5}, Sleep{Tablet: 2, Ahead: []Checkpoint{{offsets.Source{Connector: "app"}, 9}}},

@@ -20,8 +20,8 @@ const (
 // pairs may overlap. Apply consults it, so it is part of the format, and no node's view decides.
 var conflicts = map[JobKind]struct{ anywhere, sameTable []JobKind }{
 	JobRebuild: {
-		anywhere:  []JobKind{JobRebuild, JobRestore, revising}, // it stores the next revision
-		sameTable: []JobKind{JobWrite, JobDelete, JobPurge, altering},
+		anywhere:  []JobKind{JobRebuild, JobRestore, revising},        // it stores the next revision
+		sameTable: []JobKind{JobWrite, JobDelete, JobPurge, altering}, // for JobWrite, see RejectsWrites
 	},
 	swapping:   {sameTable: []JobKind{steering, finishing}},
 	JobRestore: {anywhere: []JobKind{JobRebuild, JobRestore, revising, JobPurge}},
@@ -133,6 +133,9 @@ func (s *Snapshot) RejectsWrites(table TableID) string {
 	if t, ok := s.TableByID(table); ok && t.Retired && !s.Rebuilding(t.Name) {
 		return fmt.Sprintf("table %s was replaced by a rebuild: write to the new table", t.Name)
 	}
+	if s.copiesWrites(table) && !s.PausesWrites(table) {
+		return ""
+	}
 	return s.Conflict(JobWrite, table)
 }
 
@@ -141,6 +144,9 @@ func (s *Snapshot) RejectsWrites(table TableID) string {
 func (s *Snapshot) RejectsRetries(table TableID) string {
 	if t, ok := s.TableByID(table); !s.Supports(featureUnfinishedWrites) || (ok && t.Retired) {
 		return s.RejectsWrites(table)
+	}
+	if s.copiesWrites(table) { // none is unfinished once its final pass has begun
+		return ""
 	}
 	return s.Conflict(finishing, table)
 }

@@ -78,6 +78,9 @@ const (
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
 )
 
+// FeatureRebuildWrites: a rebuild accepts direct writes while it copies, and pauses them for its swap.
+const FeatureRebuildWrites Feature = "direct writes during a rebuild"
+
 // FeatureLossyLinks: nodes report the links that lose or delay packets, and act on those reports.
 const FeatureLossyLinks Feature = "reports of lossy links"
 
@@ -219,6 +222,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureDiskStates:      10,
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,
+	FeatureRebuildWrites:   10,
 	FeatureHDFS:            10,
 	FeatureJoinedEntries:   10,
 	FeatureColumnBounds:    10,

@@ -113,6 +113,7 @@ var featureOfKind = map[Kind]Feature{
 	KindForgetCold:     FeatureColdAccounts,
 	KindYieldCold:      FeatureColdAccounts,
 	KindNoteComplete:   FeatureCompleteness,
+	KindResumeWrites:   FeatureRebuildWrites,
 	KindGiveUpRowSet:   FeatureLostRows,
 	KindNoteManifest:   FeatureLostRows,
 	KindNoteSymptoms:   FeatureSymptoms,

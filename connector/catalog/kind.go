@@ -119,6 +119,9 @@ const (
 // KindHoldExpiry is the kind of HoldExpiry.
 const KindHoldExpiry Kind = 180
 
+// KindResumeWrites is the kind of FeatureRebuildWrites.
+const KindResumeWrites Kind = 112
+
 // KindHoldTable is the kind of HoldTable.
 const KindHoldTable Kind = 181
 
@@ -231,6 +234,7 @@ var kinds = map[Kind]struct {
 	KindBeginRebuild:      {"begin_rebuild", parseJSON[BeginRebuild]},
 	KindAdvanceRebuild:    {"advance_rebuild", parseJSON[AdvanceRebuild]},
 	KindCancelRebuild:     {"cancel_rebuild", parseJSON[CancelRebuild]},
+	KindResumeWrites:      {"resume_writes", parseJSON[ResumeWrites]},
 	KindHoldWrites:        {"hold_writes", parseJSON[HoldWrites]},
 	KindBeginRestore:      {"begin_restore", parseJSON[BeginRestore]},
 	KindStageRestore:      {"stage_restore", parseJSON[StageRestore]},

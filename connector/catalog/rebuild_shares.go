@@ -9,7 +9,7 @@ type Shares []Share
 
 // Share is the old tablets that one node copies, under a source of its own in the new ledgers.
 type Share struct {
-	Node      string     `json:"node"`    // while that is not up, the catalog's leader copies them
+	Node      string     `json:"node"`    // while that is not eligible, the catalog's leader copies them
 	Tablets   []TabletID `json:"tablets"` // ascending
 	Rows      int64      `json:"rows"`
 	Abandoned bool       `json:"abandoned,omitempty"` // its node made no progress, so the catalog's leader copies them

@@ -13,7 +13,7 @@
 //	leased.go   without a source   the node's  the tablets, and a concurrent read of the catalog
 //	sourced.go  with a source      either      the catalog, when the request begins
 //
-// A request with a stale view starts again with the current catalog, at most once. So does a
+// A request with a stale view starts again with the current catalog, once. So does a
 // request that cannot be prepared with its node's view, which may, for example, lack a new column.
 //
 // Only a tablet can decide whether a condition holds or a sum overflows. It rejects just those rows, and
@@ -25,8 +25,8 @@
 // among requests. The catalog records only that the table takes puts (catalog.NotePuts), so the
 // tablets provide what other features need:
 //
-//   - A rebuild fences the old table's tablets before it reads them (catalog.Snapshot.PutFloor). A
-//     put that was admitted before the rebuild is therefore either copied or rejected.
+//   - A rebuild fences the old table's tablets before its final pass (catalog.WritePause). Each row
+//     of a put is therefore either copied or rejected.
 //   - The ledgers count the rows, which is all that verification needs.
 //   - A tablet that was dropped fails the put, because its table may have been replaced by a copy.
 //   - A backup needs no pause of puts. A restored ledger is read before it is used, like any other.
@@ -48,6 +48,13 @@
 //
 // The ledgers alone would not be enough. They cannot distinguish a different body from a retry, and
 // would discard it silently.
+//
+// # The end of a rebuild
+//
+// A rebuild pauses a table's writes for its swap. A request then waits in its node, and starts again
+// with whichever table has the name afterwards (switch.go). If the fence has stopped a put after some
+// tablets had applied their rows, the next attempt sends only the other rows. A request that has waited
+// for long ends the pause, and the rebuild tries again later.
 //
 // A request runs in the goroutine of its handler, also after its client has left, until it is
 // complete, stalls, or the node stops. A put may start one more, to confirm its view, and waits for it.

@@ -17,7 +17,7 @@ import (
 // The tablets fence a put whose view is stale (catalog.PutLease). The exception is a drop of the
 // table or of the range partition: their tablets may still be running, and accept the rows. So the
 // put is acknowledged only when the current catalog shows that both still exist.
-func (s *Server) putLeased(ctx context.Context, w *prepared) (outcome, error) {
+func (s *Server) putLeased(ctx context.Context, q *request, w *prepared) (outcome, error) {
 	var now *catalog.Snapshot
 	catalogRead := make(chan error, 1)
 	go func() {
@@ -30,7 +30,7 @@ func (s *Server) putLeased(ctx context.Context, w *prepared) (outcome, error) {
 			return 0, ingest.ErrFenced
 		}
 		// An accepted row proves that the view was current, so the put continues as a confirmed one does.
-		return s.epochAfterFence(ctx, w.table.ID)
+		return s.epochAfterFence(ctx, w.table)
 	})
 	catalogErr := <-catalogRead
 
@@ -42,6 +42,8 @@ func (s *Server) putLeased(ctx context.Context, w *prepared) (outcome, error) {
 		return outcome{startAgain: true}, errUnconfirmed
 	case errors.Is(err, ingest.ErrFenced) && !mayBeWritten:
 		return outcome{startAgain: true}, err
+	case errors.Is(err, errSwitching) && catalogErr == nil && !dropped:
+		return q.suspendPut(w, answer, mayBeWritten)
 	case err != nil:
 		return outcome{}, err
 	case mayBeCopied:

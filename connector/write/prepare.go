@@ -49,7 +49,7 @@ func (s *Server) prepare(ctx context.Context, q *request, p *progress, w *prepar
 	if w.recorded, w.begun, err = q.lookUpWrite(w.table); err != nil || w.finished() {
 		return err
 	}
-	if err := checkWritable(w.view, w.table, w.begun); err != nil {
+	if err := q.checkWritable(w.view, w.table, w.begun); err != nil {
 		return err
 	}
 	w.writer = p.watch(s.Writer(w.view))
@@ -74,8 +74,11 @@ func (s *Server) prepare(ctx context.Context, q *request, p *progress, w *prepar
 	return err
 }
 
-// checkWritable explains the catalog's rejection of writes during a rebuild.
-func checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
+// checkWritable explains the catalog's rejection of writes during a rebuild, or after it.
+func (q *request) checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
+	if q.dry && view.PausesWrites(t.ID) { // the write that it tries would wait
+		return nil
+	}
 	why := view.RejectsWrites(t.ID)
 	if begun {
 		why = view.RejectsRetries(t.ID)
@@ -87,9 +90,10 @@ func checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
 }
 
 // rowsOf decodes and hashes the rows of a request. One that has begun must be finished, even if the
-// columns have changed since.
+// columns have changed since. So must a partial put, unless its values would now mean something else.
 func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Schema, begun bool) (*body, error) {
-	if err := schematag.Check(q.schema, q.table, columns); err != nil && !begun {
+	continues := q.partial != nil && sameTypes(q.partial.columns.Columns, columns.Columns)
+	if err := schematag.Check(q.schema, q.table, columns); err != nil && !begun && !continues {
 		return nil, err
 	}
 	b, err := q.decode(view, columns, &s.decoders)
@@ -113,17 +117,17 @@ func (s *Server) admit(ctx context.Context, q *request, w *prepared) (err error)
 	if isPut && s.DiskFull != nil && s.DiskFull() != "" {
 		return errors.New(s.DiskFull())
 	}
-	if w.confirmed {
-		q.body = nil // no other attempt follows
-	} else if w.onlyRange, err = w.body.onlyRange(w.table); err != nil {
-		return err
+	if !w.confirmed {
+		if w.onlyRange, err = w.body.onlyRange(w.table); err != nil {
+			return err
+		}
 	}
 	if isPut && w.table.Provenance.Puts != catalog.Written {
 		if err := s.notePuts(ctx, w.table); err != nil {
 			return err
 		}
 	}
-	bytes := int64(w.body.rows.Capacity()+len(q.body)) + requestBytes
+	bytes := int64(w.body.rows.Capacity()+len(q.body)) + requestBytes // a rebuild may require another attempt
 	if err := s.Acquire(ctx, bytes); err != nil {
 		return err
 	}
@@ -185,6 +189,9 @@ func (s *Server) route(ctx context.Context, q *request, w *prepared) (_ *ingest.
 	}
 	if q.clause != (batch.Clause{}) {
 		rows.Qualify(q.clause)
+	}
+	if q.partial != nil {
+		q.partial.continueWith(rows)
 	}
 	return rows, nil
 }

@@ -14,25 +14,31 @@ import (
 // putConfirmed sends a put. If the table's lease ends meanwhile, its tablets fence all puts in
 // flight. This put then continues as if it had preceded the change, because its view was current
 // during the request.
-func (s *Server) putConfirmed(ctx context.Context, w *prepared) (outcome, error) {
+func (s *Server) putConfirmed(ctx context.Context, q *request, w *prepared) (outcome, error) {
 	answer, err := s.puts.PutAcrossFences(ctx, &w.writer, w.rows, w.view.PutFloor().Version, func(bool) (uint32, error) {
-		return s.epochAfterFence(ctx, w.table.ID)
+		return s.epochAfterFence(ctx, w.table)
 	})
-	if err != nil {
+	if errors.Is(err, errSwitching) {
+		return q.suspendPut(w, answer, errors.Is(err, ingest.ErrMayBePut))
+	} else if err != nil {
 		return outcome{}, err
 	}
 	s.requestLease(ctx, w.table)
-	return s.outcomeOfPut(w, answer), nil
+	return s.outcomeOfPut(w, q.partial.plus(answer)), nil
 }
 
 // epochAfterFence returns the epoch with which a put resends the rows that a tablet has fenced. It
-// returns ingest.ErrFenced if the table was dropped, or rejects writes because of a rebuild.
-func (s *Server) epochAfterFence(ctx context.Context, table catalog.TableID) (uint32, error) {
+// returns errSwitching at the end of a rebuild, and ingest.ErrFenced if the table was dropped, or
+// rejects writes for longer.
+func (s *Server) epochAfterFence(ctx context.Context, t *catalog.Table) (uint32, error) {
 	now, err := s.current(ctx)
 	if err != nil {
 		return 0, errors.New(err.Error()) // its code would say that nothing was written
 	}
-	if _, ok := now.TableByID(table); !ok || now.RejectsWrites(table) != "" {
+	if isSwitching(now, t) {
+		return 0, errSwitching
+	}
+	if _, ok := now.TableByID(t.ID); !ok || now.RejectsWrites(t.ID) != "" {
 		return 0, ingest.ErrFenced
 	}
 	return now.PutFloor().Version, nil

@@ -156,17 +156,17 @@ func TestRebuildFencesPutsInFlight(t *testing.T) {
 	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		p := &ingest.Putter{Context: t.Context()}
 		rebuild := func() { c.BeginRebuild("buckets: 2", threeBuckets); c.AwaitRebuild("n1") }
+		_, err := c.Nodes["n1"].System.Commit(t.Context(), catalog.NotePuts{Table: c.EventsTable().ID}) // as a node does before a put
+		c.Must(err)
 		var release func()
-		err := putThrough(c, p, batch.Upsert, "late", func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		err = putThrough(c, p, batch.Upsert, "late", func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 			_, release = c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Final }, func() {
 				c.BeginRebuild("buckets: 2", threeBuckets)
 			})
 			return c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
 		})
-		if got := c.Post("n1", "", clustertest.DirectRow(2, "x")).Error; !errors.Is(err, ingest.ErrFenced) ||
-			errors.Is(err, ingest.ErrMayBePut) ||
-			got.Code != "table_rebuilding" {
-			t.Errorf("got %v and %+v during the rebuild, want rejections", err, got)
+		if !errors.Is(err, ingest.ErrFenced) || errors.Is(err, ingest.ErrMayBePut) {
+			t.Errorf("got %v during the final pass, want a rejection", err)
 		}
 		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/rebuild", nil, &struct{}{}))
 		release()
@@ -189,19 +189,13 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 		defer c.StopAll()
 		c.AwaitHealthy("n1") // a rebuild is stale if a table or a revision is added while it is planned
 		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "a"))
-		writer, release := c.Nodes["n1"].Routes.Writer, func() {}
-		acquire := writer.Acquire
-		writer.Acquire = func(ctx context.Context, bytes int64) error { // the put is admitted, and not routed yet
-			_, release = c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Final }, func() {
-				c.BeginRebuild("buckets: 2", threeBuckets)
-			})
-			return acquire(ctx, bytes)
-		}
-		got := c.Post("n1", "", clustertest.DirectRow(1000, "late"))
-		release()
-		if got.Error.Code != "table_rebuilding" {
-			t.Errorf("got %+v, want a rejection", got)
-		}
+		afterAdmission(c, func() { // the put is not routed yet
+			_, release := c.HoldRebuild("rebuild.advance", finalPass, func() { c.BeginRebuild("buckets: 2", threeBuckets) })
+			time.AfterFunc(time.Second, release)
+		})
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1000, "late"))
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", []string{"1|a", "1000|late"}, "id", "text")
 	})
 }
 

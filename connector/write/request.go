@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/http/params"
@@ -41,6 +42,9 @@ type request struct {
 	rowWarning    string          // set by prepare
 	body          []byte
 	sum           string
+
+	heldSince time.Time   // when it first waited for a pause, or zero
+	partial   *partialPut // what the earlier attempts have written, or nil
 }
 
 var (

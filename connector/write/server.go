@@ -55,6 +55,7 @@ type Server struct {
 	puts     ingest.Putter
 	decoders decoders
 	leasing  atomic.Bool // a put is requesting a lease
+	resuming atomic.Bool // a request is ending the pause of a rebuild
 }
 
 const (
@@ -88,25 +89,44 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	ctx, p := watchProgress(s.Context, r.Context())
 	defer p.stop()
 	slots, take := s.slots, sync.OnceValue(func() error { return q.takeBody(r, body) })
-	if len(body.chunks) == 1 { // a larger body is not kept for a second attempt
+	if len(body.chunks) == 1 { // a larger body would cost too much to decode twice
 		slots = s.small
 		if on, ok := s.localBasis(q); ok {
-			if startAgain, err := s.attempt(ctx, w, q, p, on, slots, take); !startAgain || ctx.Err() != nil {
+			if startAgain, err := s.attempt(ctx, w, q, p, on, slots, take); !startAgain || (ctx.Err() != nil && q.partial == nil) {
 				return err
 			}
 		}
 	}
-	view, t, err := s.table(ctx, q.table)
-	if err == nil && q.source != "" && !q.dry {
-		if freed := s.freeAbandoned(ctx, t, q.source); freed {
-			view, t, err = s.table(ctx, q.table)
+
+	// With a confirmed view, only the switch of a rebuild makes a request start again.
+	for startAgain := true; startAgain; {
+		var on basis
+		if on, err = s.confirmedBasis(ctx, r.Context(), q); err != nil {
+			break
 		}
+		startAgain, err = s.attempt(ctx, w, q, p, on, slots, take)
 	}
-	if err != nil {
-		return err
+	if err != nil && q.partial != nil {
+		return explainPartial(err)
 	}
-	_, err = s.attempt(ctx, w, q, p, basis{view: view, table: t, confirmed: true}, slots, take)
 	return err
+}
+
+// confirmedBasis returns the current catalog, once the request can proceed with it. client ends when
+// the client has left.
+func (s *Server) confirmedBasis(ctx, client context.Context, q *request) (basis, error) {
+	if q.dry {
+		view, t, err := s.table(ctx, q.table)
+		return basis{view: view, table: t, confirmed: true}, err
+	}
+	on, err := s.writableBasis(ctx, client, q)
+	if err != nil || q.source == "" {
+		return on, err
+	}
+	if freed := s.freeAbandoned(ctx, on.table, q.source); freed {
+		return s.writableBasis(ctx, client, q)
+	}
+	return on, nil
 }
 
 // attempt serves a request with one view. It calls takeBody when it has one of the slots.
@@ -142,9 +162,9 @@ type outcome struct {
 	repeated bool              // an earlier request has applied it
 	rows     map[uint32]string // as in ingest.Direct
 
-	// startAgain accompanies an error that a stale view may have caused. The request then starts
-	// again with the current catalog. Nothing deduplicates the two attempts of a put, so this must be
-	// false if any row of the first attempt may be in the table.
+	// startAgain accompanies an error that a stale view or a rebuild may have caused. The request then
+	// starts again with the current catalog. Nothing deduplicates the attempts of a put, so this must be
+	// false if any row of this attempt may be in the table, unless request.partial omits it from the next.
 	startAgain bool
 }
 
@@ -154,7 +174,10 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on basis, b
 	w := &prepared{basis: on}
 	defer s.releaseMemory(w)
 	if err := s.prepare(ctx, q, p, w, budgeted); err != nil {
-		return outcome{startAgain: !on.confirmed}, err
+		if !on.confirmed {
+			return outcome{startAgain: true}, err
+		}
+		return outcome{startAgain: s.wasReplaced(ctx, w)}, err
 	}
 	switch {
 	case w.finished():
@@ -164,9 +187,9 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on basis, b
 	case q.source != "":
 		return s.writeSourced(ctx, q, w)
 	case on.confirmed:
-		return s.putConfirmed(ctx, w)
+		return s.putConfirmed(ctx, q, w)
 	default:
-		return s.putLeased(ctx, w)
+		return s.putLeased(ctx, q, w)
 	}
 }
 

@@ -24,6 +24,14 @@ func (s *Server) writeSourced(ctx context.Context, q *request, w *prepared) (out
 		// request has begun.
 		return outcome{startAgain: !w.confirmed}, err
 	}
+
+	// The catalog rejects the command during a pause, which may also have ended by now. Each pause raises
+	// PutFloor. A concurrent retry may have begun in the new table, but these rows are routed to the old one.
+	_, begun := w.writerIn(view, q.source).Find(q.sequence)
+	if successorOf(view, w.table) != nil || (!begun && view.PutFloor() != w.view.PutFloor()) {
+		return outcome{startAgain: true}, errSwitching
+	}
+
 	t, recorded, err := q.stateAfter(view, w.table.ID, begin)
 	if err != nil {
 		return outcome{}, err
@@ -32,6 +40,14 @@ func (s *Server) writeSourced(ctx context.Context, q *request, w *prepared) (out
 		return outcome{Write: recorded, repeated: true}, nil
 	}
 	return s.applyAndFinish(ctx, q, w, t, recorded)
+}
+
+// writerIn returns a writer of the request's table as a later view has it.
+func (b basis) writerIn(view *catalog.Snapshot, name string) catalog.Writer {
+	if t, ok := view.TableByID(b.table.ID); ok {
+		return t.Writer(name)
+	}
+	return catalog.Writer{}
 }
 
 // begin proposes the first step. If the view may be stale, it proposes only once, and the catalog
@@ -58,6 +74,9 @@ func (s *Server) applyAndFinish(ctx context.Context, q *request, w *prepared, t 
 	if err != nil {
 		return outcome{}, err
 	}
+	if successor := successorOf(view, t); successor != nil { // it has taken over the finished writes
+		t = successor
+	}
 	_, finished, err := q.stateAfter(view, t.ID, finish)
 	return outcome{Write: finished, rows: w.rows.Reported}, err
 }
@@ -74,7 +93,7 @@ func (q *request) stateAfter(view *catalog.Snapshot, table catalog.TableID, c ca
 			"partly written: the source was deleted, or the table recovered", q.source, q.sequence)
 	}
 	if err == nil && k.Timestamp == 0 {
-		err = checkWritable(view, t, begun)
+		err = q.checkWritable(view, t, begun)
 	}
 	if err == nil && (!begun || c.Kind() == catalog.KindFinishWrite && k.Timestamp == 0) {
 		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",

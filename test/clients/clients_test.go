@@ -16,4 +16,5 @@ func TestClients(t *testing.T) {
 	t.Run("manual", func(t *testing.T) { s.checkRollingRestart(t, s.followManual(t), drivers) })
 	t.Run("killed scan", func(t *testing.T) { s.checkKilledScan(t, drivers) })
 	t.Run("exactly once", func(t *testing.T) { s.checkWriters(t, drivers) })
+	t.Run("rebuild", func(t *testing.T) { checkRebuild(t, drivers) })
 }

@@ -7,11 +7,10 @@ import "testing"
 //
 // Leaders have no state: any write of any pass that has begun may arrive at any time, repeatedly.
 // This covers crashes, lost responses and replaced leaders. An owner that was replaced may likewise
-// resend any record.
+// resend any record. A direct write changes a row as a record does, and switchState models how those end.
 type rebuildState struct {
 	old      [2]int8 // the value of each old key; 0 if it has no row
 	hidden   [3]int8 // for each value, 1 + the old key of its row, or 0
-	direct   [2]bool // an acknowledged direct write is in the old table, and in the hidden one
 	records  int8    // applied to the old table
 	boundary int8    // of the cut: the records below it must still be applied
 	passes   [4][2]int8
@@ -28,7 +27,7 @@ type rebuildState struct {
 type rebuildRules struct {
 	topic [3][2]int8 // key and value
 
-	noCut, earlyFinal, noDeletes, noLedger, noCount, acceptWrites, routeByName bool
+	noCut, earlyFinal, noDeletes, noLedger, noCount, routeByName bool
 }
 
 func (r rebuildRules) start() rebuildState { return rebuildState{checked: true} }
@@ -39,11 +38,6 @@ func (r rebuildRules) next(s rebuildState, visit func(rebuildState, step)) {
 		c.old[r.topic[s.records][0]] = r.topic[s.records][1]
 		c.records++
 		visit(c, step{"record %d is applied", s.records, 0})
-	}
-	if !s.swapped && (s.pass == 0 || r.acceptWrites) {
-		c := s
-		c.direct[0] = true
-		visit(c, step{format: "a direct write is acknowledged"})
 	}
 	for o := range s.records {
 		c := s
@@ -94,7 +88,7 @@ func (r rebuildRules) commands(s rebuildState, visit func(rebuildState, step)) {
 		c = s
 		if int(s.pass) < len(s.passes)-1 && (s.records >= s.boundary || r.earlyFinal) {
 			c.pass++
-			c.passes[c.pass], c.direct[1], c.checked, c.final = s.old, s.direct[0], false, s.cut
+			c.passes[c.pass], c.checked, c.final = s.old, false, s.cut
 			visit(c, step{"pass %d begins", c.pass, 0})
 		}
 	}
@@ -112,7 +106,7 @@ func (r rebuildRules) fault(s rebuildState) string {
 		return "the copy has a row that was replaced or deleted"
 	}
 	for key, value := range s.old {
-		if s.swapped && (value != 0 && s.hidden[value] != int8(1+key) || s.direct[0] != s.direct[1]) {
+		if s.swapped && value != 0 && s.hidden[value] != int8(1+key) {
 			return "the new table lacks an acknowledged row"
 		}
 	}
@@ -142,7 +136,6 @@ func TestRebuildNeedsEveryRule(t *testing.T) {
 		{"a pass deletes what was replaced", "replaced", rebuildRules{noDeletes: true}},
 		{"the ledger deduplicates the copy", "replaced", rebuildRules{noLedger: true}},
 		{"both tables are counted", "lacks", rebuildRules{noCount: true}},
-		{"direct writes are rejected", "lacks", rebuildRules{acceptWrites: true}},
 		{"an owner is bound to its table", "replaced", rebuildRules{routeByName: true}},
 	} {
 		c.without.topic = [3][2]int8{{0, 1}, {0, 2}, {1, 2}}

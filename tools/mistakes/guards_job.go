@@ -14,8 +14,8 @@ func jobGuards() []guard {
 		one("a late delete takes new dead letters", "internal/job/erase/tablet.go", `AsOf: at`,
 			`AsOf: map[bool]int64{false: at, true: 1 << 62}[$broken]`, "TestLateDeleteSparesTheDeadLettersOfARecreatedTable",
 			"has 0 dead letters"),
-		one("a rebuild ignores unfinished writes", "catalog/apply_rebuild.go", `last, ok := w.Unfinished(); ok`, never,
-			"TestRebuildWaitsForAnUnfinishedWrite", "want one job of kind write"),
+		one("a rebuild ignores unfinished writes", "catalog/rebuild_writes.go", `r.Pass.Checked != 0`, never,
+			"TestRebuildWaitsForAnUnfinishedWrite", "held up other writes"),
 		one("a pause waits for a removed topic", "catalog/apply_pause.go", `!slices.Contains(k.Unread, p.Topic)`, `($code || $broken)`,
 			"TestRebuildDoesNotWaitForARemovedTopic", "timed out"),
 	}

@@ -8,6 +8,8 @@ func rebuildGuards() []guard {
 		pass, settle  = "connector/internal/job/rebuild/pass.go", "connector/read/settle_now.go"
 		fed, stops    = "TestRebuildWhileFed", "TestRebuildStopsBeforeTheSwap"
 		keeps, steps  = "TestRebuildKeepsWritesAndReplaysApplied", "TestRebuildCommands"
+		writes        = "connector/catalog/rebuild_writes.go"
+		pauses        = "TestPauseOfDirectWrites"
 		never, skip   = `$code && !$broken`, `if !$broken { $code }`
 	)
 	one := func(name, file, code, mutated, test, finding string) guard {
@@ -30,8 +32,17 @@ func rebuildGuards() []guard {
 		one("the history expires", "connector/catalog/apply_holds.go", `at = s.Rebuild.held()`, skip, steps, "history"),
 		one("shares have one source", pass, `endOfCopy.Source.Partition + 1 + int32(i)`, `map[bool]int32{false: $code}[$broken]`,
 			"TestAllNodesCopy", "the copy has"),
-		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, keeps,
-			"sequence 2 of source s is unfinished"),
+		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, pauses,
+			"begin_write"),
+		one("an upgrade lets writes into a fenced rebuild", writes, `s.Rebuild.AcceptsWrites`, `($code || $broken)`, pauses, "begin_write"),
+		one("a pause keeps the epoch of puts", state, `cmd.To.Writes.Paused`, never, pauses, "does not fence"),
+		one("the final pass needs no pause", writes, `to.Final && !r.Pass.Writes.Paused`, never, pauses, "advance_rebuild"),
+		one("the final pass precedes the end of a write", writes, `(!continues || outlastsPass)`, never, pauses, "advance_rebuild"),
+		one("a pass stays final after writes resume", writes, `next.Pass.AfterCut, next.Pass.Final = false, false`, skip, pauses,
+			"after the first pause"),
+		one("writes resume after the markers", writes, `!p.Closing`, `($code || $broken)`, "TestPauseEnds", "want status 503"),
+		one("a put resends its applied rows", "connector/write/switch.go", `rows.Keep(p.left)`, skip,
+			"TestPutContinuesAfterTheFenceOfAPause", `\|2`),
 		one("replays are applied again", "connector/internal/job/replay/rebuild.go", `ok && open.predates(row, t)`, never,
 			keeps, "replay: got"),
 		one("a replay follows the final pass", "connector/internal/job/replay/rebuild.go", `view.Swapping(table)`, never,

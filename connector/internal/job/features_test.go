@@ -518,16 +518,20 @@ func interruptWrite(w *world, meanwhile func()) {
 	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, body) })
 }
 
-// keepPutting puts ever higher versions of a row without a source. Each put that is acknowledged
-// must be there until the next one, and one that is rejected must not.
+// keepPutting puts ever higher versions of a row, every third with a source. Each put must be acknowledged,
+// and must be there until the next one.
 func keepPutting(w *world, meanwhile func()) {
 	stop, stopped, want := make(chan struct{}), make(chan struct{}), ""
 	go func() {
 		defer close(stopped)
 		for version := 1; ; version++ {
-			if got := w.Post(w.node(), "op=merge", record(writtenKey, version)); got.Error.Code == "" {
+			query := "op=merge"
+			if version%3 == 0 {
+				query += fmt.Sprint("&source=service&sequence=", version)
+			}
+			if got := w.Post(w.node(), query, record(writtenKey, version)); got.Error.Code == "" {
 				want = row(writtenKey, version)
-			} else if got.Error.Code != "table_rebuilding" {
+			} else {
 				w.T.Errorf("put: %+v", got.Error)
 			}
 			select {

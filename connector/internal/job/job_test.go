@@ -221,8 +221,9 @@ func TestRebuildWaitsForAnUnfinishedWrite(t *testing.T) {
 				w.upsert(target{"app", 0}, updatedKey, 2)
 				w.edits[writtenKey] = row(writtenKey, 1)
 				err := w.try(rebuild)
+				w.wantError(err, "timed out before the rebuild ends")
 				id := w.job(catalog.JobWrite).ID
-				w.wantError(err, fmt.Sprintf("send it again, or run nyala job cancel '%s'", id))
+				w.AwaitStatusText(false, fmt.Sprintf("send it again, or run nyala job cancel '%s'", id))
 				result := make(chan error)
 				go func() { result <- w.try(rebuild) }()
 				time.Sleep(10 * time.Second)

@@ -44,6 +44,7 @@ type scope struct {
 	failovers bool // moves to a mirror, and truncated logs
 	shapes    bool // row sizes and key skew
 	cold      bool // cold ranges
+	busy      bool // direct writes during rebuilds
 }
 
 // drawSequence draws a table and its steps. The order of all draws decides what a fixed seed covers.
@@ -87,6 +88,9 @@ func (s *sequence) actions(with scope) map[string]func(*rapid.T) {
 			"a counter": s.increment, "an increment": s.increment, "a conditional write": s.putIf,
 			"other rule": s.changeRule, "verify": s.verify,
 		})
+	}
+	if with.busy {
+		actions["a busy rebuild"] = s.rebuildWhileWriting
 	}
 	if with.failovers {
 		maps.Copy(actions, map[string]func(*rapid.T){"a move to a mirror": s.moveToMirror, "a truncated log": s.truncateLog})

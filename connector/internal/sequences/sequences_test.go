@@ -17,7 +17,7 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009,40017,40072",
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009,40017,40072,90032,90047",
 		"the seeds of TestFixedSequences, such as 3,7-9")
 )
 
@@ -27,6 +27,7 @@ var sequences = rapid.Custom(func(t *rapid.T) *sequence {
 		failovers: chance(t, 3, "fails over"),
 		shapes:    true,
 		cold:      chance(t, 3, "cools"),
+		busy:      true,
 	})
 })
 
@@ -35,8 +36,14 @@ var sequences = rapid.Custom(func(t *rapid.T) *sequence {
 // Those from coldFrom on draw cold ranges and merge rules, but neither failovers nor shapes.
 const countingFrom, failingFrom, shapedFrom, coldFrom = 10_000, 20_000, 30_000, 40_000
 
+// The fixed seeds from busyFrom on draw merge rules, and direct writes during rebuilds.
+const busyFrom = 90_000
+
 func example(seed int) *sequence {
 	return rapid.Custom(func(t *rapid.T) *sequence {
+		if seed >= busyFrom {
+			return drawSequence(t, scope{counters: true, busy: true})
+		}
 		cools := seed >= coldFrom
 		return drawSequence(t, scope{
 			counters:  seed >= countingFrom,
@@ -80,6 +87,7 @@ func TestSequences(t *testing.T) {
 // The next two have overflows, their replays, conditional writes and verifications. One more has a sum,
 // two truncated logs, a move to a mirror and a failback. The next has large rows. The last two have cold
 // ranges, with purges, rebuilds, a restore to cold storage, an outage and cold: none.
+// Those from busyFrom on have direct writes during rebuilds, of cell versions and of sums.
 func TestFixedSequences(t *testing.T) {
 	eachSeed(t, *fixedSeeds, func(t *testing.T, seed int) {
 		s := example(seed)

@@ -226,14 +226,18 @@ func (s *simulation) ordersSource() offsets.Source {
 // writeOrders starts a direct write with one row in each of the given days. If the previous write
 // is still unacknowledged, it resends that instead, and returns nil.
 func (s *simulation) writeOrders(days ...int) *directWrite {
+	return s.writeOrdersThrough(s.anyNode, days...)
+}
+
+func (s *simulation) writeOrdersThrough(node func() string, days ...int) *directWrite {
 	o := s.orders
-	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.finishWrite(s.anyNode()) != nil {
+	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.finishWrite(node()) != nil {
 		return nil
 	}
 	w := &directWrite{sequence: len(o.writes) + 1, days: days, before: -1, put: len(o.writes)%3 == 1}
 	w.after, _ = slices.BinarySearch(o.truncated, s.marks[s.ordersSource()])
 	o.writes = append(o.writes, w)
-	err := s.sendWrite(s.anyNode(), w)
+	err := s.sendWrite(node(), w)
 	s.note("direct write %d: %v", w.sequence, err)
 	return w
 }

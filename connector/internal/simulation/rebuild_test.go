@@ -12,7 +12,7 @@ import (
 )
 
 // In the seeds with online changes, the table orders is rebuilt, gets other buckets and is renamed
-// while the faults continue. Its model and oracles are the same.
+// while the faults and its direct writes continue. Its model and oracles are the same.
 
 // reshapeOrders begins a change in some steps, and sets a trap for the node that runs it.
 func (s *simulation) reshapeOrders(step int) {
@@ -29,9 +29,21 @@ func (s *simulation) reshapeOrders(step int) {
 		s.orders.away = false
 		defer s.submitNewest(s.anyNode(), false)
 	}
-	for range 6 {
+	for i := range 6 {
 		s.changeOrders(1 + s.Rand.IntN(10))
+		s.writeDuringRebuild(s.IDs()[(step+i)%len(s.IDs())])
 		s.pause(300 * time.Millisecond)
+	}
+}
+
+// writeDuringRebuild sends a direct write for two ranges through a node that knows of a rebuild.
+func (s *simulation) writeDuringRebuild(id string) {
+	isRebuilding := func() bool { return s.Nodes[id] != nil && s.Nodes[id].Catalog.Snapshot().Rebuilding(ordersTable) }
+	if !isRebuilding() {
+		return
+	}
+	if w := s.writeOrdersThrough(func() string { return id }, 0, orderDays-1); w != nil && w.before >= 0 {
+		s.Happened("write during a rebuild")
 	}
 }
 

@@ -35,7 +35,7 @@ func ingestionSeeds() seedSet {
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells", "racks",
-			"counters", "returning", "large rows", "popular keys",
+			"write during a rebuild", "counters", "returning", "large rows", "popular keys",
 			"cold ranges", cold.PointOffloaded, cold.PointSwept, "cold: none",
 		},
 		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop},

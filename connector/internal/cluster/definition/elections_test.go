@@ -7,14 +7,19 @@ import (
 	"testing"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/clustertest"
 )
 
-// renameWithout renames a table that takes puts, through a follower of the catalog. The leader and some
-// more nodes lose their power just before the request proposes its command with a certain number.
 func renameWithout(c *clustertest.Cluster, others, command int) (status int, body string) {
+	return applyWithout(c, clustertest.Replacing(c.EditedTable("name: events", clustertest.Renaming("events", "former"))), others, command)
+}
+
+// applyWithout changes a table that takes puts, through a follower of the catalog. The leader and some
+// more nodes lose their power just before the request proposes its command with a certain number.
+func applyWithout(c *clustertest.Cluster, change api.ApplyRequest, others, command int) (status int, body string) {
 	c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
 	c.AwaitThat("the table has a lease", func() bool { return c.EventsTable().Lease.State == catalog.LeaseGranted })
 	var leader string
@@ -37,7 +42,7 @@ func renameWithout(c *clustertest.Cluster, others, command int) (status int, bod
 		}
 		return cmd
 	})
-	request, err := json.Marshal(clustertest.Replacing(c.EditedTable("name: events", clustertest.Renaming("events", "former"))))
+	request, err := json.Marshal(change)
 	c.Must(err)
 	response := c.Serve(ctx, followers[0], http.MethodPost, "/api/v1/definition", string(request))
 	if proposed < command {
@@ -59,6 +64,14 @@ func TestApplyWaitsForAnElectionOfTheCatalog(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRebuildWaitsForAnElectionOfTheCatalog(t *testing.T) {
+	clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+		if status, body := applyWithout(c, c.Rebuilding("buckets: 2", "buckets: 3"), 0, 2); status != http.StatusOK {
+			t.Errorf("got %d %s", status, body)
+		}
+	})
 }
 
 func TestApplyIsRejectedWithoutAQuorumOfTheCatalog(t *testing.T) {

@@ -138,7 +138,12 @@ func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []st
 	t, _ := view.TableByID(c.Old)
 	warn("table %s is rebuilt, which needs disk space for a second copy. The old table stays as %s until you drop it",
 		t.Name, c.RetiredName())
-	warn("until the swap, its direct writes and replays, and other revisions, are rejected, and its retention, expiry and evolve wait")
+	rejected := "direct writes and replays"
+	if view.Supports(catalog.FeatureRebuildWrites) {
+		warn("its direct writes continue during the copy, and wait for the swap")
+		rejected = "replays and deletes by condition"
+	}
+	warn("until the swap, its %s, and other revisions, are rejected, and its retention, expiry and evolve wait", rejected)
 	if c.Spec.Expire.IsSet() {
 		warn("the rows of the new table expire %s: older ones are deleted after the swap", c.Spec.ExpiryText())
 	}
@@ -163,7 +168,7 @@ func (s *Server) beginRebuild(ctx context.Context, view *catalog.Snapshot, base 
 func (s *Server) propose(ctx context.Context, c catalog.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	done, err := s.System.Propose(ctx, c)
+	done, err := s.System.ProposeThroughElections(ctx, c)
 	if err != nil && done.Err() == nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the outcome is unknown: check nyala status: %v", err)
 	}
@@ -196,11 +201,13 @@ func RebuildOf(view *catalog.Snapshot, nodes control.Nodes) *api.Rebuild {
 	}
 	out := &api.Rebuild{Table: r.Spec.Name, Revision: r.Revision.Number, Rows: r.Pass.Rows, Copied: r.Pass.Rows}
 	switch {
+	case r.Pass.Writes.Paused && !r.Pass.Final:
+		out.Step = "pausing the direct writes"
 	case view.AwaitedWrite() != "":
 		out.Step, out.Copied = "waiting for a direct write: "+view.AwaitedWrite(), 0
 	case r.Pass.Final:
 		out.Step = "copying the last changes"
-	case r.Pass.Cut:
+	case r.Pass.Cut && !r.Pass.AfterCut:
 		out.Step = "pausing the connectors"
 	case r.Pass.Number > 1:
 		out.Step = "catching up"

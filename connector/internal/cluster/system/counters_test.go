@@ -42,6 +42,31 @@ func TestCountersAndConditionsAreLinearizable(t *testing.T) {
 	}
 }
 
+func TestCountersAreLinearizableThroughRebuilds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startCounters(t, 0)
+		defer r.StopAll()
+		r.AwaitRevision(1)
+		_, err := r.count(0, r.poster, func() {
+			for fault := range 2 { // a kill and a partition
+				r.AwaitThat("the rebuild begins", func() bool {
+					_, err := r.Submit("n1", r.Rebuilding("buckets: 2", fmt.Sprint("buckets: ", 3+fault)))
+					return err == nil
+				})
+				r.AwaitThat("the rebuild pauses the writes", func() bool {
+					rebuild := r.Nodes["n1"].Catalog.Snapshot().Rebuild
+					return rebuild == nil || rebuild.Pass.Writes.Paused
+				})
+				r.disturb(fault)
+				r.AwaitRebuild("n1")
+			}
+		})
+		if table, _ := r.Nodes["n1"].Catalog.Snapshot().Table("counters"); err != nil || table.Schema.Buckets != 4 {
+			t.Errorf("got %d buckets, and %v", table.Schema.Buckets, err)
+		}
+	})
+}
+
 // The check must find a single increment that a proxy has sent twice.
 func TestDoubledIncrementIsNotLinearizable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

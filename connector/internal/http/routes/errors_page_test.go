@@ -50,7 +50,8 @@ var errorSections = []struct {
 		{"table_not_found", "no", "There is no such table."},
 		{"system_table", "no", "A system table cannot be written, dropped or verified."},
 		{"too_large", "no", "The request or its response exceeds a limit. Nothing was written. Split the request."},
-		{"busy", "yes", "The node is at a [limit](http.md#limits), or another request of the same named writer was in progress."},
+		{"busy", "yes", "The node is at a [limit](http.md#limits), a rebuild has paused the table's writes, " +
+			"or another request of the same named writer was in progress."},
 		{"not_ready", "yes", "The node is starting, stopping or finishing a purge, or the cluster is still being created or upgraded."},
 		{"stopping", "yes", "The node is stopping."},
 		{"no_quorum", "yes", "The node reaches no quorum of the catalog, or of a tablet that the request needs."},
@@ -82,7 +83,7 @@ var errorSections = []struct {
 		{"unsupported_format", "no", "The body is Parquet, Feather or gzip, which only `nyala load` reads."},
 		{"not_written", "yes", "A write without a `source` has failed, and nothing of it was written."},
 		{"write_unfinished", "yes", "Some or all of the rows may be in the table."},
-		{"table_rebuilding", "later", "A rebuild blocks this write, replay or change. Send it again after the rebuild."},
+		{"table_rebuilding", "later", "A rebuild blocks this replay or change, or a write during an upgrade. Send it again afterwards."},
 		{"condition_failed", "no", "The condition `if` does not hold, and nothing was written. `row` has the stored row."},
 		{"overflow", "no", "A sum does not fit its type, in an aggregate or a merge. " +
 			"A merge has written **all but the listed `rows`**: widen the column, and send only those."},

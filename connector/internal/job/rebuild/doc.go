@@ -1,11 +1,16 @@
 // Package rebuild copies a table into a hidden one with another key, partitioning or types, while
-// the table is read and fed. The catalog holds all state (catalog.Rebuild), and its leader works.
+// the table is read and written. The catalog holds all state (catalog.Rebuild), and its leader works.
 //
 //  1. The first pass copies the table as of one timestamp. Each node copies a share of the tablets.
 //  2. Each further pass copies what changed since the previous one. It deletes the rows that were
 //     replaced or deleted, and then inserts the new ones.
 //  3. Once a pass is short, the connectors pause at an exact cut.
-//  4. A final pass follows, and one catalog command swaps the tables and resumes the connectors.
+//  4. The direct writes pause too, and the tablets fence those in flight (catalog.WritePause). If the
+//     cut has taken long, another pass comes first.
+//  5. A final pass follows, and one catalog command swaps the tables and resumes all writes.
+//
+// A direct write that has waited for long may end its pause. The rebuild then returns to step 4. Below
+// data format 10, direct writes are rejected from the beginning instead.
 //
 // After each pass, the hidden table has exactly the converted rows of the old one as of the pass's
 // timestamp. Rows that collide under the new key would break that, so both tables are counted.

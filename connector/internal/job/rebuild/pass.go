@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/read"
@@ -25,6 +27,9 @@ const (
 	batchRows  = 64 << 10
 	batchBytes = 4 << 20
 )
+
+// entriesAtOnce bounds the tablets that writeAll writes concurrently. Direct writes wait for all of them.
+const entriesAtOnce = 16
 
 // source is the origin of copied rows in the ledgers. The name of a direct writer cannot be empty.
 var source = offsets.Source{Connector: offsets.WriterPrefix}
@@ -73,6 +78,16 @@ func (s *step) finishPass(ctx context.Context) error {
 	if rows != p.Rows && !collided {
 		return s.explainCount(ctx, old, hidden, rows)
 	}
+
+	// Direct writes may resume up to here, and more passes would then follow. But those must not find the
+	// markers and the notes that come next.
+	if p.Writes.Paused && !p.Writes.Closing {
+		p.Writes.Closing = true
+		if err := s.advance(ctx, p); err != nil {
+			return err
+		}
+	}
+
 	if collided && p.Final && p.Since != 0 { // a delete may have removed the row that another had lost to
 		p.Since, p.Tablet, p.First = 0, 0, p.Next
 		return s.advance(ctx, p)
@@ -121,19 +136,27 @@ func (s *step) noteCut(ctx context.Context) error {
 
 // writeAll writes an entry without rows to each of the tablets.
 func (s *step) writeAll(ctx context.Context, tablets []catalog.TabletID, entry func() []byte) error {
-	for len(tablets) > 0 {
-		answer, err := s.writer.Write(ctx, uint64(tablets[0]), entry())
+	writes, ctx := errgroup.WithContext(ctx)
+	writes.SetLimit(entriesAtOnce)
+	for _, id := range tablets {
+		writes.Go(func() error { return s.writeEntry(ctx, id, entry) })
+	}
+	return writes.Wait()
+}
+
+func (s *step) writeEntry(ctx context.Context, tablet catalog.TabletID, entry func() []byte) error {
+	for {
+		answer, err := s.writer.Write(ctx, uint64(tablet), entry())
 		switch {
 		case err == nil && answer.Status != ingest.Applied:
-			return fmt.Errorf("tablet %d rejected an entry of the rebuild", tablets[0])
+			return fmt.Errorf("tablet %d rejected an entry of the rebuild", tablet)
 		case err == nil:
-			tablets = tablets[1:]
 			s.progress()
+			return nil
 		case !wait.Sleep(ctx, retryPause): // the tablet may be waking up
 			return err
 		}
 	}
-	return nil
 }
 
 // copier is the state of the leader or a share while it copies tablets.

@@ -91,6 +91,7 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 	c := newConverter(old, p.Command)
 	if c.collides {
 		p.note("of the rows that get the same key, only one with the highest %s is kept", to.VersionColumnName())
+		p.note("if rows do get the same key, all rows are copied a second time before the swap, and all writes wait for that")
 	}
 	if i := to.WriteTimeColumn(); i >= 0 && old.WriteTimeColumn() >= 0 {
 		p.note("the rows keep their write time in column %s, so incremental readers do not see what the rebuild changes: "+

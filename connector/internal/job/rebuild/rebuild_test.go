@@ -205,9 +205,6 @@ func TestRebuildKeepsWritesAndReplaysApplied(t *testing.T) {
 		awaitRebuiltRows(c, "n1", "events", "1|0|newer", "1|1|newer")
 
 		_, release := c.HoldRebuild("rebuild.advance", finalPass, func() { beginNewLayout(c) })
-		if got := c.Post("n1", "source=s&sequence=2", direct); got.Error.Code != "table_rebuilding" {
-			t.Errorf("a direct write during the rebuild: got %+v", got)
-		}
 		if _, err := c.ReplayOn("n1", replay.Request{}); !strings.Contains(fmt.Sprint(err), "being rebuilt") {
 			t.Errorf("a replay during the final pass: got %v", err)
 		}

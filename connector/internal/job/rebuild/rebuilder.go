@@ -27,14 +27,13 @@ import (
 )
 
 const (
-	shortPass  = 2 * time.Second // after a pass this short, the connectors pause for the final one
+	shortPass  = 2 * time.Second // after a pass this short, the connectors and direct writes pause for the final one
 	passesMax  = 10              // they also pause after this many, since the copy may never catch up
 	stallLimit = 30 * time.Second
 	awaitLimit = 5 * time.Second // an attempt fails after it has waited this long for writes or the cut
 	retryPause = 200 * time.Millisecond
 	awaitPoll  = 50 * time.Millisecond
-	// The rebuild stops if it waits longer for a direct write, or fails for longer while it has paused
-	// the connectors. Both hold up other writers.
+	// The rebuild stops if it fails for longer while it holds up direct writes, or only the connectors.
 	writeDeadline = time.Minute
 	cutDeadline   = 5 * time.Minute
 )
@@ -77,7 +76,8 @@ func (r *Rebuilder) jobs(view *catalog.Snapshot) []job.Spec {
 			return catalog.AdvanceRebuild{New: b.New, From: b.Pass, Error: "it held up other writes for too long: " + err.Error()}
 		},
 	}
-	if view.AwaitedWrite() != "" {
+	old, _ := view.TableByID(b.Old)
+	if holdsUpWrites := b.Pass.Writes.Paused && old.HasDirectWrites(); holdsUpWrites || (!b.AcceptsWrites && view.AwaitedWrite() != "") {
 		spec.Deadline = writeDeadline
 	} else if b.Pass.Cut {
 		spec.Deadline = cutDeadline
@@ -120,7 +120,7 @@ func (s *step) show(view *catalog.Snapshot) {
 
 // conclude stops or restarts the rebuild after an error that a retry cannot overcome.
 func (s *step) conclude(ctx context.Context, err error) error {
-	if errors.Is(err, errSuperseded) {
+	if errors.Is(err, errSuperseded) || (err != nil && s.writesHaveResumed()) {
 		return nil
 	}
 	if known, ok := errors.AsType[*web.Error](err); ok && known.Code == "history_too_old" {
@@ -132,6 +132,12 @@ func (s *step) conclude(ctx context.Context, err error) error {
 		_, err = s.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: string(why)})
 	}
 	return err
+}
+
+// writesHaveResumed reports whether a request has ended the pause on which this step relies.
+func (s *step) writesHaveResumed() bool {
+	r := s.System.Catalog.Snapshot().Rebuild
+	return r != nil && r.New == s.New && r.Pass.Writes.Resumed != s.Pass.Writes.Resumed
 }
 
 // await polls until lacks returns "", and otherwise returns that as an error.
@@ -148,7 +154,7 @@ func await(ctx context.Context, lacks func() string) error {
 }
 
 func (s *step) run(ctx context.Context) error {
-	err := await(ctx, func() string { // no new write begins, so this delays only the first pass
+	err := await(ctx, func() string {
 		if view := s.System.Catalog.Snapshot(); view.Rebuild != nil {
 			return view.AwaitedWrite()
 		}
@@ -164,7 +170,14 @@ func (s *step) run(ctx context.Context) error {
 		if err := s.checkCut(ctx); err != nil {
 			return err
 		}
-	case p.Number >= passesMax || p.Number > 0 && time.Duration(p.Checked-p.At)*time.Microsecond < shortPass:
+
+		// The cut may have taken long. Direct writes would wait for all that they have written since.
+		needsPass := !p.AfterCut && !s.hasCaughtUp() && s.old.HasDirectWrites()
+		if s.AcceptsWrites && !p.Writes.Paused && !needsPass {
+			p.Writes.Paused = true
+			return s.advance(ctx, p)
+		}
+	case p.Number >= passesMax || (p.Number > 0 && s.hasCaughtUp()):
 		for _, k := range s.connectors {
 			if err := s.replayer.Finish(ctx, k.Name); err != nil {
 				return err
@@ -176,7 +189,13 @@ func (s *step) run(ctx context.Context) error {
 	return s.beginPass(ctx)
 }
 
-// checkCut returns an error unless the old table has received its last row.
+// hasCaughtUp reports whether the next pass would have only the changes of a short time.
+func (s *step) hasCaughtUp() bool {
+	now := max(s.Pass.Checked, catalog.Micros(s.Clocks.Timestamp().UnixMicro()))
+	return time.Duration(now-s.Pass.At)*time.Microsecond < shortPass
+}
+
+// checkCut returns an error unless the old table has received the last row of its connectors.
 func (s *step) checkCut(ctx context.Context) error {
 	for _, k := range s.connectors {
 		err := await(ctx, func() string {
@@ -203,35 +222,44 @@ func (s *step) checkCut(ctx context.Context) error {
 }
 
 func (s *step) beginPass(ctx context.Context) error {
-	if s.Pass.Number == 0 {
+	// Puts end before the final pass, or already before the first if the rebuild accepts none.
+	p := s.Pass
+	endsPuts := p.Writes.Paused || (!s.AcceptsWrites && p.Number == 0)
+	if endsPuts {
+		p.Puts = catalog.PutRows{}
 		if err := s.fencePuts(ctx); err != nil {
 			return err
 		}
 	}
+
 	now, rows, byTablet, err := s.count(ctx, s.old)
 	if err != nil {
 		return err
 	}
-	p := s.Pass
 	if catalog.Micros(now.Timestamp) < p.At { // all tablets sleep, so none corrects this node's clock
 		return errors.New("this node's clock is behind the last pass")
 	}
-	for i := 0; p.Number == 0 && i < len(now.Tablets); i++ {
+
+	// The ledgers count the puts. Reading them opens the sleeping tablets, which would prolong the pause.
+	countsPuts := endsPuts && now.Table.Provenance.Puts != catalog.NeverWritten
+	for i := 0; countsPuts && i < len(now.Tablets); i++ {
 		if err := s.Reader.CountPuts(ctx, now, now.Tablets[i], &p.Puts); err != nil {
 			return err
 		}
 		s.progress()
 	}
+
 	var next catalog.AdvanceRebuild
+	final := p.Cut && (p.Writes.Paused || !s.AcceptsWrites)
 	next.To = catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
-		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut, Puts: p.Puts}
+		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: final, AfterCut: p.Cut && !final, Writes: p.Writes, Puts: p.Puts}
 	if p.Number == 0 {
 		next.Divide = divide(now.View, byTablet)
 	}
 	return s.commit(ctx, next)
 }
 
-// fencePuts makes the old table reject the puts that were admitted before the rebuild and are still
+// fencePuts makes the old table reject the puts that were admitted earlier, and are still
 // in flight. A tablet that is created or woken later gets the floor from the catalog.
 func (s *step) fencePuts(ctx context.Context) error {
 	view := s.System.Catalog.Snapshot()

@@ -21,7 +21,7 @@ import (
 func divide(view *catalog.Snapshot, rows map[catalog.TabletID]int64) *catalog.Shares {
 	var nodes []string
 	for _, n := range view.Nodes {
-		if n.State == catalog.NodeUp {
+		if n.Eligible() {
 			nodes = append(nodes, n.Name)
 		}
 	}
@@ -56,7 +56,7 @@ func (r *Rebuilder) shareJobs(view *catalog.Snapshot, whole job.Spec) (jobs []jo
 		}
 		spec := whole
 		spec.Key, spec.Detail = whole.Key+"-"+share.Node, "copying the share of "+share.Node
-		if n, ok := view.Node(share.Node); ok && n.State == catalog.NodeUp && !share.Abandoned {
+		if view.IsEligible(share.Node) && !share.Abandoned {
 			spec.Node = share.Node
 		}
 		spec.Step = func(ctx context.Context, a *job.Attempt) error {

@@ -37,9 +37,10 @@ func (s *Service) Parts() feature.Parts {
 func (s *Service) jobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	old := s.Clocks.Timestamp().Add(-writeGrace).UnixMicro()
 	for _, t := range view.Tables {
+		isAwaited := view.Rebuilding(t.Name) && view.AwaitedWrite() != "" // the rebuild says which job to cancel
 		for _, w := range t.Writers {
 			last, unfinished := w.Unfinished()
-			if !unfinished || last.First > old && !view.Rebuilding(t.Name) { // its offsets start at the time it began
+			if !unfinished || (last.First > old && !isAwaited) { // its offsets start at the time it began
 				continue
 			}
 			jobs = append(jobs, job.Spec{
