@@ -37,7 +37,7 @@ func (m *Manager) reviewDebt() {
 	most := 0.0
 	for _, t := range m.openTablets() {
 		state := t.stateNow()
-		if len(state.disks) == 0 || !t.leads() || t.compactFault.Load() != nil || len(t.dueCompaction(&state)) == 0 {
+		if len(state.disks) == 0 || !t.startsWork() || t.compactFault.Load() != nil || len(t.dueCompaction(&state)) == 0 {
 			t.throttle.Store(nil)
 			continue
 		}

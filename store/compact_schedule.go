@@ -72,7 +72,7 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 	most := math.Inf(-1)
 	for _, t := range m.Tablets() {
 		fault := t.compactFault.Load()
-		if !t.leads() {
+		if !t.startsWork() {
 			if fault != nil {
 				t.setCompactFault(nil) // the new leader compacts it
 			}

@@ -115,7 +115,7 @@ func (s *state) awaitsDropFlush() bool {
 // nextDropStep returns the entry that the leader must propose to give up a rowset, or nil.
 func (t *Tablet) nextDropStep(s *state) []byte {
 	switch {
-	case s.anyCold == nil || len(s.frozen) > 0 || !t.leads() || t.WaitsForCold():
+	case s.anyCold == nil || len(s.frozen) > 0 || !t.startsWork() || t.WaitsForCold():
 		return nil
 	case s.awaitsDropFlush():
 		return t.freezeEntry(s)

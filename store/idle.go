@@ -76,7 +76,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 	if saved && t.manager.options.Durable != nil {
 		t.manager.options.Durable(t.spec.ID)
 	}
-	if err != nil || !t.leads() || !s.onDisk() || !t.hasExpiredDeletions(s) {
+	if err != nil || !t.startsWork() || !s.onDisk() || !t.hasExpiredDeletions(s) {
 		return err
 	}
 	return t.proposeOwn(ctx, t.freezeEntry(s))

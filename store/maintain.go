@@ -112,7 +112,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	}
 
 	// A purge, a conversion and the drop of a lost rowset need a flush even if no row has arrived.
-	if (s.purgeHorizon() != 0 || t.manager.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
+	if (s.purgeHorizon() != 0 || t.manager.needsConversion(&s)) && len(s.frozen) == 0 && t.startsWork() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
 	if entry := t.nextDropStep(&s); entry != nil {
@@ -179,6 +179,12 @@ func firstFlush(id ID, most int64) int64 {
 func (t *Tablet) leads() bool {
 	o := &t.manager.options
 	return o.IsLeader != nil && o.IsLeader(t.spec.ID)
+}
+
+// startsWork reports whether this replica may propose work that changes the tablet's files.
+func (t *Tablet) startsWork() bool {
+	sleeps := t.manager.options.Sleeps
+	return t.leads() && (sleeps == nil || !sleeps(t.spec.ID))
 }
 
 // freezeEntry returns a Freeze command for the state s.

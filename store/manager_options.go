@@ -37,6 +37,9 @@ type ManagerOptions struct {
 	// Propose proposes an entry to the tablet's log, and returns the result of Apply.
 	Propose  func(ctx context.Context, id ID, entry []byte) ([]byte, error)
 	IsLeader func(id ID) bool
+	// Sleeps reports whether a tablet's files must stay as they are. Its leader then only finishes what the log
+	// has ordered. It must not block, and may be nil.
+	Sleeps func(id ID) bool
 	// Fetch reads a file from any healthy peer.
 	Fetch func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error)
 	// Manifest returns the manifest of a healthy peer whose durable index has reached least.

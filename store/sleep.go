@@ -108,6 +108,12 @@ func (t *Tablet) Rested() (at uint64, ok bool) {
 	return s.Closed, s.Closed != 0 && s.durable.Index >= s.Closed && s.failed == nil && len(s.damagedFiles) == 0 && !s.purging()
 }
 
+// IsOnDisk reports whether this replica has no rows in memory, and has executed all that it has applied.
+func (t *Tablet) IsOnDisk() bool {
+	s := t.stateNow()
+	return s.onDisk()
+}
+
 // CompactionDue reports whether the files of this replica of a closed tablet would still change if
 // it stayed awake. That includes what its log has ordered, and it has not executed yet. Dead rows
 // within the history do not count, because the catalog wakes the tablet later to drop them.

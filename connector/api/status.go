@@ -65,6 +65,7 @@ type Withdrawal struct {
 // Healing describes the cluster's automatic re-replication and balancing.
 type Healing struct {
 	Changing int      `json:"changing_tablets"` // tablets whose replicas are being moved, added or removed
+	Pending  int      `json:"pending_replicas"` // about how many more replicas wait for their turn to move
 	Waits    []string `json:"waits,omitempty"`  // what is pending and why, one sentence each
 }
 
@@ -85,7 +86,7 @@ const (
 	ReplicaMissing = "missing"
 	ReplicaUnknown = "unknown"
 	ReplicaJoining = "joining"
-	ReplicaLeaving = "leaving"
+	ReplicaLeaving = "leaving" // it still votes, until its successor does
 
 	ConnectorRunning    = "running"
 	ConnectorPaused     = "paused"
@@ -246,6 +247,11 @@ type Replica struct {
 	WarmBytes int64 `json:"warm_bytes,omitempty"` // of its local rowsets, which could still move to cold storage
 }
 
+// Votes reports whether the replica has the tablet's rows, and counts towards its quorum.
+func (r Replica) Votes() bool {
+	return r.State == ReplicaRunning || r.State == ReplicaAsleep || r.State == ReplicaLeaving
+}
+
 // Connector is a connector's status across all nodes.
 type Connector struct {
 	Name       string      `json:"name"`
@@ -395,6 +401,9 @@ type Local struct {
 	Purging       string        `json:"purging,omitempty"`        // what its unfinished purge waits for
 	PurgeBytes    int64         `json:"purge_bytes,omitempty"`    // of the files that it has yet to rewrite
 	RetainLetters time.Duration `json:"retain_letters,omitempty"` // dead_letters.retain in its file
+
+	Incarnation string   `json:"incarnation,omitempty"` // of its data directory; releases up to 0.6.0 omit it
+	Lacks       []uint64 `json:"lacks,omitempty"`       // the sorted tablets that Node.Missing counts; likewise
 
 	Node       Node                     `json:"node"`
 	Replicas   map[string]Replica       `json:"replicas"`          // by tablet id

@@ -120,7 +120,7 @@ func (cmd AddReplica) apply(c *change) Result {
 		next.Replicas = append(next.Replicas, Replica{Member: cmd.New})
 		slices.SortFunc(next.Replicas, compareReplicas)
 	}
-	return c.withTablet(&next)
+	return c.withReplicas(&next)
 }
 
 func (cmd RemoveReplica) apply(c *change) Result {
@@ -151,7 +151,7 @@ func (cmd RemoveReplica) apply(c *change) Result {
 	if next.Leader == cmd.Old.Node {
 		next.Leader = staying[0].Node
 	}
-	return c.withTablet(&next)
+	return c.withReplicas(&next)
 }
 
 func (cmd SetReplicas) apply(c *change) Result {
@@ -205,7 +205,8 @@ func (h *healer) fitCounts() {
 
 // removeOne removes the least valuable replica of a tablet.
 func (h *healer) removeOne(t *Tablet, staying []Replica) {
-	if h.changing >= changedAtOnce && !t.replicasChange() {
+	if !h.mayStart(t, nil) {
+		h.out.Pending++
 		return
 	}
 	worth := func(r Replica) [3]int { // the smallest is removed
@@ -222,7 +223,7 @@ func (h *healer) removeOne(t *Tablet, staying []Replica) {
 		x, y := worth(a), worth(b)
 		return slices.Compare(x[:], y[:])
 	})
-	if t.Asleep != nil {
+	if t.Asleep != nil && !h.mayMoveAsleep(t) {
 		h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes})
 		return
 	}

@@ -49,7 +49,7 @@ func (cmd ReplaceReplica) apply(c *change) Result {
 	if next.Leader == cmd.Old.Node {
 		next.Leader = cmd.New.Node
 	}
-	return c.withTablet(&next)
+	return c.withReplicas(&next)
 }
 
 func compareReplicas(a, b Replica) int { return a.Member.compare(b.Member) }
@@ -104,7 +104,7 @@ func (cmd UpdateReplicas) apply(c *change) Result {
 		i := slices.IndexFunc(next.Replicas, func(r Replica) bool { return r.Voter && !r.Leaving })
 		next.Leader = next.Replicas[max(i, 0)].Node
 	}
-	return c.withTablet(&next)
+	return c.withReplicas(&next)
 }
 
 // Forgets reports whether a replica was told to leave before it joined the group. The group's

@@ -35,6 +35,7 @@ func commands() []Command {
 		NoteFailure{ScrubOf(m), Failure{1, "full"}},
 		GiveUpRowSet{1, [2]string{"/a.parquet", "/a.keys"}, 3}, NoteManifest{1, ManifestMark{2, 1}},
 		NoteSymptoms{Table: 1, Symptoms: Symptoms{Shares: []InputShare{{Symptom: Symptom{Kind: SymptomIgnored}, Current: Fraction{1, 1}}}}},
+		NoteCopied{m, []TabletID{2, 3}, 9},
 		HoldTable{Node: "n1", Table: 1, At: 1, Until: 1 << 60},
 		ReportKafka{"n1", "west", "a"}, AdoptKafka{"app", 0, "a"}, NoteDivergence{"app", 0, Divergence{Exact: true}},
 		RecordPurge{1, true, nil}, RecordPurge{1, false, &PurgeScope{[]TabletID{2}}},

@@ -225,6 +225,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureRebuildWrites:   10,
 	FeatureHDFS:            10,
 	FeatureJoinedEntries:   10,
+	FeatureSleepingMoves:   10,
 	FeatureColumnBounds:    10,
 	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,

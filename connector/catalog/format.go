@@ -62,6 +62,7 @@ var featureOfKind = map[Kind]Feature{
 	KindDropTable:  featureDropTable,
 	KindAddReplica: featureMembers, KindRemoveReplica: featureMembers, KindSetReplicas: featureMembers,
 	KindSetLeader: featureMembers, KindRemoveNode: featureMembers, KindReplaceNode: featureMembers,
+	KindNoteCopied:  FeatureSleepingMoves,
 	KindHoldHistory: featureHeldHistory,
 	KindRecover:     FeatureRecovery,
 	KindBeginWrite:  featureDirectWrites,

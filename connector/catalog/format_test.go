@@ -57,6 +57,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 		},
 		10: {
 			SetDiskState{}, OvertakeInput{},
+			NoteCopied{},
 			NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}, AskCold{}, NoteColdCopy{}, AccountCold{}, ForgetCold{},
 			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{}, NoteManifest{}, YieldCold{},
 		},

@@ -104,6 +104,9 @@ const (
 	KindNoteDivergence
 )
 
+// KindNoteCopied is the kind of FeatureSleepingMoves.
+const KindNoteCopied Kind = 132
+
 // The kinds of the commands of duties.
 const (
 	KindSetDuties Kind = iota + 170
@@ -187,6 +190,7 @@ var kinds = map[Kind]struct {
 	KindRaiseFormat:       {"raise_format", parseJSON[RaiseFormat]},
 	KindSleep:             {"sleep", parseJSON[Sleep]},
 	KindWake:              {"wake", parseJSON[Wake]},
+	KindNoteCopied:        {"note_copied", parseJSON[NoteCopied]},
 	KindSetRetain:         {"set_retain", parseJSON[SetRetain]},
 	KindSetPageSize:       {"set_page_size", parseJSON[SetPageSize]},
 	KindSetExpiry:         {"set_expiry", parseJSON[SetExpiry]},

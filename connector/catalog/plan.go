@@ -269,8 +269,8 @@ const changedAtOnce = 16
 
 // Replacements lists the commands for nodes that returned with an empty data directory: one
 // replacement for each replica of an earlier incarnation. A replacement needs a running group with
-// a quorum, so sleeping tablets are woken, a few at a time. Tablets of dropped ranges are skipped,
-// because they are deleted once their history has passed.
+// a quorum, so sleeping tablets are woken, a few at a time. Those that can move asleep are left to
+// Heal. Tablets of dropped ranges are skipped, because they are deleted once their history has passed.
 func Replacements(s *Snapshot) []Command {
 	var commands []Command
 	changing := 0 // awake tablets whose replicas are changing
@@ -281,12 +281,12 @@ func Replacements(s *Snapshot) []Command {
 		}
 	}
 	for _, t := range s.Tablets {
-		if slices.ContainsFunc(t.Replicas, func(r Replica) bool { return !r.Leaving && !r.Voter && s.isCurrent(r.Member) }) {
+		if s.hasCurrentJoiner(t) {
 			continue // one at a time
 		}
 		r, ok := s.replicaToReplace(t)
 		switch {
-		case ok && s.IsDropped(t):
+		case ok && (s.IsDropped(t) || s.mayMoveAsleep(t)):
 		case ok && t.Asleep != nil && changing < changedAtOnce:
 			changing++
 			commands = append(commands, Wake{Tablet: t.ID, Wakes: t.Wakes})
@@ -296,6 +296,11 @@ func Replacements(s *Snapshot) []Command {
 		}
 	}
 	return commands
+}
+
+// hasCurrentJoiner reports whether a replica of t is joining on a node that still has its data.
+func (s *Snapshot) hasCurrentJoiner(t *Tablet) bool {
+	return slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.isJoining() && s.isCurrent(r.Member) })
 }
 
 // replicaToReplace finds a replica whose node returned as a new incarnation that has no replica of

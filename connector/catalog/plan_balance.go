@@ -4,6 +4,7 @@ package catalog
 
 import (
 	"cmp"
+	"container/heap"
 	"slices"
 )
 
@@ -33,19 +34,43 @@ func unevenPairs(nodes []*nodeLoad, slack int, carries func(*nodeLoad) int) (pai
 
 // balance moves replicas to nodes that have far fewer than others.
 func (h *healer) balance() {
+	queues := map[pair]*moveQueue{}
+	anySleeps := slices.ContainsFunc(h.Tablets, h.mayMoveAsleep)
 	for !h.Storage.Returning {
-		t, old, to := h.replicaToMove()
+		t, between := h.replicaToMove(queues)
 		if t == nil {
 			return
 		}
-		if planned := h.change(t, old, to); !planned {
+		if planned := h.change(t, between.most.Member(), between.least); planned {
+			continue
+		}
+
+		// An awake tablet keeps its place while it waits. Sleeping ones move much faster, and would otherwise
+		// fill a new node before it has its share of the writes.
+		h.assume(t, between.most.Member(), between.least)
+		if h.mayMoveAsleep(t) || !anySleeps {
+			h.out.Pending += h.belowMean()
 			return
 		}
 	}
 }
 
-// replicaToMove finds the best replica to move, between the most uneven pair of nodes that has one.
-func (h *healer) replicaToMove() (found *Tablet, old Member, to *nodeLoad) {
+// belowMean returns how many replicas the nodes lack that have fewer than the mean.
+func (h *healer) belowMean() (lacking int) {
+	nodes := slices.DeleteFunc(slices.Clone(h.nodes), func(c *nodeLoad) bool { return !c.takes() })
+	total := 0
+	for _, c := range nodes {
+		total += c.replicas
+	}
+	for _, c := range nodes {
+		lacking += max(total/len(nodes)-c.replicas, 0)
+	}
+	return lacking
+}
+
+// replicaToMove finds the best replica to move, between the most uneven pair of nodes that has one. queues
+// has the pairs that this round has examined, so that the tablets are searched once for all its moves.
+func (h *healer) replicaToMove(queues map[pair]*moveQueue) (*Tablet, pair) {
 	anyIsDown := slices.ContainsFunc(h.nodes, func(c *nodeLoad) bool { return c.silent > 0 })
 	for _, between := range unevenPairs(h.nodes, replicasSlack, func(c *nodeLoad) int { return c.replicas }) {
 		// While a node is down, replicas move only to a node with less than half as many, which
@@ -54,21 +79,68 @@ func (h *healer) replicaToMove() (found *Tablet, old Member, to *nodeLoad) {
 			continue
 		}
 
-		var best moveCost
-		for _, tablet := range h.Tablets {
-			if !h.mayMove(tablet, between) || !h.hasCapacity(tablet, between) ||
-				worsensLoad(between.most.applied, between.least.applied, h.Load.Rates[tablet.ID]) {
-				continue
-			}
-			if cost := h.costOfMove(tablet, between); found == nil || cost.compare(best) < 0 {
-				found, best = tablet, cost
-			}
+		if queues[between] == nil {
+			queues[between] = h.queueMoves(between)
 		}
-		if found != nil {
-			return found, between.most.Member(), between.least
+		if t := h.takeCheapest(queues[between], between); t != nil {
+			return t, between
 		}
 	}
-	return nil, Member{}, nil
+	return nil, pair{}
+}
+
+// moveQueue is a heap of the moves between two nodes, the cheapest first.
+type moveQueue []queuedMove
+
+type queuedMove struct {
+	tablet *Tablet
+	cost   moveCost // when it was queued
+}
+
+func (q moveQueue) Len() int      { return len(q) }
+func (q moveQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q moveQueue) Less(i, j int) bool {
+	return cmp.Or(q[i].cost.compare(q[j].cost), cmp.Compare(q[i].tablet.ID, q[j].tablet.ID)) < 0
+}
+
+func (q *moveQueue) Push(move any) { *q = append(*q, move.(queuedMove)) }
+func (q *moveQueue) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}
+
+func (h *healer) queueMoves(p pair) *moveQueue {
+	var queue moveQueue
+	for _, t := range h.Tablets {
+		if h.mayBalance(t, p) {
+			queue = append(queue, queuedMove{t, h.costOfMove(t, p)})
+		}
+	}
+	heap.Init(&queue)
+	return &queue
+}
+
+// takeCheapest removes the best move from a queue, and returns its tablet or nil. The moves that were
+// planned since it was filled can only have raised a cost, so it is enough to check the first.
+func (h *healer) takeCheapest(queue *moveQueue, p pair) *Tablet {
+	for queue.Len() > 0 {
+		first := heap.Pop(queue).(queuedMove)
+		if !h.mayBalance(first.tablet, p) {
+			continue
+		}
+		cost := h.costOfMove(first.tablet, p)
+		if cost.compare(first.cost) <= 0 {
+			return first.tablet
+		}
+		heap.Push(queue, queuedMove{first.tablet, cost})
+	}
+	return nil
+}
+
+// mayBalance reports whether a replica of t may move between the pair, only to balance their counts.
+func (h *healer) mayBalance(t *Tablet, p pair) bool {
+	return h.mayMove(t, p) && h.hasCapacity(t, p) && !worsensLoad(p.most.applied, p.least.applied, h.Load.Rates[t.ID])
 }
 
 // moveCost ranks the moves of a replica between two nodes. Lower is better, and each field matters
@@ -77,12 +149,15 @@ type moveCost struct {
 	rack      int // the tablet's other replicas in the new node's rack, minus those in the old node's
 	partition int // the partition's replicas on the new node, minus those on the old node
 	copies    int // 1 unless the new node still has the tablet's files
-	wakes     int // 1 if the tablet has to be woken
+	sleeps    int // 1 if the tablet sleeps, and so takes no work with it
+	// bytes prefers the largest replica that leaves the new node with no more bytes than the old one, and
+	// otherwise the smallest.
+	bytes int64
 }
 
 func (c moveCost) compare(other moveCost) int {
 	return cmp.Or(cmp.Compare(c.rack, other.rack), cmp.Compare(c.partition, other.partition),
-		cmp.Compare(c.copies, other.copies), cmp.Compare(c.wakes, other.wakes))
+		cmp.Compare(c.copies, other.copies), cmp.Compare(c.sleeps, other.sleeps), cmp.Compare(c.bytes, other.bytes))
 }
 
 func (h *healer) costOfMove(t *Tablet, p pair) moveCost {
@@ -90,12 +165,16 @@ func (h *healer) costOfMove(t *Tablet, p pair) moveCost {
 	cost := moveCost{
 		rack:      h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most),
 		partition: h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}],
+		bytes:     h.bytesOf(t),
 	}
 	if !p.least.storage.Spare[t.ID] {
 		cost.copies = 1
 	}
 	if t.Asleep != nil {
-		cost.wakes = 1
+		cost.sleeps = 1
+	}
+	if 2*cost.bytes <= p.bytesGap() {
+		cost.bytes = -cost.bytes
 	}
 	return cost
 }
@@ -216,30 +295,36 @@ func (h *healer) relieve() {
 		return
 	}
 	for _, from := range h.nodes {
-		for from.silent == 0 && from.fill(0) >= crowdedFrom {
-			t, to := h.largestToMove(from)
-			if t == nil {
-				break
-			}
-			if planned := h.change(t, from.Member(), to); !planned {
-				break
-			}
+		if from.silent == 0 && from.fill(0) >= crowdedFrom {
+			h.shed(from)
 		}
 	}
 }
 
-func (h *healer) largestToMove(from *nodeLoad) (found *Tablet, to *nodeLoad) {
-	var most int64
-	for _, t := range h.Tablets {
-		bytes := h.bytesOf(t)
-		for _, c := range h.nodes {
-			better := bytes > most || (t == found && c.fill(bytes) < to.fill(bytes))
-			if better && c.storage.Limit > 0 && c.fill(bytes) < receiveBelow && h.mayMove(t, pair{from, c}) {
-				found = t
-				to = c
-				most = bytes
-			}
+// shed moves a node's largest replicas away, until it is no longer crowded.
+func (h *healer) shed(from *nodeLoad) {
+	for _, t := range h.largestFirst(from) {
+		if from.fill(0) < crowdedFrom || h.bytesOf(t) == 0 {
+			return
+		}
+		to := h.emptiestFor(t, from)
+		if to == nil {
+			continue
+		}
+		if planned := h.change(t, from.Member(), to); !planned {
+			return
 		}
 	}
-	return found, to
+}
+
+// emptiestFor returns the node with the most free space that can take a replica of t from another, or nil.
+func (h *healer) emptiestFor(t *Tablet, from *nodeLoad) (to *nodeLoad) {
+	bytes := h.bytesOf(t)
+	for _, c := range h.nodes {
+		better := to == nil || c.fill(bytes) < to.fill(bytes)
+		if better && c.storage.Limit > 0 && c.fill(bytes) < receiveBelow && h.mayMove(t, pair{from, c}) {
+			to = c
+		}
+	}
+	return to
 }

@@ -25,6 +25,7 @@ type Presence struct {
 type Healing struct {
 	Commands []Command
 	Changing int             // number of tablets whose replicas are changing
+	Pending  int             // estimated number of changes that wait for their turn
 	Waits    []string        // one sentence for each thing that is blocked, with the reason
 	Blocked  []BlockedRepair // the same with their causes
 }
@@ -37,7 +38,6 @@ type BlockedRepair struct {
 }
 
 const (
-	joiningMax    = 2                // replicas joining on one node at a time; each copies files
 	downAfter     = 30 * time.Second // a node that is silent for this long gets no new replicas; a restart is faster
 	leadersAtOnce = 16               // leader changes per round
 )
@@ -45,7 +45,7 @@ const (
 // Heal plans the next steps: first for the replicas of lost nodes, then for quorums without disk space,
 // for the replicas of drained nodes, for tables whose replica count differs from their setting, for
 // replicas that missed a sleep, and for tablets with a quorum in one rack. Only when none of that is
-// pending does it balance disk space, load, replicas and leaders.
+// pending does it balance disk space, load, replicas, bytes and leaders.
 //
 // Each step depends only on the current catalog and heartbeats. So a new leader continues where the
 // old one stopped, and a node that returns keeps the replicas that have not been moved yet.
@@ -55,6 +55,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.noteDisks()
 	h.countArrivals()
 	h.replaceLost()
+	h.refill()
 	h.repair()
 	h.regainSpace()
 	h.drain()
@@ -65,6 +66,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 		h.relieve()
 		h.relieveBusy()
 		h.balance()
+		h.balanceBytes()
 		h.spreadLeaders()
 	}
 	h.waitForSpace(noSpace) // it must not stop the balancing, which may free that space
@@ -82,14 +84,17 @@ type healer struct {
 	repairing bool          // something needs to be repaired, drained, added or removed
 	touched   map[TabletID]bool
 	out       Healing
+
+	changingAwake int // those among changing that cannot move asleep
 }
 
 // nodeLoad is a node with its replicas, leaders and load.
 type nodeLoad struct {
 	*Node
+	nodePace
 	silent   time.Duration
-	replicas int // staying or joining
-	joining  int
+	replicas int   // staying or joining
+	bytes    int64 // of those replicas, as far as they are known
 	leads    int   // awake tablets only
 	applied  int64 // total write rate of its replicas
 	led      int64 // total write rate of the tablets that it leads
@@ -113,8 +118,9 @@ func newHealer(s *Snapshot, p Presence) *healer {
 			if c := h.nodeLoad(r.Node); c != nil && !r.Leaving {
 				c.replicas++
 				c.applied += p.Load.Rates[t.ID]
+				c.bytes += h.bytesOf(t)
 				if r.isJoining() {
-					c.joining++
+					h.countJoining(t, c)
 				}
 			}
 		}
@@ -123,7 +129,7 @@ func newHealer(s *Snapshot, p Presence) *healer {
 			c.led += p.Load.Rates[t.ID]
 		}
 		if t.replicasChange() {
-			h.changing++
+			h.countChanging(t)
 		}
 	}
 	return h
@@ -197,7 +203,7 @@ func (h *healer) replaceLost() {
 		h.repairing = true
 	}
 	for _, t := range h.Tablets { // a tablet may have fallen asleep just before its replicas changed
-		if t.Asleep != nil && t.replicasChange() && !h.touched[t.ID] {
+		if t.Asleep != nil && t.replicasChange() && !h.mayMoveAsleep(t) && !h.touched[t.ID] {
 			h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes})
 		}
 	}
@@ -270,32 +276,45 @@ func (h *healer) rackUse(t *Tablet, old Member, c *nodeLoad) (n int) {
 	return n
 }
 
-// change adds a replica of t on a node, replacing old if that is set. A sleeping tablet is woken
-// first. It returns false if too many other changes are in progress.
+// change adds a replica of t on a node, replacing old if that is set. It returns false if too many other
+// changes are in progress (plan_pace.go).
 func (h *healer) change(t *Tablet, old Member, to *nodeLoad) bool {
-	if to.joining >= joiningMax || (h.changing >= changedAtOnce && !t.replicasChange()) {
+	if !h.mayStart(t, to) {
+		h.out.Pending++
 		return false
 	}
+	h.start(t, old, to)
+	return true
+}
+
+// start is change without its bounds. A sleeping tablet that cannot move as it is, is woken first.
+func (h *healer) start(t *Tablet, old Member, to *nodeLoad) {
 	var command Command = ReplaceReplica{Tablet: t.ID, Old: old, New: to.Member()}
 	switch {
-	case t.Asleep != nil:
+	case t.Asleep != nil && !h.mayMoveAsleep(t):
 		command = Wake{Tablet: t.ID, Wakes: t.Wakes}
 	case old == Member{}:
 		command = AddReplica{t.ID, to.Member()}
 	}
 	h.do(t, command)
-	to.joining++
-	to.replicas++
-	to.applied += h.Load.Rates[t.ID]
-	to.storage.Used += h.bytesOf(t)
-	h.here()[place{t.Table, t.Low, to.Name}]++
-	if from := h.nodeLoad(old.Node); from != nil {
-		from.replicas--
-		from.applied -= h.Load.Rates[t.ID]
-		from.storage.Used -= h.bytesOf(t)
-		h.here()[place{t.Table, t.Low, from.Name}]--
+	h.countJoining(t, to)
+	h.assume(t, old, to)
+}
+
+// assume changes the nodes' loads as if a replica of t had moved.
+func (h *healer) assume(t *Tablet, old Member, to *nodeLoad) {
+	add := func(c *nodeLoad, replicas int) {
+		c.replicas += replicas
+		c.applied += int64(replicas) * h.Load.Rates[t.ID]
+		c.bytes += int64(replicas) * h.bytesOf(t)
+		c.storage.Used += int64(replicas) * h.bytesOf(t)
+		h.here()[place{t.Table, t.Low, c.Name}] += replicas
 	}
-	return true
+	add(to, 1)
+	if from := h.nodeLoad(old.Node); from != nil {
+		add(from, -1)
+	}
+	h.touched[t.ID] = true
 }
 
 // do records a command that changes the replicas of t.
@@ -303,7 +322,7 @@ func (h *healer) do(t *Tablet, c Command) {
 	h.out.Commands = append(h.out.Commands, c)
 	h.touched[t.ID] = true
 	if !t.replicasChange() {
-		h.changing++
+		h.countChanging(t)
 	}
 }
 

@@ -75,7 +75,10 @@ func (h *healed) converge() []string {
 		}
 		changing := 0
 		for _, t := range h.Snapshot().Tablets {
-			if t.replicasChange() {
+			if h.Snapshot().MovesAsleep(t) { // TestMovesAsleepAreBounded has their bounds
+				h.propose(NoteCopied{joinerOf(t), []TabletID{t.ID}, h.Snapshot().Generation})
+				h.follow(t)
+			} else if t.replicasChange() {
 				changing++
 				for _, r := range t.Replicas {
 					if r.isJoining() {

@@ -171,8 +171,8 @@ func (h *healer) drain() {
 	}
 }
 
-// ReplicaTotals counts the under-replicated tablets and the joining replicas. Replicas on down
-// nodes do not count, and a node is down 30 seconds after its last response.
+// ReplicaTotals counts the under-replicated tablets and the joining replicas. A leaving replica
+// counts as long as it votes. Those on down nodes do not, and a node is down 30 seconds after its last response.
 func (s *Snapshot) ReplicaTotals() (under, joining int) {
 	for _, t := range s.Tablets {
 		have := 0
@@ -182,7 +182,7 @@ func (s *Snapshot) ReplicaTotals() (under, joining int) {
 			case r.isJoining():
 				joining++
 			case t.IsBehind(r.Member) && !s.IsDropped(t):
-			case !r.Leaving && ok && n.Incarnation == r.Incarnation && n.State != NodeDown:
+			case r.Voter && ok && n.Incarnation == r.Incarnation && n.State != NodeDown:
 				have++
 			}
 		}

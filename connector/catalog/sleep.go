@@ -80,7 +80,7 @@ func (cmd Sleep) apply(c *change) Result {
 		return reject(Stale, "tablet %d: was woken %d times, got %d", tablet.ID, tablet.Wakes, cmd.Wakes)
 	case tablet.Asleep != nil:
 		return c.unchanged()
-	// A change of members needs a running group.
+	// A replica that is joining may have received only a part of the rows, and have them in memory.
 	case tablet.replicasChange():
 		return reject(Conflict, "tablet %d: its replicas are being changed", tablet.ID)
 	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(FeatureQuorumSleep):

@@ -11,9 +11,14 @@ import (
 // was waiting. They may lack any of its rows, and may have rows that were purged. So they serve
 // nothing while it sleeps, and it is woken when their nodes return. They then catch up through Raft
 // like any follower. Copying files to them during the sleep would be a second replication protocol.
+//
+// A replica that joins during the sleep is listed too, until it has the files (sleep_move.go).
 type MissedSleep struct {
 	Closed  uint64   `json:"closed"` // a replica that has applied this index has caught up
 	Members []Member `json:"members"`
+	// Joined is the index of the last command that added a replica during this sleep, or 0. It needs
+	// FeatureSleepingMoves.
+	Joined uint64 `json:"joined,omitempty"`
 }
 
 // By reports whether a member missed the sleep. m may be nil.
@@ -39,10 +44,7 @@ func (cmd Sleep) missedBy(t *Tablet) *MissedSleep {
 			members = append(members, r.Member)
 		}
 	}
-	if members == nil {
-		return nil
-	}
-	return &MissedSleep{cmd.Content.Closed, members}
+	return MissedSleep{Closed: cmd.Content.Closed, Members: members}.unlessEmpty()
 }
 
 const (
@@ -57,7 +59,7 @@ func (h *healer) catchUp() {
 	free := caughtUpAtOnce
 	var asleep []*Tablet
 	for _, t := range h.Tablets {
-		returned := func(r Replica) bool { return t.Missed.By(r.Member) && h.answers(r.Member) }
+		returned := func(r Replica) bool { return r.Voter && t.Missed.By(r.Member) && h.answers(r.Member) }
 		if t.Missed == nil || h.touched[t.ID] || !slices.ContainsFunc(t.Replicas, returned) {
 			continue
 		}

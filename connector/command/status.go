@@ -274,9 +274,13 @@ func (p *page) tablets(tablets []api.Tablet) {
 	lines := 0
 	for _, t := range tablets {
 		var ill []string
+		joining := 0
 		for _, r := range t.Replicas {
-			if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
+			if r.Votes() {
 				continue
+			}
+			if r.State == api.ReplicaJoining {
+				joining++
 			}
 			state := r.State
 			if state == api.ReplicaDamaged { // keep "rebuilding from n2" of "rebuilding from n2: file ..."
@@ -285,7 +289,10 @@ func (p *page) tablets(tablets []api.Tablet) {
 			}
 			ill = append(ill, r.Node+" "+p.paint(false, state))
 		}
-		if (t.Leader != "" || t.Asleep) && len(ill) == 0 {
+
+		// A replica that joins is not lacking while the one that it replaces still votes.
+		moves := len(ill) == joining && slices.ContainsFunc(t.Replicas, func(r api.Replica) bool { return r.State == api.ReplicaLeaving })
+		if (t.Leader != "" || t.Asleep) && (len(ill) == 0 || moves) {
 			continue
 		}
 		lines++

@@ -9,12 +9,15 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 
 const (
 	transferTimeout = 3 * time.Second
 	transfersAtOnce = 2 // leadership transfers per round, so that ingestion never stalls everywhere at once
+	// sleepersAtOnce is how many sleeping tablets take a step of their moves together, and share its syncs.
+	sleepersAtOnce = 128
 )
 
 // Groups reconciles the members and leaders of the groups that a node leads with the catalog.
@@ -31,28 +34,58 @@ type Groups struct {
 
 // Run loops until ctx is done.
 func (g *Groups) Run(ctx context.Context) {
-	every(ctx, g.Node, func(view *catalog.Snapshot) {
-		leaders := map[catalog.TabletID]string{}
-		var leads []*catalog.Tablet
-		var reports []catalog.Command
-		for _, t := range view.Tablets {
-			if group := g.leads(t.ID); group != nil && ctx.Err() == nil {
-				if g.leaveFirst(ctx, view, t, group) {
-					continue
-				}
-				g.reconcileMembers(ctx, t, group)
-				members, index := group.Committed()
-				if report, changed := reportMembers(view, t, members, index); changed {
-					reports = append(reports, report)
-				}
-				leaders[t.ID] = g.Name
-				leads = append(leads, t)
-			}
+	for ctx.Err() == nil {
+		view := g.Node.Catalog()
+		g.round(ctx, view)
+		view.Pace(ctx)
+
+		// No change of the catalog announces a cluster's first leader, or that of a tablet that moves asleep.
+		if view.Cluster.ID == "" || slices.ContainsFunc(view.Tablets, view.MovesAsleep) {
+			view.AwaitChange(ctx, interval/10)
+		} else {
+			view.AwaitChange(ctx, interval)
 		}
-		each(reports, func(c catalog.Command) { propose(ctx, g.Node, g.Faults, g.Logger, c) })
-		g.notes.write(ctx, g, view, leads)
-		g.rebalance(ctx, view, leaders)
-	})
+	}
+}
+
+func (g *Groups) round(ctx context.Context, view *catalog.Snapshot) {
+	leaders := map[catalog.TabletID]string{}
+	var awake, asleep []*catalog.Tablet
+	var reports []catalog.Command
+	for _, t := range view.Tablets {
+		group := g.leads(t.ID)
+		switch {
+		case group == nil || ctx.Err() != nil:
+		case t.Asleep != nil:
+			asleep = append(asleep, t)
+		case !g.leaveFirst(ctx, view, t, group):
+			g.reconcileMembers(ctx, t, group)
+			members, index := group.Committed()
+			if report, changed := reportMembers(view, t, members, index); changed {
+				reports = append(reports, report)
+			}
+			leaders[t.ID] = g.Name
+			awake = append(awake, t)
+		}
+	}
+	each(reports, func(c catalog.Command) { propose(ctx, g.Node, g.Faults, g.Logger, c) })
+	g.notes.write(ctx, g, view, awake)
+	g.rebalance(ctx, view, leaders)
+	wait.Each(asleep, sleepersAtOnce, func(t *catalog.Tablet) { g.reconcileAsleep(ctx, view, t) })
+}
+
+// reconcileAsleep takes the next step in the move of a sleeping tablet. Its group is about to stop, so it does
+// not matter who leads it.
+func (g *Groups) reconcileAsleep(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) {
+	group := g.leads(t.ID)
+	if group == nil || g.leaveFirst(ctx, view, t, group) {
+		return
+	}
+	g.reconcileMembers(ctx, t, group)
+	members, index := group.Committed()
+	if report, changed := reportMembers(view, t, members, index); changed {
+		propose(ctx, g.Node, g.Faults, g.Logger, report)
+	}
 }
 
 // reconcileMembers takes the next step of a replica's move. The removal of the old replica follows the

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 
@@ -53,6 +54,7 @@ func (h *Healer) Run(ctx context.Context) {
 		h.round(ctx, view)
 		var changed <-chan struct{} // the catalog may be large, so react to every change only while something is moving
 		if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
+			view.Pace(ctx)
 			changed = view.Superseded()
 		}
 		select {
@@ -85,9 +87,21 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	if len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
 		h.healthy = view
 	}
+
+	// Each change of replicas is of another tablet. Proposed together, they share a sync and a view.
+	var changes []catalog.Command
 	for _, c := range healing.Commands {
-		h.propose(ctx, c)
+		if changesReplicas(c) {
+			changes = append(changes, c)
+		} else {
+			h.propose(ctx, c)
+		}
 	}
+	wait.Each(changes, sleepersAtOnce, func(c catalog.Command) { h.propose(ctx, c) })
+}
+
+func changesReplicas(c catalog.Command) bool {
+	return c.Kind() == catalog.KindReplaceReplica || c.Kind() == catalog.KindAddReplica || c.Kind() == catalog.KindRemoveReplica
 }
 
 // propose proposes one step to the catalog. A failed or stale step is planned again in the next

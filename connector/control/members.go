@@ -28,18 +28,23 @@ const (
 // planMembers lists the changes from a group's current members to the catalog's. A replica is
 // replaced in three steps: the new member joins as a non-voter, it is promoted, and then the old
 // one is removed. No member is removed while another is joining.
+//
+// Any voter of a sleeping tablet may be its last, so a new one is promoted only when its files have all rows.
 func planMembers(t *catalog.Tablet, have []raftlog.Member) (changes []memberChange) {
+	copying := false
 	for _, r := range t.Replicas {
 		i := indexMember(have, r.Member)
 		switch {
 		case r.Leaving:
 		case i < 0 && !r.Voter:
 			changes = append(changes, memberChange{addFollower, raftMember(r.Member)})
+		case i >= 0 && !have[i].Voter && t.IsBehind(r.Member):
+			copying = true
 		case i >= 0 && !have[i].Voter:
 			changes = append(changes, memberChange{promoteToVoter, raftMember(r.Member)})
 		}
 	}
-	if len(changes) > 0 {
+	if len(changes) > 0 || copying {
 		return changes
 	}
 	for _, r := range t.Replicas {

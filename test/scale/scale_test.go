@@ -43,6 +43,7 @@ var parts = map[string]func(*testing.T){
 	"counters": testCounters,
 	"jobs":     testJobs,
 	"nodes":    testNodes,
+	"moves":    testMoves,
 	"reads":    testReads,
 	"tracking": testTracking,
 }

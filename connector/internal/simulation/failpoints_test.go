@@ -39,6 +39,9 @@ var crossings = map[string]func(s *simulation, point string, survive float64){
 	"raftlog.manifest-prepared":  (*simulation).crossByCopy,
 	"raftlog.manifest-restored":  (*simulation).crossByCopy,
 	"raftlog.manifest-installed": (*simulation).crossByCopy,
+	"connector.started-asleep":   (*simulation).crossByRefill,
+	"connector.files-copied":     (*simulation).crossByRefill,
+	"connector.copy-recorded":    (*simulation).crossByRefill,
 	"control.version-begun":      (*simulation).crossByColumns,
 	"control.columns-added":      (*simulation).crossByColumns,
 	"control.tablets-prepared":   (*simulation).crossByColumns,
@@ -87,7 +90,7 @@ func cross(t *testing.T, point string, survives ...float64) {
 	fits := func(seed uint64) bool {
 		minutes, short := hasMinutes(seed)
 		return slices.ContainsFunc(newStreams(rand.New(rand.NewPCG(seed, 2))), func(st *stream) bool { return st.skip }) &&
-			minutes == short && minutes == slices.Contains(rangePoints, point)
+			minutes == short && minutes == slices.Contains(slices.Concat(rangePoints, sleepingMovePoints), point)
 	}
 	for !fits(seed) {
 		seed++

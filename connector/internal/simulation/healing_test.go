@@ -83,6 +83,9 @@ func simulateHealing(t *testing.T, seed uint64) {
 		h.phase(step, 2)
 		changes[h.Rand.IntN(len(changes))](h.anyNode())
 		h.pause(2 * time.Second)
+		if step == healingSteps-1 {
+			h.drainSleeper()
+		}
 		h.phase(step, 3)
 		h.disturb()
 		h.phase(step, 4)

@@ -57,6 +57,7 @@ func ingestionSeeds() seedSet {
 var healingSeeds = seedSet{
 	gate:     []uint64{2, 5},
 	features: []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed", "racks"},
+	rare:     append([]string{movedAsleep}, sleepingMovePoints...),
 }
 
 var lastingSeeds = seedSet{

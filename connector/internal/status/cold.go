@@ -27,17 +27,17 @@ func ColdSizes(view *catalog.Snapshot, table *catalog.Table, now catalog.Micros,
 	if table.Cold == (catalog.Cold{}) {
 		return 0, 0
 	}
-	var locals map[string]api.Local
+	s := Builder{View: view, Times: catalog.Times{Now: now}}
 	for _, p := range table.Partitions {
 		for bucket, id := range p.Tablets {
 			t, ok := view.Tablet(id)
 			if !ok || t.Offloaded == nil && !table.IsCold(p.High, now) {
 				continue
 			}
-			if t.Asleep == nil && locals == nil {
-				locals = reports()
+			if t.Asleep == nil && s.Reports.Said == nil {
+				s.Reports.Said = reports()
 			}
-			out := mergeTablet(table, p, bucket, t, locals, now)
+			out := s.mergeTablet(table, p, bucket, t)
 			cold, pending = cold+out.ColdBytes, pending+out.PendingBytes
 		}
 	}

@@ -59,9 +59,13 @@ func configParts(c *configs.Config) map[string]string {
 }
 
 func (s *Builder) noteDifferentFiles() {
+	newest := control.Fingerprint(s.View.Definition.Newest().Text)
 	compared := func(l api.Local) map[string]string {
 		if len(l.Unreached) > 0 && (l.Node.Code == codes.NoLeader || l.Node.Code == codes.Quarantined) {
 			return nil // its definition may be that of a stale catalog
+		}
+		if !l.Proposes && l.Running != "" && l.Running != newest {
+			return nil // it describes another revision, and not its file
 		}
 		return l.Config
 	}

@@ -22,8 +22,7 @@ type oldestDead struct {
 
 func (o *oldestDead) add(t *api.Tablet) {
 	for _, r := range t.Replicas {
-		reports := r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep
-		o.unknown = o.unknown || !reports || r.DeadRows > 0 && r.OldestDead == 0
+		o.unknown = o.unknown || !r.Votes() || r.DeadRows > 0 && r.OldestDead == 0
 		if r.OldestDead != 0 && (o.tablet == nil || r.OldestDead < o.replica.OldestDead) {
 			o.tablet, o.replica = t, r
 		}

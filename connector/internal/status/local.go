@@ -164,6 +164,9 @@ func (n *Local) laggingTablet(view *catalog.Snapshot) codes.Reason {
 		if t.Asleep != nil || starting(t) {
 			continue
 		}
+		if own, _ := t.Replica(n.System.Self); n.wasReady.Load() && (!own.Voter || own.Leaving) {
+			continue // it moves, and is not meant to take over
+		}
 		g := n.Replicas.Group(t.ID)
 		if g == nil {
 			what := replicas.Fault(t.ID)
@@ -198,7 +201,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		HasCodes: true, FailingWork: map[string]string{},
 	}
 	if h := n.Healer.Status(); h != nil {
-		out.Healing = &api.Healing{Changing: h.Changing, Waits: h.Waits}
+		out.Healing = &api.Healing{Changing: h.Changing, Pending: h.Pending, Waits: h.Waits}
 		for _, b := range h.Blocked {
 			out.Blocked = append(out.Blocked, api.BlockedRepair(b))
 		}
@@ -230,7 +233,11 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		}
 	}
 	out.Node.DiskPercent = n.Space.Limit
-	out.Node.DiskFault, out.Node.Missing = n.Replicas.Disks.Fault(), n.Replicas.Missing()
+	for _, id := range n.Replicas.Lacks() {
+		out.Lacks = append(out.Lacks, uint64(id))
+	}
+	out.Incarnation = n.System.Self.Incarnation
+	out.Node.DiskFault, out.Node.Missing = n.Replicas.Disks.Fault(), len(out.Lacks)
 	for _, id := range n.tablets.Spares() {
 		out.Spare = append(out.Spare, uint64(id))
 	}

@@ -5,7 +5,6 @@ package status
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"nyala/configs"
@@ -90,6 +89,7 @@ func (s *Builder) merge() {
 			s.Warn("%s", what)
 		}
 	}
+	s.noteMoves()
 	s.mergeTables()
 	s.noteTabletLimits()
 	s.reportQuorum()
@@ -150,9 +150,10 @@ func (s *Builder) mergeTables() {
 				if !ok {
 					continue
 				}
-				out := mergeTablet(table, p, bucket, t, s.Reports.Said, s.Times.Now)
+				out := s.mergeTablet(table, p, bucket, t)
 				s.reportReplacements(OfTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
-				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
+				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) }) ||
+					slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return s.hasLostData(r.Member) })
 				if !faulty && starting(t) { // a new tablet is empty, but a woken one is not
 					sum.SizeUnknown = sum.SizeUnknown || t.Wakes > 0 && out.Leader == ""
 				} else if !s.reportTablet(table, t, &out) {
@@ -196,13 +197,14 @@ func (s *Builder) mergeTables() {
 func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api.Tablet) (measured bool) {
 	healthy, lost, because := 0, map[catalog.Member]bool{}, AnyOf(CauseNoQuorum)
 	remedy := "wait for the missing one, and do not stop a node"
+	counts := s.counting(out.Replicas)
 	for i, r := range out.Replicas {
-		if r.State == api.ReplicaRunning && s.Reports.Said[out.Leader].Unreached[r.Node] != "" { // it gets no entries
-			because = append(because, AnyOf(CauseLink, CauseNodeStarting)...)
+		if counts[i] {
+			healthy++
 			continue
 		}
-		if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
-			healthy++
+		if r.Votes() { // it gets no entries
+			because = append(because, AnyOf(CauseLink, CauseNodeStarting)...)
 			continue
 		}
 		node := s.Reports.Said[r.Node].Node
@@ -211,9 +213,12 @@ func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api
 		} else if r.State == api.ReplicaBehind {
 			remedy = "one on " + r.Node + " missed a sleep and catches up by itself: wait, and do not stop a node"
 		}
-		opening := r.State == api.ReplicaMissing && isOpening(node) || r.State == api.ReplicaBehind
-		moving := r.State == api.ReplicaLeaving || r.State == api.ReplicaJoining
-		lost[t.Replicas[i].Member] = !opening && (!moving || node.State != api.StateUp)
+
+		// The lost files of a sleeping replica have a finding of their own, which names the remedy.
+		member := t.Replicas[i].Member
+		opening := r.State == api.ReplicaMissing && (isOpening(node) || out.Asleep) && !s.hasLostData(member)
+		joining := r.State == api.ReplicaJoining && node.State == api.StateUp
+		lost[member] = !opening && !joining && r.State != api.ReplicaBehind
 		because = append(because, Cause{CauseNodeDown, r.Node}, Cause{CauseDisk, r.Node}, Cause{CauseNodeStarting, r.Node})
 	}
 	report := func(what, remedy string) {
@@ -244,60 +249,26 @@ func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api
 	return healthy > 0 || out.Asleep
 }
 
-// reportReplacements reports the replicas of a group that are being replaced. A permanently lost replica
-// keeps its vote until it is removed, but never casts it. With its successor there are four votes,
-// and two are not a quorum.
-func (s *Builder) reportReplacements(of api.Subject, what string, t *catalog.Tablet) {
-	for _, r := range t.Replicas {
-		if r.Leaving {
-			s.Report(Finding{Cause: Cause{CauseReplicas, r.Node}, Because: []Cause{{Kind: CauseNoQuorum}, {CauseNodeDown, r.Node}},
-				Of: of, Text: fmt.Sprintf("%s is replacing its replica on %s: do not stop a node until that is done", what, r.Node)})
-		}
-	}
-}
-
 // mergeTablet merges the nodes' reports on a tablet's replicas. Rows and bytes come from the
 // leader, or else from the replica that has applied the most.
-func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet, locals map[string]api.Local,
-	now catalog.Micros) api.Tablet {
+func (s *Builder) mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catalog.Tablet) api.Tablet {
 	out := api.Tablet{ID: TabletID(t.ID), Table: table.Name, Bucket: bucket, Range: RangeText(table.Schema, p), Asleep: t.Asleep != nil}
+	out.Replicas = s.replicasOf(t)
 	var best api.Replica
-	for _, r := range t.Replicas {
-		l, known := locals[r.Node]
-		have, runs := l.Replicas[out.ID]
-		switch {
-		case r.Leaving:
-			have = api.Replica{Node: r.Node, State: api.ReplicaLeaving, Reason: "it was replaced"} // that node may run its successor
-		case !r.Voter:
-			have = api.Replica{Node: r.Node, State: api.ReplicaJoining, Reason: "receiving the files and the log"}
-		case !known || l.Node.State == api.StateDown:
-			have = api.Replica{Node: r.Node, State: api.ReplicaUnknown, Reason: l.Node.Reason}
-		case t.IsBehind(r.Member),
-			t.Missed.By(r.Member) && (!runs || have.State == api.ReplicaRunning && have.AppliedIndex < t.Missed.Closed):
-			have.Node, have.State, have.Reason = r.Node, api.ReplicaBehind, "the tablet went to sleep without it"
-		case out.Asleep && have.State != api.ReplicaDamaged:
-			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead, OldestDead: int64(t.Asleep.OldestDead)}
-		case !runs:
-			have = api.Replica{Node: r.Node, State: api.ReplicaMissing, Reason: "not open yet"}
-		}
-		if have.State == api.ReplicaDamaged && len(t.Replicas) == 1 { // the reason starts with a repair that cannot succeed
-			_, damage, _ := strings.Cut(have.Reason, ": ")
-			have.Reason = "no other replica can repair it: " + damage
-		}
+	for i, have := range out.Replicas {
 		if have.Leader {
-			out.Leader = r.Node
+			out.Leader = t.Replicas[i].Node
 		}
 		if have.Leader && !best.Leader || have.Leader == best.Leader && have.AppliedIndex > best.AppliedIndex {
 			best = have
 		}
-		out.Replicas = append(out.Replicas, have)
 	}
 	if t.Asleep != nil {
 		out.Leader = ""
 		best = api.Replica{Rows: t.Asleep.Rows, Bytes: t.Asleep.Bytes, ColdBytes: t.Asleep.Cold, WarmBytes: t.Asleep.Movable()}
 	}
 	out.Rows, out.Bytes, out.ColdBytes = best.Rows, best.Bytes, best.ColdBytes
-	if table.IsCold(p.High, now) {
+	if table.IsCold(p.High, s.Times.Now) {
 		out.PendingBytes = best.WarmBytes
 	}
 	return out

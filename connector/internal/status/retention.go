@@ -57,7 +57,7 @@ func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 	}
 	for _, id := range p.Tablets {
 		if tablet, ok := s.View.Tablet(id); ok && tablet.Asleep == nil {
-			why, remedy = s.whyAwake(mergeTablet(t, p, tablet.Bucket, tablet, s.Reports.Said, s.Times.Now))
+			why, remedy = s.whyAwake(s.mergeTablet(t, p, tablet.Bucket, tablet))
 			return fmt.Sprintf("tablet %d %s", id, why), remedy
 		}
 	}

@@ -299,6 +299,31 @@ func TestChangedFilesAreNotes(t *testing.T) {
 	})
 }
 
+// TestLaggingCatalogIsNotAnotherFile: a node that lacks the latest revision has the same file as the others.
+func TestLaggingCatalogIsNotAnotherFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, stall := clustertest.New(t, 3, 3, 1), &clustertest.CatalogStall{Release: make(chan struct{})}
+		c.Observers = append(c.Observers, stall)
+		c.StartAll()
+		defer c.StopAll()
+		defer close(stall.Release)
+		c.AwaitRevision(1)
+		c.AwaitHealthy("n1")
+		lagging := stall.Begin(c, false)
+
+		_, err := c.Submit("n1", clustertest.Adding(c.EditedTable("name: events", "name: more")))
+		c.Must(err)
+		time.Sleep(time.Second)
+		s := c.Nodes["n1"].Cluster.Status(t.Context())
+		if own := c.Nodes[lagging].Catalog.Snapshot().Definition.Newest().Number; own >= s.Revision {
+			t.Fatalf("%s has revision %d of %d", lagging, own, s.Revision)
+		}
+		if notes := clustertest.JSON(s.Warnings); strings.Contains(notes, "files differ") {
+			t.Errorf("got the notes %s", notes)
+		}
+	})
+}
+
 func TestMemoryBeyondTheMachineIsUnhealthy(t *testing.T) {
 	const large = "MemTotal:       8388608 kB\n"
 	machines := []struct {

@@ -34,12 +34,13 @@ func (s *Builder) mergeTolerance() {
 // quorum too, for the next write or repair.
 func (s *Builder) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 	voters, working, inRack := 0, 0, map[string]int{}
-	for _, r := range t.Replicas {
+	counts := s.counting(s.replicasOf(t))
+	for i, r := range t.Replicas {
 		if !r.Voter {
 			continue
 		}
 		voters++
-		if s.works(t, r.Member) {
+		if counts[i] && s.mayTakeOver(r.Node) {
 			working++
 			inRack[s.View.RackOf(r.Node)]++
 		}
@@ -58,20 +59,11 @@ func (s *Builder) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 	return nodes, zones
 }
 
-// works reports whether a member can vote. A quarantined node may not reach the other voters.
-func (s *Builder) works(t *catalog.Tablet, m catalog.Member) bool {
-	report := s.Reports.Said[m.Node]
-	quarantined := report.Node.Withdrawn != nil && report.Node.Withdrawn.Quarantined
-	if report.Node.State != api.StateUp || quarantined || s.View.IsGone(m) || t.IsBehind(m) {
-		return false
-	}
-	if t.ID == catalog.SystemTablet {
-		return true
-	}
-	if r, ok := report.Replicas[TabletID(t.ID)]; ok {
-		return r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep
-	}
-	return t.Asleep != nil && isOpening(report.Node)
+// mayTakeOver reports whether a node's replicas can be relied on if another node fails. A node that is
+// starting may not have opened them, and a quarantined one may not reach the other voters.
+func (s *Builder) mayTakeOver(name string) bool {
+	node := s.Reports.Said[name].Node
+	return node.State == api.StateUp && (node.Withdrawn == nil || !node.Withdrawn.Quarantined)
 }
 
 // ownerOf names what a tablet stores.

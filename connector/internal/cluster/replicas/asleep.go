@@ -1,7 +1,7 @@
 package replicas
 
-// This node's replicas of sleeping tablets. Their Raft groups are stopped, and reads open their
-// files on demand.
+// This node's replicas of sleeping tablets. Their Raft groups are stopped unless they move, and reads
+// open their files on demand.
 
 import (
 	"cmp"
@@ -95,6 +95,12 @@ func (r *Set) openAsleep(id catalog.TabletID, behind bool) (*store.Tablet, error
 	if r.underRepair(id) {
 		return nil, fmt.Errorf("connector: tablet %d is being repaired on %s", id, r.self.Node)
 	}
+	return r.openShared(view, t)
+}
+
+// openShared opens the files of a sleeping tablet once, for all callers. It starts the repair of damaged ones.
+func (r *Set) openShared(view *catalog.Snapshot, t *catalog.Tablet) (*store.Tablet, error) {
+	id := t.ID
 	r.mu.Lock()
 	if running := r.mu.running[id]; running != nil {
 		r.mu.Unlock()

@@ -3,6 +3,8 @@ package replicas
 // Files of replicas that were lost with a disk, or reassigned to another node.
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"nyala/connector/catalog"
@@ -69,20 +71,26 @@ func (r *Set) nextMissing() (ids []catalog.TabletID) {
 	return ids[:min(len(ids), max(free, 0))]
 }
 
-// Missing counts the replicas that have no files yet.
-func (r *Set) Missing() int {
+// Lacks lists the replicas that have no files yet, sorted.
+func (r *Set) Lacks() []catalog.TabletID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.mu.missing)
+	return slices.Sorted(maps.Keys(r.mu.missing))
 }
 
-// dropFiles deletes the files of a replica that is not assigned here. A node that has just
-// restarted sets them aside instead.
-func (r *Set) dropFiles(view *catalog.Snapshot, id catalog.TabletID) error {
-	drop := r.Tablets.Drop
+// keepsSpare reports whether the files of a replica that is not assigned here are set aside, because the
+// node has just restarted.
+func (r *Set) keepsSpare(view *catalog.Snapshot, id catalog.TabletID) bool {
 	node, known := view.Node(r.self.Node)
-	if _, exists := view.Tablet(id); exists && known && node.State != catalog.NodeDraining && time.Since(r.began) < returnedFor {
-		drop, r.sparesUntil = r.Tablets.SetAside, time.Now().Add(spareFor)
+	_, exists := view.Tablet(id)
+	return exists && known && node.State != catalog.NodeDraining && time.Since(r.began) < returnedFor
+}
+
+// dropFiles deletes the files of a replica that is not assigned here, or sets them aside.
+func (r *Set) dropFiles(id catalog.TabletID, spare bool) error {
+	drop := r.Tablets.Drop
+	if spare {
+		drop = r.Tablets.SetAside
 	}
 	if err := drop(store.ID(id)); err != nil {
 		return err

@@ -24,7 +24,6 @@ import (
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/rowset"
-	"nyala/store/vfs"
 )
 
 // Replica is a tablet replica running on this node.
@@ -75,6 +74,7 @@ type Set struct {
 	view   *catalog.Snapshot
 	tidy   *catalog.Snapshot // the last view with no replica to delete; owned by the Run goroutine
 
+	leftovers   leftovers // owned by the Run goroutine
 	began       time.Time // when Run started
 	sparesUntil time.Time // when spare files expire; zero if none; owned by the Run goroutine
 	pinsChecked time.Time // by releaseIdlePins; owned by the Run goroutine
@@ -119,6 +119,10 @@ func Open(o Options) (r *Set, err error) {
 	s := o.Store
 	s.Replica, s.Home, s.Asleep, s.Failed = r.self.Node, o.Disks.Home, r.allAsleep, func(store.ID) { r.reconcileNow() }
 	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.truncateLog, r.passedInLog
+	s.Sleeps = func(id store.ID) bool {
+		t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(id))
+		return ok && t.Asleep != nil
+	}
 	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
 	// StartSaved runs replicas before the format of an old directory is raised.
 	s.Merges = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureCompactions) }
@@ -228,6 +232,7 @@ func (r *Set) Run(ctx context.Context) {
 		view := r.catalog.Snapshot()
 		r.leaveFailedDisks()
 		r.startPlaced(ctx, view)
+		copying := r.noteCopied(ctx, view)
 		r.openMissing()
 		r.dropSpares()
 		r.holdStaged()
@@ -235,10 +240,15 @@ func (r *Set) Run(ctx context.Context) {
 		r.closeIdle()
 		r.releaseIdlePins()
 		view.Pace(ctx)
+
+		interval := ReconcileInterval
+		if copying {
+			interval = copyingInterval
+		}
 		select {
 		case <-view.Superseded():
 		case <-r.reconcileWanted:
-		case <-time.After(ReconcileInterval):
+		case <-time.After(interval):
 		case <-ctx.Done():
 		}
 	}
@@ -259,7 +269,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 	if !view.SameExceptWriters(r.view) {
 		r.view, r.placed = view, view.ReplicasOn(r.self)
 	}
-	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return t.Asleep != nil && r.slept[t.ID] })
+	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return !runs(view, t) && r.slept[t.ID] })
 	var fresh []*catalog.Tablet
 	var sleepy []*Replica
 	for _, t := range r.placed {
@@ -267,11 +277,13 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			continue
 		}
 		r.held[t.ID] = true
+		rests := !runs(view, t)
+		staysBehind := rests && t.IsBehind(r.self)
 		if running := r.Get(t.ID); running != nil {
 			logErr, tabletErr := running.Group.Err(), running.Tablet.Err()
-			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil && !t.IsBehind(r.self) {
+			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil && !staysBehind {
 				r.forgetRepair(running)
-				if t.Asleep != nil {
+				if rests {
 					sleepy = append(sleepy, running)
 				} else {
 					running.sleepy, running.notified = time.Time{}, time.Time{}
@@ -292,7 +304,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		}
 		// After a crash, the log may still hold truncated entries. The replica then runs once more
 		// to truncate them. One that is behind would need a leader for that.
-		if t.Asleep != nil && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0 || t.IsBehind(r.self) {
+		if (rests && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0) || staysBehind {
 			r.markAsleep(t.ID)
 			r.Faults.Set(Fault(t.ID), nil) // no further start is attempted
 			continue
@@ -310,6 +322,11 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			r.markAsleep(running.ID)
 		}
 	}
+}
+
+// runs reports whether a tablet's group has to run.
+func runs(view *catalog.Snapshot, t *catalog.Tablet) bool {
+	return t.Asleep == nil || view.MovesAsleep(t)
 }
 
 // startsAtOnce bounds the concurrent starts and stops of replicas.
@@ -368,7 +385,12 @@ func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 		return err
 	}
 	var tablet *store.Tablet
-	if a := r.takeAsleep(t.ID); a != nil && a.tablet != nil { // it was read while it slept
+	if t.Asleep != nil { // reads may open it at any time, so they share its files until it runs
+		if tablet, err = r.openShared(view, t); err != nil {
+			return err
+		}
+		defer r.takeAsleep(t.ID)
+	} else if a := r.takeAsleep(t.ID); a != nil && a.tablet != nil { // it was read while it slept
 		tablet = a.tablet
 	} else if tablet, err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(t.ID))); err != nil {
 		return err
@@ -394,6 +416,9 @@ func (r *Set) start(view *catalog.Snapshot, t *catalog.Tablet) error {
 	r.mu.running[t.ID] = &Replica{ID: t.ID, Tablet: tablet, Group: group, Applied: machine.applied, began: time.Now()}
 	r.mu.Unlock()
 	r.Logger.Info("replica started", "tablet", t.ID, "table", spec.Table, "durable", tablet.Durable().Index)
+	if view.MovesAsleep(t) {
+		failpoint.Reach(r.Reached, StartedAsleep)
+	}
 	return nil
 }
 
@@ -416,74 +441,6 @@ func (r *Set) stop(id catalog.TabletID) error {
 	}
 	running.Tablet.StopWaiting()
 	return errors.Join(r.Log.StopGroup(raftlog.GroupID(id)), r.Tablets.CloseTablet(store.ID(id)))
-}
-
-// findUnplaced lists the held replicas that the catalog does not assign to this node.
-func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
-	if view.SameExceptWriters(r.tidy) {
-		return nil
-	}
-	placed := func(id catalog.TabletID) bool {
-		t, ok := view.Tablet(id)
-		if ok {
-			_, ok = t.Replica(r.self)
-		}
-		return ok || view.Stages(id) || id >= view.NextTablet // this node's catalog is lagging
-	}
-	found := slices.DeleteFunc(slices.Collect(maps.Keys(r.held)), placed)
-	if len(found) == 0 {
-		r.tidy = view
-	}
-	slices.Sort(found)
-	return slices.DeleteFunc(found, r.underRepair)
-}
-
-// deleteUnplaced deletes the replicas that are no longer assigned here. The local catalog may be
-// lagging, so it stops them and confirms through the system group's log before deleting anything.
-func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
-	ids := r.findUnplaced(view)
-	for _, id := range ids {
-		if err := r.stop(id); err != nil {
-			r.Logger.Error("replica not stopped", "tablet", id, "error", err)
-			return
-		}
-	}
-	// A backup may still be uploading a replica that was moved or dropped.
-	ids = slices.DeleteFunc(ids, func(id catalog.TabletID) bool { return r.Tablets.Pinned(store.ID(id)) })
-	if len(ids) == 0 {
-		return
-	}
-	result, err := r.System.Propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})
-	if err != nil {
-		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
-		return // Run restarts them if they are still assigned here
-	}
-	// After a crash, an older catalog would treat a half-deleted replica as damaged, and copy it
-	// again.
-	if err := r.catalog.Save(ctx); vfs.IsFull(err) { // the deletion may be what frees the space
-		r.Logger.Warn("catalog not saved before replicas are deleted", "error", err)
-	} else if err != nil {
-		r.Logger.Warn("replicas not deleted yet", "tablets", ids, "error", err)
-		return
-	}
-	for _, id := range result.Tablets {
-		r.takeAsleep(id)
-		err := r.dropFiles(view, id) // before the log: a manifest without a log would look like a lost log
-		if err == nil {
-			failpoint.Reach(r.Reached, FilesDeleted)
-			err = r.Log.DropGroup(raftlog.GroupID(id))
-		}
-		r.Store.Attempted(WorkDelete, store.ID(id), err)
-		if err != nil {
-			r.Logger.Error("replica not deleted", "tablet", id, "error", err)
-			continue
-		}
-		r.endRepair(id)
-		delete(r.slept, id)
-		delete(r.held, id)
-		failpoint.Reach(r.Reached, ReplicaDeleted)
-		r.Logger.Info("replica deleted", "tablet", id)
-	}
 }
 
 // Callbacks between the store and the log.

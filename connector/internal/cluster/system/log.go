@@ -116,5 +116,14 @@ func (s *Group) PreferredLeader(id raftlog.GroupID) string {
 	if !ok {
 		return ""
 	}
+
+	// The group of a sleeping tablet runs only to change its members, which a leader that leaves cannot do.
+	if t.Asleep != nil {
+		for _, r := range t.ReplicasFrom(t.Leader) {
+			if r.Voter && !r.Leaving {
+				return r.Node
+			}
+		}
+	}
 	return t.Leader
 }

@@ -91,7 +91,7 @@ func tabletState(t api.Tablet, replicas int) string {
 	switch {
 	case t.Leader == "" && !t.Asleep:
 		return api.TabletLeaderless
-	case states[api.ReplicaRunning]+states[api.ReplicaAsleep] < replicas:
+	case states[api.ReplicaRunning]+states[api.ReplicaAsleep]+states[api.ReplicaLeaving] < replicas:
 		return api.TabletUnderReplicated
 	case states[api.ReplicaJoining]+states[api.ReplicaLeaving] > 0:
 		return api.TabletMoving
