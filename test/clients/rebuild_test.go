@@ -75,7 +75,8 @@ func (s *services) call(d *driver.Driver, kind string, ids []int, requests ...dr
 		op := porcupine.Operation{Call: int64(began), Return: int64(ended)}
 		if kind == "get" {
 			row, _ := got.Rows[i].(map[string]any)
-			hits, err := strconv.ParseInt(strings.TrimPrefix(fmt.Sprint(row["hits"]), "$int "), 10, 64)
+			_, number, _ := strings.Cut(fmt.Sprint(row["hits"]), " ") // after the tag of its type
+			hits, err := strconv.ParseInt(number, 10, 64)
 			if err != nil {
 				return fmt.Errorf("counter %d: got the row %v", id, got.Rows[i])
 			}
@@ -203,6 +204,7 @@ func (s *services) check(t *testing.T) {
 
 func startCounters(t *testing.T) *rig.Cluster {
 	c := rig.StartCluster(t, rig.Options{Binary: install.Binary(t), Nodes: 3, Definition: countersTable})
+	c.AwaitReady(t)
 	var rows strings.Builder
 	rows.WriteString("id,hits\n")
 	for id := range storedCounters {
