@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,7 +51,39 @@ func TestOutOfRangeFail(t *testing.T) {
 	})
 }
 
-// TestOutOfRangeSkip does the same and continues after the gap.
+// TestOutOfRangeWaitsForTheEnd: a response without the partition does not mean that its log is empty, and
+// has lost the stored records.
+func TestOutOfRangeWaitsForTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		n := w.connector()
+		w.produce("app", 0, 0, 100)
+		w.checkpointed(map[int32]int64{0: 100})
+		n.stop()
+		w.produce("app", 0, 100, 100)
+		if err := w.cluster.DeleteRecords("app", 0, 150); err != nil {
+			t.Fatal(err)
+		}
+
+		var omitUntil atomic.Int64
+		w.cluster.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			omitUntil.CompareAndSwap(0, time.Now().Add(5*time.Second).UnixNano())
+			return nil, nil, false
+		})
+		w.cluster.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.cluster.KeepControl()
+			asksForEnd := r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == -1
+			return r.ResponseKind(), nil, asksForEnd && time.Now().UnixNano() < omitUntil.Load()
+		})
+		n = w.connector()
+		w.await("a stopped partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed })
+		if r := n.partition(0).Reason; !strings.Contains(r, "the log begins at 150 and ends at 200") {
+			t.Errorf("reason: %s", r)
+		}
+	})
+}
+
+// TestOutOfRangeSkip is TestOutOfRangeFail, but continues after the gap.
 func TestOutOfRangeSkip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})

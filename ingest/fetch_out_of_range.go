@@ -102,13 +102,12 @@ func (s *session) outOfRange(o *owner) {
 		if err != nil {
 			return err
 		}
-		start, _ := starts.Lookup(o.topic, o.source.Partition)
-		last, _ := ends.Lookup(o.topic, o.source.Partition)
-		if start.Err != nil || last.Err != nil {
-			return fmt.Errorf("ingest: offsets of %s/%d: %w", o.topic, o.source.Partition, kafka.OrMissing(start.Err))
+		log := Log{Source: o.source, Topic: o.topic}
+		if first, err = offsetIn(log, starts); err != nil {
+			return err
 		}
-		first, end = start.Offset, last.Offset
-		return nil
+		end, err = offsetIn(log, ends)
+		return err
 	})
 	if err != nil {
 		return // the session is closing
