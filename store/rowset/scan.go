@@ -107,6 +107,7 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 
 	next := cmp.Or(o.Next, f.rows)
 	if o.First < 0 || next > f.rows || o.First > next {
+		s.Close()
 		return nil, fmt.Errorf("rowset: %s: got a scan of rows %d to %d, want a part of 0 to %d", f.name, o.First, next, f.rows)
 	}
 

@@ -103,10 +103,14 @@ func newRowKeys(r *RowSet) (k *rowKeys, err error) {
 	for i, position := range s.Key {
 		columns[i] = s.Columns[position]
 	}
-	if k.times, err = r.keys.readTimes(streaming); err == nil {
-		k.scan, err = r.Scan(ScanOptions{Columns: columns})
+	if k.times, err = r.keys.readTimes(streaming); err != nil {
+		return nil, err
 	}
-	return k, err
+	if k.scan, err = r.Scan(ScanOptions{Columns: columns}); err != nil {
+		k.times.free()
+		return nil, err
+	}
+	return k, nil
 }
 
 func (k *rowKeys) close() {
