@@ -6,12 +6,14 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/ingest"
@@ -31,6 +33,7 @@ type Metrics struct {
 	Outdated    Outdated
 	Writes      Writes
 	freshness   *prometheus.HistogramVec
+	observed    sync.Map // the names of the connectors that have series in freshness
 	fsync       prometheus.Histogram
 	compaction  prometheus.Histogram
 
@@ -79,6 +82,7 @@ func (m *Metrics) CountColdRequest(operation string, bytes int64) {
 func (m *Metrics) Handler(local *Local, cluster *Cluster) http.Handler {
 	m.Registry.MustRegister(&collector{local, cluster.Version})
 	gather := func(ctx context.Context) prometheus.Gatherer {
+		m.forgetConnectors(local.Definition.Connectors())
 		ofCluster := prometheus.NewRegistry()
 		ofCluster.MustRegister(clusterCollector(cluster.gauges(ctx)))
 		return prometheus.GathererFunc(returning(prometheus.Gatherers{m.Registry, ofCluster}.Gather()))
@@ -93,11 +97,32 @@ func returning[T any](v T, err error) func() (T, error) { return func() (T, erro
 
 // ObserveFreshness returns ingest.Host.Freshness for a connector.
 func (m *Metrics) ObserveFreshness(connector string) func(seconds float64, rows int) {
-	h := m.freshness.WithLabelValues(connector)
+	m.freshnessOf(connector)
 	return func(seconds float64, rows int) {
-		h.Observe(seconds)
+		m.freshnessOf(connector).Observe(seconds) // a scrape may have removed it since
 		if f := m.onFreshness; f != nil {
 			f(seconds, rows)
+		}
+	}
+}
+
+func (m *Metrics) freshnessOf(connector string) prometheus.Observer {
+	h := m.freshness.WithLabelValues(connector)
+	m.observed.LoadOrStore(connector, nil)
+	return h
+}
+
+// forgetConnectors removes the series of the connectors that are not defined. All other series of
+// connectors, tables and exports are derived for each scrape, and so end by themselves.
+func (m *Metrics) forgetConnectors(defined []configs.Connector) {
+	names := map[string]bool{}
+	for _, k := range defined {
+		names[k.Name] = true
+	}
+	for key := range m.observed.Range {
+		if name := key.(string); !names[name] {
+			m.observed.Delete(name)
+			m.freshness.DeleteLabelValues(name)
 		}
 	}
 }

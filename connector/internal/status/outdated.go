@@ -3,6 +3,7 @@ package status
 // The count of writes that were ignored for their version.
 
 import (
+	"maps"
 	"sync"
 
 	"nyala/connector/catalog"
@@ -34,6 +35,10 @@ func (o *Outdated) Add(view *catalog.Snapshot, tablet catalog.TabletID, rows int
 func (o *Outdated) byName(view *catalog.Snapshot) map[string]int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	maps.DeleteFunc(o.mu.rows, func(id catalog.TableID, _ int64) bool {
+		_, exists := view.TableByID(id)
+		return !exists && id < view.NextTable
+	})
 	out := map[string]int64{}
 	for _, t := range view.Tables {
 		if t.Schema.VersionColumn() >= 0 && !catalog.IsHidden(t.Name) {

@@ -135,3 +135,34 @@ func TestScrapesShareQueries(t *testing.T) {
 		want(leader, "healthy 0", `node_up{node="`+others[0]+`"} 0`)
 	})
 }
+
+func TestDroppedTableLeavesNoSeries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, 1, 1)
+		c.AllowVault()
+		c.StartAll()
+		defer c.StopAll()
+		c.Produce(0, 100)
+		c.AwaitHealthy("n1")
+		c.Apply(clustertest.Adding(clustertest.SecondTable + "exports: [{table: second, to: /lake/second, every: 1m}]\n"))
+		c.AwaitRestored("second", "id", 100)
+		c.AwaitExport("n1", time.Now())
+		scrape := func() string { return c.Request("n1", http.MethodGet, "/metrics").Body.String() }
+		if text := scrape(); !strings.Contains(text, `freshness_seconds_count{connector="second"}`) {
+			t.Fatalf("the connector has no series:\n%s", text)
+		}
+
+		c.Apply(clustertest.Replacing(c.Config.StoredDefinition()))
+		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/second", nil, new(api.DroppedTable)))
+		time.Sleep(5 * time.Second)
+		text := scrape()
+		for line := range strings.Lines(text) {
+			if strings.Contains(line, `"second"`) {
+				t.Errorf("a series stays: %s", line)
+			}
+		}
+		if !strings.Contains(text, `freshness_seconds_count{connector="app"}`) {
+			t.Error("the other connector has lost its series")
+		}
+	})
+}
