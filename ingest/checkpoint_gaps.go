@@ -6,6 +6,7 @@ package ingest
 import (
 	"context"
 	"errors"
+	"maps"
 	"regexp"
 	"slices"
 	"time"
@@ -187,7 +188,13 @@ func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.Topic
 		v.connector.traceOf(p.TopicID).observe(p.Partition, p.Checkpoint, p.HighWatermark)
 	}
 
-	for id, t := range v.options.knownTopics() {
+	// The trace of a topic that the cluster has forgotten ends once it has nothing to report.
+	known := v.options.knownTopics()
+	maps.DeleteFunc(v.connector.traces, func(id offsets.TopicID, t *topicTrace) bool {
+		return known[id].Name == "" && (t.noted || len(t.unread) == 0)
+	})
+
+	for id, t := range known {
 		switch trace := v.connector.traceOf(id); {
 		case offsets.TopicID(topics[t.Name].ID) == id:
 			trace.fetched = found.At

@@ -114,10 +114,26 @@ func (c *Checkpoints) Lower(s Source, next int64) int64 {
 
 // Forget removes all sources of a connector, as if it had never read them.
 func (c *Checkpoints) Forget(connector string) {
-	for _, p := range []positions{c.next, c.begun} {
-		maps.DeleteFunc(p, func(s Source, _ int64) bool { return s.Connector == connector })
+	c.forget(func(s Source) bool { return s.Connector == connector })
+}
+
+// ForgetTopic removes a connector's sources in one topic. It returns the number of offsets between their
+// starts and their checkpoints.
+func (c *Checkpoints) ForgetTopic(connector string, topic TopicID) (read int64) {
+	return c.forget(func(s Source) bool { return s.Connector == connector && s.Topic == topic })
+}
+
+func (c *Checkpoints) forget(selects func(Source) bool) (read int64) {
+	//nyala:allow order neither the sum nor the deletions depend on it
+	for s, next := range c.next {
+		if selects(s) {
+			read += next - c.begun[s]
+			delete(c.next, s)
+			delete(c.begun, s)
+			delete(c.marks, s)
+		}
 	}
-	maps.DeleteFunc(c.marks, func(s Source, _ Mark) bool { return s.Connector == connector })
+	return read
 }
 
 // Get returns the checkpoint of s, if it has one.

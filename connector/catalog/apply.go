@@ -122,7 +122,7 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 		starts = append(starts, Position{p.Source.Topic, p.Source.Partition, p.Next})
 	}
 	if len(list) > 0 { // an instance proposes only the sources of its connector
-		if r := c.checkStartOfSums(list[0].Source.Connector, starts); r.Err() != nil {
+		if r := c.checkStart(list[0].Source.Connector, starts); r.Err() != nil {
 			return r
 		}
 		c.beginGenerations(list[0].Source.Connector, unnamed(starts))
@@ -142,6 +142,14 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 	return r
 }
 
+// checkStart rejects the start of sources if the table could get their records twice.
+func (c *change) checkStart(connector string, starts []Position) Result {
+	if r := c.checkForgotten(connector, starts); r.Err() != nil {
+		return r
+	}
+	return c.checkStartOfSums(connector, starts)
+}
+
 func (cmd RaiseCheckpoints) apply(c *change) Result {
 	list, rejected := c.liveCheckpoints(cmd.Checkpoints)
 	if rejected.Err() != nil {
@@ -149,7 +157,9 @@ func (cmd RaiseCheckpoints) apply(c *change) Result {
 	}
 	r := Result{Values: make([]int64, len(list))}
 	for i, p := range list {
-		r.Values[i] = c.checkpoints.Raise(p.Source, p.Next)
+		if !c.view().IsForgotten(p.Source) { // its owner may have stopped, and still exist
+			r.Values[i] = c.checkpoints.Raise(p.Source, p.Next)
+		}
 	}
 	return r
 }

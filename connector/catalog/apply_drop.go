@@ -19,6 +19,7 @@ import (
 // A connector never reuses a settings version of an earlier connector with the same name, so the
 // version distinguishes them. New tablets reject rows of versions up to Version, as after any
 // change of settings, and the catalog rejects an earlier connector's checkpoints (liveCheckpoints).
+// Nothing bounds how late they are, so this record stays.
 type DroppedConnector struct {
 	Connector string `json:"connector"`
 	Table     string `json:"table"`

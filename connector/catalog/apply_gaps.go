@@ -26,6 +26,8 @@ type KnownTopic struct {
 	// Moved is set by a seek that leaves the topic for a copy, together with Deleted. Its checkpoints then
 	// lack what was read from the copy, so it is not read until another seek returns to it.
 	Moved bool `json:"moved,omitempty"`
+	// DeletedSince is set by the first ForgetTopics that finds it Deleted, and is reset with Deleted.
+	DeletedSince Micros `json:"deletedSince,omitempty"`
 }
 
 // Gap is a row of nyala.gaps. The command that records it sets At.
@@ -138,7 +140,7 @@ func (cmd ListTopics) apply(c *change) Result {
 	for _, topic := range cmd.Topics {
 		i, known := next.findTopic(topic.ID)
 		if known {
-			next.Known[i].Deleted = false
+			next.Known[i].Deleted, next.Known[i].DeletedSince = false, 0
 			continue
 		}
 		if startedUnlisted || old.hasSelected(topic.Name) {
@@ -156,7 +158,7 @@ func (cmd StartSources) apply(c *change) Result {
 	} else if slices.ContainsFunc(cmd.At, func(p Position) bool { return p.Next < 0 || p.Partition < 0 }) {
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
 	}
-	if r := c.checkStartOfSums(old.Name, cmd.At); r.Err() != nil {
+	if r := c.checkStart(old.Name, cmd.At); r.Err() != nil {
 		return r
 	}
 	next := *old
@@ -265,6 +267,9 @@ func (k *Connector) AllGaps() []Gap {
 func (p *printer) gaps(k *Connector) {
 	for _, t := range k.Known {
 		p.line("%s\ttopic %s is %s: %d partitions existed, deleted %t", k.Name, t.ID, t.Name, t.Existing, t.Deleted)
+	}
+	if f := k.Forgotten; f.Until != 0 {
+		p.line("%s\thas forgotten %d topics, of which it read %d offsets", k.Name, len(f.IDs)/topicIDBytes, f.Offsets)
 	}
 	for _, g := range k.Gaps {
 		p.line("%s\tgap [%d,%d) of %s: %s", k.Name, g.First, g.Next, g.source(k.Name), g.Reason)

@@ -58,7 +58,9 @@ func (cmd RaiseMarks) apply(c *change) Result {
 		return r
 	}
 	for i, p := range list {
-		c.checkpoints.RaiseMarked(p.Source, p.Next, cmd.Marks[i])
+		if !c.view().IsForgotten(p.Source) {
+			c.checkpoints.RaiseMarked(p.Source, p.Next, cmd.Marks[i])
+		}
 		if epoch := c.checkpoints.Mark(p.Source).Epoch; epoch.Known {
 			r.Values = append(r.Values, int64(epoch.Number)+1, epoch.First)
 		} else {

@@ -177,8 +177,10 @@ func (cmd Seek) leaveTopics(k *Connector) {
 		}
 	}
 	for _, m := range cmd.To {
+		k.Forgotten = k.Forgotten.without(m.Topic)
 		if i, ok := k.findTopic(m.Topic); ok && k.Known[i].Moved {
 			k.Known[i].Deleted, k.Known[i].Moved = false, false
+			k.Known[i].DeletedSince = 0
 		} else if !ok && cmd.Left != nil {
 			k.Known = slices.Insert(k.Known, i, KnownTopic{ID: m.Topic, Name: m.Name})
 		}

@@ -173,6 +173,8 @@ func (cmd *BeginRestore) checkFeatures(s *Snapshot) Result {
 		return needsFeature("cold", FeatureColdRanges)
 	case !s.Supports(FeatureColumnBounds) && anyTable(func(t Table) bool { return t.HasDefaultBounds }):
 		return needsFeature("a table with default bounds", FeatureColumnBounds)
+	case !s.Supports(FeatureForgottenTopics) && slices.ContainsFunc(cmd.Connectors, SavedConnector.forgetsTopics):
+		return needsFeature("a backup with deleted topics", FeatureForgottenTopics)
 	}
 	return Result{}
 }

@@ -177,7 +177,7 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 func (c *change) beginnings(old *Connector, held []Position) []Position {
 	from := map[offsets.Source]int64{}
 	raise := func(source offsets.Source, next int64) {
-		if source.Connector == old.Name && next > from[source] {
+		if source.Connector == old.Name && next > from[source] && !old.Forgotten.Has(source.Topic) {
 			from[source] = next
 		}
 	}

@@ -43,7 +43,7 @@ func commands() []Command {
 		NoteExport{Table: 1, Location: "lake", UUID: "a", At: 1}, AwaitArchive{1, "lake", "old"}, ReleaseArchive{"events", "lake"},
 		ListTopics{Connector: "app", Selectors: []string{"/a"}, Topics: []KnownTopic{{Name: "a"}}}, NoteDeleted{Connector: "app"},
 		NoteSource{Connector: "app", Note: mirror.Note{Identity: mirror.Identity{Topic: "a", Key: "id"}}},
-		AcknowledgeSource{Connector: "app"}, WatchTopics{Connector: "all", Pattern: "a"},
+		AcknowledgeSource{Connector: "app"}, WatchTopics{Connector: "all", Pattern: "a"}, ForgetTopics{"app"},
 		StartSources{Connector: "app", At: []Position{{Next: 9}}, Gaps: []Gap{{Reason: "start_from"}}},
 		SetHistory{"events", 1}, SetPageSize{1, SmallPages}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1},

@@ -227,6 +227,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureJoinedEntries:   10,
 	FeatureSleepingMoves:   10,
 	FeatureColumnBounds:    10,
+	FeatureForgottenTopics: 10,
 	FeatureUnstoredFields:  10,
 	FeatureProbes:          10,
 	FeatureUploadMarks:     10,

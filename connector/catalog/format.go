@@ -116,6 +116,7 @@ var featureOfKind = map[Kind]Feature{
 	KindNoteComplete:   FeatureCompleteness,
 	KindResumeWrites:   FeatureRebuildWrites,
 	KindGiveUpRowSet:   FeatureLostRows,
+	KindForgetTopics:   FeatureForgottenTopics,
 	KindNoteManifest:   FeatureLostRows,
 	KindNoteSymptoms:   FeatureSymptoms,
 	KindNoteDelivery:   FeatureCompleteness,

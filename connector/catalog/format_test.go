@@ -60,6 +60,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			NoteCopied{},
 			NoteComplete{}, NoteDelivery{}, NoteFailure{}, NoteSymptoms{}, AskCold{}, NoteColdCopy{}, AccountCold{}, ForgetCold{},
 			ClaimCold{Site: &ColdSite{}}, DisputeCold{Other: &ColdSite{}}, GiveUpRowSet{}, NoteManifest{}, YieldCold{},
+			ForgetTopics{},
 		},
 	} {
 		r := newReplica(t, vfs.NewMem())

@@ -125,6 +125,9 @@ const KindHoldExpiry Kind = 180
 // KindResumeWrites is the kind of FeatureRebuildWrites.
 const KindResumeWrites Kind = 112
 
+// KindForgetTopics is the kind of FeatureForgottenTopics.
+const KindForgetTopics Kind = 140
+
 // KindHoldTable is the kind of HoldTable.
 const KindHoldTable Kind = 181
 
@@ -205,6 +208,7 @@ var kinds = map[Kind]struct {
 	KindListTopics:        {"list_topics", parseJSON[ListTopics]},
 	KindStartSources:      {"start_sources", parseJSON[StartSources]},
 	KindNoteDeleted:       {"note_deleted", parseJSON[NoteDeleted]},
+	KindForgetTopics:      {"forget_topics", parseJSON[ForgetTopics]},
 	KindNoteSource:        {"note_source", parseJSON[NoteSource]},
 	KindAcknowledgeSource: {"acknowledge_source", parseJSON[AcknowledgeSource]},
 	KindWatchTopics:       {"watch_topics", parseJSON[WatchTopics]},

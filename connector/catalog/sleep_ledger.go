@@ -70,6 +70,6 @@ func (c *change) isAhead(t *Table, ledger []Checkpoint) bool {
 		source, run := p.Source.SplitRun()
 		k, ok := c.view().Connector(source.Connector)
 		checkpoint, _ := c.checkpoints.Get(source)
-		return ok && k.Table == t.Name && run == k.Run && checkpoint < p.Next
+		return ok && k.Table == t.Name && run == k.Run && checkpoint < p.Next && !k.Forgotten.Has(source.Topic)
 	})
 }

@@ -341,6 +341,8 @@ type Connector struct {
 	Selectors []string     `json:"selectors,omitempty"`
 	Known     []KnownTopic `json:"known,omitempty"`
 	Gaps      []Gap        `json:"gaps,omitempty"`
+	// Forgotten has the deleted topics that ForgetTopics has removed from Known, from format 10 on.
+	Forgotten ForgottenTopics `json:"forgotten,omitzero"`
 	// Kafka is the id of the Kafka cluster that its checkpoints belong to. AdoptKafka sets it once, and
 	// only a seek changes it (apply_kafka.go). It is empty until format 9.
 	Kafka string `json:"kafka,omitempty"`

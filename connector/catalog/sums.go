@@ -33,7 +33,7 @@ func (k *Connector) Topic(id offsets.TopicID) KnownTopic {
 	if i, ok := k.findTopic(id); ok {
 		return k.Known[i]
 	}
-	return KnownTopic{ID: id, Name: id.String()}
+	return KnownTopic{ID: id, Name: id.String(), Deleted: k.Forgotten.Has(id)}
 }
 
 // PositionText formats a position as nyala connector seek takes it.
@@ -197,7 +197,7 @@ func (c *change) checkNewTopics(connector *Connector, cmd Seek) Result {
 		case cmd.Force || !hasUnknownPosition:
 		case slices.ContainsFunc(checked, same):
 			return c.rejectRecount(connector, "topic %s has another id now, and may be a copy. "+remedy, move.Name, connector.Name)
-		case slices.Contains(table.CountedTopics, move.Name):
+		case slices.Contains(table.CountedTopics, move.Name), connector.Forgotten.Until != 0 && connector.HasRead(move.Name):
 			return c.rejectRecount(connector, "it has records of topic %s, but no checkpoints. "+remedy, move.Name, connector.Name)
 		}
 

@@ -225,6 +225,9 @@ func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested b
 			continue // replays and direct writers track their own progress
 		}
 		source, run := source.SplitRun()
+		if s.Node.Catalog().IsForgotten(source) {
+			continue // nobody will read it again
+		}
 		current := s.Node.Catalog().RunOf(source.Connector)
 		if run < current {
 			continue // the catalog has how far an ended run got

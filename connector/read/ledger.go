@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"time"
@@ -76,6 +77,9 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 			}
 		}
 	}
+
+	// A ledger keeps a source for ever. Without its checkpoint, none of its records would seem complete.
+	maps.DeleteFunc(s.Nothing, func(source offsets.Source, _ int64) bool { return s.View.IsForgotten(source) })
 	return s, nil
 }
 

@@ -107,6 +107,11 @@ func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, has
 	}
 	at, known := r.index[s]
 	if !known {
+		if r.o.settled != nil && r.o.settled.View.IsForgotten(s) {
+			r.result.DeadLetters++
+			r.result.NotCheckable++
+			return nil
+		}
 		if r.beganLater(ctx, s) {
 			return nil // the source started after the snapshot, and dead letters are read later
 		}

@@ -243,6 +243,9 @@ func (r *Run) open(ctx context.Context, c ingest.Options) error {
 		r.evidence[i] = e
 		if f.Topic == "" {
 			s.unknown = "its topic was deleted, or removed from the connector"
+			if s.Topic == (offsets.TopicID{}) {
+				s.unknown = "it stands for all topics that were deleted more than a week ago"
+			}
 			s.gone = max(0, s.NothingFrom-s.Begun)
 			continue
 		}

@@ -425,6 +425,15 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 			holds(source, next)
 		}
 	}
+
+	// One source without a topic stands for a connector's forgotten topics, whose rows cannot be checked.
+	maps.DeleteFunc(sources, func(source offsets.Source, _ *Source) bool { return t.View.IsForgotten(source) })
+	for _, k := range t.View.ConnectorsOf(t.Table.Name) {
+		if k.Forgotten.Offsets > 0 {
+			at(offsets.Source{Connector: k.Name}).CompleteBelow = k.Forgotten.Offsets
+		}
+	}
+
 	out := make([]Source, 0, len(sources))
 	for _, source := range sources {
 		if isDirect(source.Source) {

@@ -165,8 +165,7 @@ func (logs Logs) with(next Log) Logs {
 	return append(slices.Clip(logs), next)
 }
 
-// Trimmed forgets the oldest deleted topic if there are too many entries. One entry without a topic
-// and a name takes the place of all forgotten ones, so that their numbers are never used again.
+// Trimmed forgets the oldest deleted topic if there are too many entries.
 func (logs Logs) Trimmed(deleted func(TopicID) bool) Logs {
 	if len(logs) <= logsKept {
 		return logs
@@ -175,9 +174,18 @@ func (logs Logs) Trimmed(deleted func(TopicID) bool) Logs {
 	if oldest < 0 {
 		return logs
 	}
+	return logs.Without(logs[oldest].Topic)
+}
+
+// Without forgets a topic. One entry without a topic and a name takes the place of all forgotten ones, so
+// that their numbers are never used again.
+func (logs Logs) Without(topic TopicID) Logs {
+	if !slices.ContainsFunc(logs, func(l Log) bool { return l.Topic == topic }) {
+		return logs
+	}
 	kept := Logs{{Partition: AllPartitions}}
 	for _, l := range logs {
-		if l.isForgotten() || l.Topic == logs[oldest].Topic {
+		if l.isForgotten() || l.Topic == topic {
 			kept[0].Numbers = Numbers{InTable: max(kept[0].InTable, l.InTable), InName: max(kept[0].InName, l.InName)}
 		} else {
 			kept = append(kept, l)

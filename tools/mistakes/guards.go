@@ -25,6 +25,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
 	healthGuards(), totalGuards(), verdictGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
+	forgottenTopicGuards(),
 	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
 	gatewayGuards(), duckDBGuards(), coldGuards(), bucketGuards(), lakeGuards())
 

@@ -30,7 +30,7 @@ func (a accounts) Topics() map[offsets.TopicID]ingest.KnownTopic {
 	}
 	known := map[offsets.TopicID]ingest.KnownTopic{}
 	for _, t := range k.Known {
-		known[t.ID] = ingest.KnownTopic(t)
+		known[t.ID] = ingest.KnownTopic{ID: t.ID, Name: t.Name, Existing: t.Existing, Deleted: t.Deleted, Moved: t.Moved}
 	}
 	return known
 }
@@ -42,7 +42,7 @@ func (a accounts) NoteTopics(ctx context.Context, topics []ingest.KnownTopic, lo
 		c.Selectors = []string{catalog.PatternMark + a.connector.TopicsRegex}
 	}
 	for _, t := range topics {
-		c.Topics = append(c.Topics, catalog.KnownTopic(t))
+		c.Topics = append(c.Topics, catalog.KnownTopic{ID: t.ID, Name: t.Name, Existing: t.Existing})
 	}
 	if k, ok := a.system.Catalog.Snapshot().Connector(c.Connector); ok && !k.Lacks(c) {
 		return nil

@@ -100,7 +100,7 @@ func New(h *feature.Host, o Options) *Set {
 // Parts implements feature.Feature.
 func (s *Set) Parts() feature.Parts {
 	watch := func(ctx context.Context) { s.ForEachKafka(ctx, s.watchConsumption) }
-	return feature.Parts{Loops: []feature.Loop{{From: feature.Joined, Run: watch}}}
+	return feature.Parts{Loops: []feature.Loop{{From: feature.Joined, Run: watch}, {From: feature.Joined, Run: s.forgetTopics}}}
 }
 
 // Isolate makes the connectors leave their consumer groups and fail with an error, from the next Reconcile

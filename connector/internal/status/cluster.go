@@ -187,7 +187,7 @@ func RangeText(s *schema.Schema, p catalog.Partition) string {
 	return string(append(schema.AppendText(append(low, ", "...), t, schema.Value{Int: p.High}), ')'))
 }
 
-// Offsets lists the position of every source. The checkpoint comes from the catalog, and the rest
+// Offsets lists the position of every source, except in deleted topics. The checkpoint comes from the catalog, and the rest
 // from the node that reads the source.
 func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	type place struct {
@@ -209,8 +209,12 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 	for _, k := range n.Definition.Connectors() {
 		kafkaOf[k.Name] = k.Kafka
 	}
+	view := n.Catalog.Snapshot()
 	out := []api.Offset{}
 	for _, c := range n.Catalog.Checkpoints() {
+		if k, ok := view.Connector(c.Source.Connector); ok && k.Topic(c.Source.Topic).Deleted && !k.Topic(c.Source.Topic).Moved {
+			continue
+		}
 		id := read.TopicID(c.Source.Topic)
 		o := api.Offset{Connector: c.Source.Connector, TopicID: id, Partition: c.Source.Partition, Checkpoint: c.Next, Watermark: c.Next}
 		p, ok := live[place{o.Connector, id, o.Partition}]

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"nyala/connector/catalog"
@@ -146,7 +145,7 @@ func (r Record) Originals(topic string, source offsets.Source) (list []ingest.Or
 	counted := view.SumOf(own.Table) != nil
 	for _, k := range view.ConnectorsOf(own.Table) {
 		for _, t := range k.Known {
-			if k != own && !counted || t.ID == source.Topic || !MayBeCopies(t.Name, topic) {
+			if k != own && !counted || t.ID == source.Topic || !catalog.MayBeCopies(t.Name, topic) {
 				continue
 			}
 			of := offsets.Source{Connector: k.Name, Topic: t.ID, Partition: source.Partition}
@@ -161,12 +160,6 @@ func (r Record) Originals(topic string, source offsets.Source) (list []ingest.Or
 		}
 	}
 	return list
-}
-
-// MayBeCopies reports whether two topics have names that a mirror could have given the same topic.
-// MirrorMaker turns orders into primary.orders.
-func MayBeCopies(a, b string) bool {
-	return a[strings.LastIndex(a, ".")+1:] == b[strings.LastIndex(b, ".")+1:]
 }
 
 func (r Record) connector(view *catalog.Snapshot) (*catalog.Connector, error) {

@@ -26,6 +26,7 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 			u := view.Unrecoverable(t, view.Cluster, clock)
 			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.Clocks.Before(int64(until))))...)
 			p.Losses = append(p.Losses, u.PurgeWarnings(until)...)
+			p.Losses = append(p.Losses, view.ForgottenTopicWarnings(t, until)...)
 		}
 		p.warnOfSums(t)
 	}

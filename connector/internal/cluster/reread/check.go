@@ -11,7 +11,6 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/cluster/system"
 	"nyala/ingest"
 	"nyala/ingest/decode"
@@ -214,7 +213,7 @@ func (c *Checker) isNew(r Reading, p ingest.Log) bool {
 // copiesOf compares the new partitions with those of another connector that have a similar topic and the same number.
 func (c *Checker) copiesOf(ctx context.Context, r Reading, other configs.Connector) (list []earlierRead, _ error) {
 	mayBeCopy := func(p ingest.Log) bool {
-		return other.TopicsRegex != "" || slices.ContainsFunc(other.Topics, func(t string) bool { return position.MayBeCopies(t, p.Topic) })
+		return other.TopicsRegex != "" || slices.ContainsFunc(other.Topics, func(t string) bool { return catalog.MayBeCopies(t, p.Topic) })
 	}
 	if !slices.ContainsFunc(r.Logs.Partitions, mayBeCopy) {
 		return nil, nil
@@ -229,7 +228,7 @@ func (c *Checker) copiesOf(ctx context.Context, r Reading, other configs.Connect
 	for _, own := range r.Logs.Partitions {
 		for _, original := range theirs.Partitions {
 			pair := [2]offsets.TopicID{own.Source.Topic, original.Source.Topic}
-			corresponds := own.Source.Partition == original.Source.Partition && position.MayBeCopies(own.Topic, original.Topic)
+			corresponds := own.Source.Partition == original.Source.Partition && catalog.MayBeCopies(own.Topic, original.Topic)
 			if !corresponds || pair[0] == pair[1] || !c.isNew(r, own) || own.Empty() || compared[pair] >= mirrorPartitions {
 				continue
 			}

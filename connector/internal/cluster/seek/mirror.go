@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/position"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/internal/generation"
@@ -151,7 +150,7 @@ func (m *mirror) candidates(o original, open map[string][]ingest.Log) (names []s
 			return 3
 		case name == o.Name:
 			return 2
-		case position.MayBeCopies(name, o.Name):
+		case catalog.MayBeCopies(name, o.Name):
 			return 1
 		}
 		return 0
@@ -262,7 +261,7 @@ func (m *mirror) pairByName(ctx context.Context, o original, open map[string][]i
 
 // checkUnselected rejects a move if the copy of an original is a topic that the connector does not read.
 func (m *mirror) checkUnselected(ctx context.Context, o original) error {
-	logs, err := m.logs.Unselected(ctx, func(name string) bool { return position.MayBeCopies(name, o.Name) })
+	logs, err := m.logs.Unselected(ctx, func(name string) bool { return catalog.MayBeCopies(name, o.Name) })
 	if err != nil {
 		return err
 	}
