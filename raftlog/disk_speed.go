@@ -1,6 +1,6 @@
 package raftlog
 
-// Tracks the disk latency of voters, because an election waits for their writes.
+// Tracks the disk latency of voters, because an election waits for their writes, and samples that of this node.
 
 import (
 	"sync"
@@ -18,6 +18,11 @@ const (
 	// takes three writes on the candidate and then three on a voter, and each may queue after
 	// another write.
 	electWrites = 12
+
+	// writeRateMin is the bytes per second that a sample allows for, so that a node with much to write does
+	// not seem to have a slow disk.
+	writeRateMin = 32 << 20
+	probeKey     = "probe" // of the identity group; it never has a value
 )
 
 // diskSpeed tracks the latency of this node's disk and of the voters' disks.
@@ -26,6 +31,10 @@ type diskSpeed struct {
 	slowUntil time.Time     // the local disk counts as slow until then; each slow write extends it
 	worst     time.Duration // the slowest write within worstMemory, locally or on a voter
 	worstAt   time.Time     // when it occurred
+
+	fastest time.Duration // the fastest write since SampleDisk, if sampled is set
+	sampled bool
+	probing bool // the write of ProbeDisk is running
 }
 
 func (d *diskSpeed) noteLocked(took time.Duration) {
@@ -56,10 +65,45 @@ func (l *Log) SlowestWrite() time.Duration {
 	return l.disk.worstLocked()
 }
 
+// SampleDisk returns how long the disk has taken for a write since the last call, or false if there was none.
+// It blames the disk for as little as possible: it takes the fastest write, and subtracts the time for its bytes
+// and for the wait for a CPU.
+func (l *Log) SampleDisk() (took time.Duration, ok bool) {
+	cpuWait, _ := l.cpuWait()
+	l.disk.Lock()
+	defer l.disk.Unlock()
+	ok = l.disk.sampled
+	l.disk.sampled = false
+	return max(l.disk.fastest-cpuWait, 0), ok
+}
+
+// ProbeDisk starts a write that changes nothing, so that an idle log has a sample. It does not wait.
+func (l *Log) ProbeDisk() {
+	l.mu.RLock() // so that Close waits for the write
+	defer l.mu.RUnlock()
+	l.disk.Lock()
+	defer l.disk.Unlock()
+	if l.disk.probing || l.mu.closed {
+		return
+	}
+	l.disk.probing = true
+	l.wg.Go(func() {
+		_ = l.wal.Group(identityGroup).Set(probeKey, nil) // a failure of the WAL stops the node
+		l.disk.Lock()
+		defer l.disk.Unlock()
+		l.disk.probing = false
+	})
+}
+
 // noteWrite is called after each WAL write.
 func (l *Log) noteWrite(took time.Duration, bytes int64) {
+	latency := took - time.Duration(bytes)*time.Second/writeRateMin
 	l.disk.Lock()
 	l.disk.noteLocked(took)
+	if !l.disk.sampled || latency < l.disk.fastest {
+		l.disk.fastest = latency
+		l.disk.sampled = true
+	}
 	if took >= l.o.SlowWrite {
 		l.disk.slowUntil = time.Now().Add(slowMemory)
 	}

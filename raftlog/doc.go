@@ -46,6 +46,7 @@
 //	Log.housekeep                one; truncates logs and monitors followers
 //	Log.detect                   one; sends heartbeats, and acts on silent leaders and quorums
 //	Log.probeCPU                 at most one; measures the wait for a CPU
+//	Log.ProbeDisk                at most one; writes to the WAL of an idle node
 //	Log.saveSeenLoop             one after BeginRun; persists the peers' positions
 //	Log.handOverWhileSlow        one; transfers leadership away while the disk is slow
 //	Log.serve                    one per inbound connection, plus a writer; decodes and dispatches

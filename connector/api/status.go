@@ -57,7 +57,7 @@ type Link struct {
 
 // Withdrawal says why a node leaves its leaderships and Kafka partitions to the others.
 type Withdrawal struct {
-	Code        string `json:"code"` // broken_link, lossy_link, cut_off, lost_broker, hung_disk or probation
+	Code        string `json:"code"` // broken_link, lossy_link, cut_off, lost_broker, hung_disk, full_disk, slow_disk or probation
 	Reason      string `json:"reason"`
 	Quarantined bool   `json:"quarantined"` // it is not ready either
 }
@@ -137,8 +137,8 @@ type Node struct {
 	MemoryLimit int64  `json:"memory_limit_bytes"`
 	Leaders     int    `json:"leaders"`
 	Replicas    int    `json:"replicas"` // running replicas, which excludes sleeping tablets
-	// Draining is true from `nyala node drain` until `undrain`: the node leads nothing, and gets no
-	// new replicas.
+	// Draining is true from `nyala node drain` until `undrain`: the node leads nothing, reads no
+	// partition, and gets no new replicas.
 	Draining  bool      `json:"draining,omitempty"`
 	Successor string    `json:"successor,omitempty"` // the node that is replacing this one
 	Since     time.Time `json:"since,omitzero"`      // when the cluster marked it up, down or draining
@@ -155,8 +155,12 @@ type Node struct {
 
 	DiskPercent int64 `json:"disk_limit_percent,omitempty"` // its node.disk; absent if unknown
 
+	DiskSlow  string `json:"disk_slow,omitempty"`        // how much slower than most its log's disk is, if that counts as slow
 	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks have failed
 	Missing   int    `json:"missing_replicas,omitempty"` // replicas whose files were lost and are not copied yet
+
+	// DiskState is "full" or "slow" while the cluster keeps new replicas off the node for that reason.
+	DiskState string `json:"disk_state,omitempty"`
 
 	Withdrawn *Withdrawal `json:"withdrawn,omitempty"`
 

@@ -123,6 +123,30 @@ func TestRepairFillsNoNode(t *testing.T) {
 	}
 }
 
+// TestFullNodeIsRelievedDuringAnOutage: only the tablets that have all their replicas move.
+func TestFullNodeIsRelievedDuringAnOutage(t *testing.T) {
+	h := withDiskStates(t, 6, 0)
+	h.storage = func() Storage {
+		s := Storage{Nodes: map[string]NodeStorage{}, Bytes: map[TabletID]int64{}, Fresh: true}
+		for _, n := range h.Snapshot().Nodes {
+			s.Nodes[n.Name] = NodeStorage{Limit: 1000}
+		}
+		for _, tablet := range h.Snapshot().Tablets[1:] {
+			s.Bytes[tablet.ID] = 1
+		}
+		s.Nodes["n1"] = NodeStorage{Used: 2000, Limit: 1000}
+		return s
+	}
+	h.setDisks(DiskFull, 1)
+	h.silent["n6"] = time.Second
+	h.converge()
+	for _, tablet := range h.Snapshot().Tablets[1:] {
+		if tablet.hasReplicaOn("n1") && !tablet.hasReplicaOn("n6") {
+			t.Errorf("tablet %d stays on the full node", tablet.ID)
+		}
+	}
+}
+
 func TestTablePausesWhileAQuorumLacksSpace(t *testing.T) {
 	h := withDiskStates(t, 6, 0)
 	table, _ := h.Snapshot().Table("flat")
@@ -148,6 +172,39 @@ func TestTablePausesWhileAQuorumLacksSpace(t *testing.T) {
 		h.propose(SetDiskState{n.Member(), DiskFull})
 	}
 	want("with all nodes full", "most nodes")
+}
+
+// TestRetentionOvertakesOnlyForFullDisks has a connector that has read nothing.
+func TestRetentionOvertakesOnlyForFullDisks(t *testing.T) {
+	h := withDiskStates(t, 3, 0)
+	h.want(Done, SetRetain{"ranged", day(1) - day(0)})
+	h.want(Done, SetConnector{Name: "app", Table: "ranged", Settings: "{}", Desired: Running})
+	now := Micros(day(30))
+	at := Times{Now: now, Timestamp: now, Retention: now}
+	table := func() *Table {
+		table, _ := h.Snapshot().Table("ranged")
+		return table
+	}
+	wantWait := func(when string) {
+		t.Helper()
+		h.propose(OvertakeInput{table().ID, now})
+		if plan := h.Snapshot().planOvertaking(table(), at); plan != nil || h.Snapshot().Due(table(), at) > day(0) {
+			t.Fatalf("%s, retention does not wait for the input: %+v", when, plan)
+		}
+	}
+	h.setDisks(DiskFull, 1)
+	wantWait("with one full node")
+	h.setDisks(DiskFull, 2)
+	h.want(Done, AwaitArchive{Table: table().ID, Location: "/lake"})
+	wantWait("with an archive")
+
+	h.want(Done, ReleaseArchive{"ranged", "/lake"})
+	for _, c := range h.Snapshot().planDrops(table(), at) {
+		h.want(Done, c)
+	}
+	if got, want := h.Snapshot().Due(table(), at), table().Due(at); got != want {
+		t.Errorf("ranges are due below %d, want %d", got, want)
+	}
 }
 
 // TestFewerReplicasKeepTheSlowOne: the last replica must not be the silent one.

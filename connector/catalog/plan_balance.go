@@ -289,13 +289,14 @@ func (h *healer) hasCapacity(t *Tablet, p pair) bool {
 	return after < receiveBelow || after < p.most.fill(-h.bytesOf(t))+fullerBy
 }
 
-// relieve moves the largest replicas of nearly full nodes to nodes with free space.
-func (h *healer) relieve() {
+// relieve moves the largest replicas of nearly full nodes to nodes with free space. Unless the cluster
+// is calm, it does so only for full nodes: those keep receiving rows, and an outage may outlast their space.
+func (h *healer) relieve(isCalm bool) {
 	if !h.Storage.Fresh || h.changing > 0 {
 		return
 	}
 	for _, from := range h.nodes {
-		if from.silent == 0 && from.fill(0) >= crowdedFrom {
+		if from.silent == 0 && (isCalm || from.isFull()) && from.fill(0) >= crowdedFrom {
 			h.shed(from)
 		}
 	}
@@ -308,7 +309,7 @@ func (h *healer) shed(from *nodeLoad) {
 			return
 		}
 		to := h.emptiestFor(t, from)
-		if to == nil {
+		if to == nil || !h.isSettled(t) {
 			continue
 		}
 		if planned := h.change(t, from.Member(), to); !planned {

@@ -62,8 +62,9 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.fitCounts()
 	h.catchUp()
 	noSpace := h.spreadRacks()
-	if len(h.out.Waits) == 0 && !h.repairing {
-		h.relieve()
+	isCalm := len(h.out.Waits) == 0 && !h.repairing
+	h.relieve(isCalm)
+	if isCalm {
 		h.relieveBusy()
 		h.balance()
 		h.balanceBytes()

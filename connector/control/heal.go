@@ -29,10 +29,13 @@ type Healer struct {
 	DiskPercent int64         // disk usage at which a node stops reading from Kafka
 	Logger      *slog.Logger
 	Times       func() catalog.Times // if nil, the system clock is used
+	// Disks returns catalog.Presence.Disks. If it is nil, no state is recorded.
+	Disks func() map[string]catalog.DiskState
 
-	silent  map[string]time.Duration // how long each node has been silent; owned by the Run goroutine
-	last    time.Time                // when silent was updated; zero while another node leads
-	healthy *catalog.Snapshot        // the last view that needed no action while all nodes responded
+	silent  map[string]time.Duration     // how long each node has been silent; owned by the Run goroutine
+	last    time.Time                    // when silent was updated; zero while another node leads
+	disks   map[string]catalog.DiskState // the last result of Disks
+	healthy *catalog.Snapshot            // the last view that needed no action while all nodes responded
 	status  atomic.Pointer[catalog.Healing]
 	memory  silenceMemory
 
@@ -76,11 +79,13 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	h.listen(view, system.Status().Peers, time.Now())
 	h.load.ask(ctx, h.Node)
 	queried := h.queryStorage(ctx, view)
+	h.followDisks()
 	if !queried && !h.load.Fresh && len(h.silent) == 0 && view.SameExceptWriters(h.healthy) && h.Status() != nil {
 		return
 	}
 	healing := catalog.Heal(view, catalog.Presence{
 		Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load, Times: timesOf(h.Times, time.Now),
+		Disks: h.disks,
 	})
 	h.status.Store(&healing)
 	h.healthy = nil

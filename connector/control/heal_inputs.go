@@ -4,6 +4,7 @@ package control
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -54,6 +55,17 @@ const (
 	storageDelay  = 5 * time.Second  // after a move, until the old replica's files are deleted
 	storageReturn = 15 * time.Second // after a node returns, until it knows which replicas it has lost
 )
+
+// followDisks reads the states of the disks. A change needs a new plan.
+func (h *Healer) followDisks() {
+	if h.Disks == nil {
+		return
+	}
+	if disks := h.Disks(); !maps.Equal(disks, h.disks) {
+		h.disks = disks
+		h.healthy = nil
+	}
+}
 
 // queryStorage queries the nodes if that is due, and reports whether it did. It skips the query if
 // every node has every tablet, because nothing could move.

@@ -117,6 +117,12 @@ func (s *Server) admit(ctx context.Context, q *request, w *prepared) (err error)
 	if isPut && s.DiskFull != nil && s.DiskFull() != "" {
 		return errors.New(s.DiskFull())
 	}
+	switch why := w.view.SpaceShortage(w.table.ID); {
+	case why != "" && isPut:
+		return errors.New(why)
+	case why != "" && !w.begun: // one that is partly written may finish
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the table takes no rows now, so send the request again: %s", why)
+	}
 	if !w.confirmed {
 		if w.onlyRange, err = w.body.onlyRange(w.table); err != nil {
 			return err

@@ -32,6 +32,8 @@ const (
 	LossyLink  = "lossy_link"
 	LostBroker = "lost_broker"
 	HungDisk   = "hung_disk"
+	FullDisk   = "full_disk"
+	SlowDisk   = "slow_disk"
 	Probation  = "probation"
 )
 
@@ -69,6 +71,8 @@ const (
 	RackQuorum       = "rack_quorum"   // a rack holds a quorum, until replicas have moved
 	TooFewRacks      = "too_few_racks" // a rack holds a quorum, and no move can change that
 	NoRack           = "no_rack"       // only some nodes have a rack
+
+	RetentionOvertook = "retention_overtook" // ranges have expired while full disks kept their records unread
 )
 
 // Reason is a sentence with its code, which is empty if nothing decides on it.

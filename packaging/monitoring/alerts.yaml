@@ -50,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.instance }} leaves its work to the others.
-          description: It is cut off, a link is broken or loses packets, its path to a broker is broken, a disk hangs, or it keeps failing.
+          description: It is cut off, a link or its path to a broker is bad, a disk is full, slow or hangs, or it keeps failing.
           remedy: Run nyala status for the cause, and see "A broken link" in docs/operate/runbooks.md. Do not stop another node.
 
       - alert: NyalaLagUnknown

@@ -37,6 +37,7 @@ type Mem struct {
 		root  *inode
 		locks map[string]bool
 		total int64 // capacity in bytes; 0 means unlimited
+		other int64 // the part of total that SetOccupied has taken
 	}
 }
 
@@ -115,6 +116,7 @@ func (m *Mem) Snapshot() *Mem {
 func (m *Mem) copyLocked(rng *rand.Rand, blocks, entries float64) *Mem {
 	after := NewMem()
 	after.mu.total = m.mu.total
+	after.mu.other = m.mu.other
 	c := crash{rng: rng, survive: blocks, entries: entries, done: map[*inode]*inode{}}
 	after.mu.root = c.node(m.mu.root)
 	return after

@@ -13,6 +13,13 @@ func (m *Mem) SetTotal(bytes int64) {
 	m.mu.total = bytes
 }
 
+// SetOccupied counts bytes as used, as if they were the files of another program.
+func (m *Mem) SetOccupied(bytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.other = bytes
+}
+
 // Space implements SpaceFS. Without a limit, it returns ErrNoSpaceKnown.
 func (m *Mem) Space(name string) (Space, error) {
 	m.mu.Lock()
@@ -53,5 +60,5 @@ func (m *Mem) usedLocked() (used int64) {
 		}
 	}
 	add(m.mu.root)
-	return used
+	return used + m.mu.other
 }

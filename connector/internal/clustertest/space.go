@@ -34,3 +34,12 @@ func (c *Cluster) FillDisk(id string, free int64) {
 	}
 	d.SetTotal(s.Total - s.Free + free)
 }
+
+// Occupy makes a node's disk report a usage in percent, as if another program had filled it. The disk is so large
+// that the node's own files do not change that figure.
+func (c *Cluster) Occupy(id string, percent int64) {
+	const total = 100 << 30
+	c.Disks[id].SetTotal(total)
+	c.Disks[id].SetOccupied(total / 100 * percent)
+	time.Sleep(2 * diskspace.Interval)
+}

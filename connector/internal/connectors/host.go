@@ -10,10 +10,12 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/cluster/router"
 	"nyala/ingest"
 	"nyala/internal/kafkaname"
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -129,8 +131,13 @@ func (h *instanceHost) Unread(topic string) string {
 	return h.unread.why(topic)
 }
 
-// Acquire implements ingest.Host.
+// Acquire implements ingest.Host. The rows need space on the nodes of their tablets, and not only on this one.
 func (h *instanceHost) Acquire(ctx context.Context, bytes int64) error {
+	for h.DiskFull() != "" {
+		if !wait.Sleep(ctx, diskspace.Interval) {
+			return ctx.Err()
+		}
+	}
 	return h.set.Acquire(ctx, bytes)
 }
 
@@ -138,7 +145,14 @@ func (h *instanceHost) Acquire(ctx context.Context, bytes int64) error {
 func (h *instanceHost) Release(bytes int64) { h.set.Tablets.Budget().Release(bytes) }
 
 // DiskFull implements ingest.Host.
-func (h *instanceHost) DiskFull() string { return h.set.Space.Reason() }
+func (h *instanceHost) DiskFull() string {
+	view := h.set.Catalog.Snapshot()
+	why := h.set.Space.Reason()
+	if t, ok := view.Table(h.connector.Table); ok && why == "" {
+		why = view.SpaceShortage(t.ID)
+	}
+	return why
+}
 
 // Checkpointing implements ingest.Host.
 func (h *instanceHost) Checkpointing(ctx context.Context, c *ingest.Connector) {

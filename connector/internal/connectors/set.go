@@ -55,6 +55,7 @@ type Options struct {
 	Metrics      *status.Metrics
 	Peaks        *history.Peaks
 	Withdrawn    func() bool  // reports whether the node leaves its partitions to the others
+	CanDrain     func() bool  // reports whether a withdrawn node can still write what it has read
 	Rules        decode.Rules // the newest version of the decoder's rules that the node knows
 	RecordsBytes int64        // the memory for fetched records, which all connectors share
 
@@ -116,11 +117,11 @@ func (s *Set) Isolate(why error) {
 // Reconcile runs the connectors of a definition, and no others. It reports whether all are running.
 func (s *Set) Reconcile(ctx context.Context, view *catalog.Snapshot, d *definition.Definition) bool {
 	if why := s.isolated.Load(); why != nil {
-		s.abandon(ctx, *why)
+		s.abandon(ctx, *why, false)
 		return false
 	}
 	if s.Withdrawn() {
-		s.abandon(ctx, nil)
+		s.abandon(ctx, nil, s.CanDrain())
 		s.Faults.Clear(status.ConnectorFault)
 		return true // the other nodes run the definition
 	}
@@ -245,9 +246,15 @@ func (s *Set) drop(name string) {
 	}
 }
 
-// abandon makes the connectors leave their consumer groups without draining, because this node
-// may be unable to write what they have read. Unless why is nil, they count as failed.
-func (s *Set) abandon(ctx context.Context, why error) {
+// abandon makes the connectors leave their consumer groups. Unless drain is set, they do not wait for
+// what they have read, because this node may be unable to write it. Unless why is nil, they count as
+// failed.
+func (s *Set) abandon(ctx context.Context, why error, drain bool) {
+	if drain {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, retireLimit)
+		defer cancel()
+	}
 	s.mu.Lock()
 	running := s.mu.running
 	s.mu.running = map[string]*Instance{}
@@ -255,7 +262,9 @@ func (s *Set) abandon(ctx context.Context, why error) {
 	var all sync.WaitGroup
 	for name, c := range running {
 		s.Faults.Set(status.ConnectorFault+name, why)
-		c.SkipDrain()
+		if !drain {
+			c.SkipDrain()
+		}
 		all.Go(func() { c.Close(ctx) })
 	}
 	all.Wait()

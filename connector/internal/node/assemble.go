@@ -95,7 +95,7 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 		Metrics: n.Metrics, Definition: n.Definition,
 	}
 	n.Connectors = connectors.New(n.Host, connectors.Options{
-		Faults: n.Faults, Metrics: n.Metrics, Peaks: peaks, Withdrawn: n.withdrawn, Rules: n.rules(),
+		Faults: n.Faults, Metrics: n.Metrics, Peaks: peaks, Withdrawn: n.withdrawn, CanDrain: n.canDrain, Rules: n.rules(),
 		RecordsBytes: divideMemory(o.Config.Node.MemoryBytes).records, Heartbeat: o.Heartbeat, Crowd: o.Crowd,
 	})
 	n.OptionsOf = n.Connectors.OptionsOf
@@ -128,7 +128,7 @@ func (n *Node) assembleControl() {
 	}
 	n.Healer = &control.Healer{
 		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.Logger,
-		Times: n.Clocks.Times,
+		Times: n.Clocks.Times, Disks: func() map[string]catalog.DiskState { return n.Links.View().Disks() },
 	}
 }
 

@@ -68,8 +68,8 @@ func (n *Node) newWriteServer() *write.Server {
 		Context: n.Context, Self: n.Member(),
 		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now, Timestamp: n.Clocks.Timestamp,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { return n.System.Current(ctx) },
-		Acquire: n.Acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
-		DiskFull: n.Space.Reason, View: n.System.Followed,
+		Acquire: n.acquireForWrite, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
+		DiskFull: n.whyWritesWait, View: n.System.Followed,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 			ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
 			defer cancel()

@@ -1,6 +1,6 @@
 package node
 
-// Gives up the leaderships that this node cannot serve, because of its links or of its access to cold storage.
+// Gives up the leaderships that this node cannot serve, because of its links, its disks or its access to cold storage.
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )
@@ -23,6 +24,7 @@ func (n *Node) newLinks() *links.Monitor {
 	return links.New(links.Options{
 		Node: n.options.Node, Log: n.Raft, Catalog: n.Catalog.Snapshot, HungDisk: n.Replicas.Disks.Hung, Dial: n.options.Dial,
 		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.Logger, LackedCold: n.Standins.Lacked,
+		FullDisk: func() bool { return n.Space.Reason() != "" },
 	})
 }
 
@@ -37,7 +39,46 @@ func (n *Node) receiveReport(from string, report []byte) {
 
 // withdrawn reports whether this node must leave its partitions to others.
 func (n *Node) withdrawn() bool {
-	return n.Links.View().Own().Level != links.Working || len(n.contact.cutOffFrom()) > 0
+	view, snapshot := n.Links.View(), n.Catalog.Snapshot()
+	if view.Own().Level != links.Working || len(n.contact.cutOffFrom()) > 0 {
+		return true
+	}
+
+	// A node that is not eligible, as after a drain, still reads while no eligible one can.
+	canRead := func(other *catalog.Node) bool {
+		return other.Eligible() && view.Alive(other.Name) && view.Level(other.Name) == links.Working
+	}
+	return snapshot.Yields(n.options.Node) && slices.ContainsFunc(snapshot.Nodes, canRead)
+}
+
+// canDrain is connectors.Options.CanDrain. It matters most for a full node. If its table pauses, nobody reads its
+// last records again, and retention cannot drop rows that are beyond the checkpoints.
+func (n *Node) canDrain() bool {
+	isDrained := n.Links.View().Own().Level == links.Working && len(n.contact.cutOffFrom()) == 0
+	return isDrained || n.isOnlyFull()
+}
+
+// isOnlyFull reports whether this node has left its work to others for a full disk, but still has the space to
+// follow the catalog.
+func (n *Node) isOnlyFull() bool {
+	return n.Links.View().Own().Code == codes.FullDisk && n.Raft.Stats().WAL.Full == nil
+}
+
+// whyWritesWait is write.Options.DiskFull. A node without work only passes rows on, and the catalog says whether
+// their tablets have space.
+func (n *Node) whyWritesWait() string {
+	if n.isOnlyFull() {
+		return ""
+	}
+	return n.Space.Reason()
+}
+
+// acquireForWrite is write.Options.Acquire.
+func (n *Node) acquireForWrite(ctx context.Context, bytes int64) error {
+	if n.whyWritesWait() == "" {
+		return n.Tablets.Budget().Acquire(ctx, bytes)
+	}
+	return n.Acquire(ctx, bytes)
 }
 
 // mayLead is control.Groups.MayLead.

@@ -26,6 +26,7 @@ func (n *Local) reportLinks(out *api.Local) {
 	if own := view.Own(); own.Level != links.Working {
 		out.Node.Withdrawn = &api.Withdrawal{Code: own.Code, Reason: own.Text, Quarantined: own.Quarantined()}
 	}
+	out.Node.DiskSlow = describeSlowDisk(view)
 	out.Unreached = map[string]string{}
 	for _, node := range view.Unreached() {
 		out.Unreached[node] = "no response"
@@ -82,6 +83,10 @@ func (s *Builder) reportWithdrawal(id string, w *api.Withdrawal) {
 		f.Cause, f.Remedy = Cause{CauseKafka, id}, "check the network, the firewall and DNS between that node and the broker"
 	case codes.HungDisk:
 		f.Cause, f.Remedy = Cause{CauseDisk, id}, "check the disk; if this persists, remove it from `disks` and restart the node"
+	case codes.FullDisk:
+		f.Cause, f.Because = Cause{CauseDiskFull, id + " work"}, []Cause{{CauseDiskFull, id}}
+	case codes.SlowDisk:
+		f.Cause, f.Because = Cause{CauseDiskSlow, id + " work"}, []Cause{{CauseDiskSlow, id}}
 	default:
 		f.Cause, f.Severity = Cause{CauseProbation, id}, api.SeverityOK
 		f.Text = fmt.Sprintf("node %s is on probation, because %s: it leaves its leaderships and partitions to the others", id, w.Reason)
@@ -150,7 +155,7 @@ var (
 	descElections     = Describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
 	descWithdrawn     = Describe("node_withdrawn",
 		"1 while this node leaves its work to the others, otherwise 0. "+
-			"The causes are broken_link, lossy_link, cut_off, lost_broker, hung_disk and probation.", "cause")
+			"The causes are broken_link, lossy_link, cut_off, lost_broker, hung_disk, full_disk, slow_disk and probation.", "cause")
 )
 
 func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string)) {
@@ -167,7 +172,8 @@ func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*promet
 	ch <- prometheus.MustNewConstMetric(descElections, prometheus.CounterValue, float64(n.Log.Stats().Elections))
 	gauge(descWithdrawn, oneIf(len(n.CutOffFrom()) > 0), codes.CutOff)
 	own := n.Links.View().Own()
-	for _, code := range []string{codes.BrokenLink, codes.LossyLink, codes.LostBroker, codes.HungDisk, codes.Probation} {
+	causes := []string{codes.BrokenLink, codes.LossyLink, codes.LostBroker, codes.HungDisk, codes.FullDisk, codes.SlowDisk, codes.Probation}
+	for _, code := range causes {
 		gauge(descWithdrawn, oneIf(own.Code == code), code)
 	}
 }

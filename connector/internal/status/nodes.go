@@ -29,6 +29,7 @@ func (s *Builder) reportNode(node *api.Node) {
 	} else if node.Code == codes.Replica {
 		because = append([]Cause{{CauseDisk, id}}, AnyOf(CauseNoQuorum)...)
 	}
+	because = append(because, Cause{CauseDiskSlow, id})
 	if node.Withdrawn != nil {
 		s.reportWithdrawal(id, node.Withdrawn)
 	}
@@ -61,6 +62,7 @@ func (s *Builder) reportNode(node *api.Node) {
 	}
 	report(Cause{CauseNode, id + " memory"}, node.Memory)
 	report(disk[0], node.Disk)
+	s.reportSlowDisk(node)
 	report(disk[1], node.DiskFault)
 	if node.Missing > 0 {
 		s.reportMissingFiles(node)
@@ -189,6 +191,7 @@ func (p placements) describe(view *catalog.Snapshot, node *api.Node) {
 		return
 	}
 	node.Draining, node.Successor = known.State == catalog.NodeDraining, known.Successor
+	node.DiskState = string(known.Disk)
 	if down := node.State == api.StateDown; node.Draining || down == (known.State == catalog.NodeDown) {
 		node.Since = time.UnixMicro(int64(known.Since)).UTC()
 	}

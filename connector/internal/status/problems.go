@@ -23,6 +23,7 @@ const (
 	CauseLink         = "link"
 	CauseProbation    = "probation"
 	CauseDiskFull     = "disk_full"
+	CauseDiskSlow     = "disk_slow"
 	CauseDisk         = "disk"
 	CauseReplicas     = "replicas"
 	CauseRacks        = "racks"
@@ -72,6 +73,7 @@ var runbooks = map[string]string{
 	CauseExpiry:       "docs/operate/expiry.md#when-expiry-is-overdue",
 	CauseIgnored:      "docs/operate/troubleshooting.md#records-that-change-nothing",
 	CauseRescued:      "docs/ingest/bad-records.md#move-rescued-values-into-columns",
+	CauseDiskSlow:     "docs/operate/troubleshooting.md#slow-disks",
 	CauseScrub:        OverdueRunbook,
 	CauseHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
 	CauseTimelessRows: "docs/operate/expiry.md#rows-without-a-time",

@@ -30,6 +30,8 @@ func (s *Builder) mergeRetention(overdueFor func(*catalog.Table) time.Duration) 
 				Text: fmt.Sprintf("table %s: retention is overdue: its oldest range expired at least %s ago, but %s",
 					t.Name, overdue, why)})
 		}
+		s.reportShortage(t)
+		s.noteOvertaken(t)
 		held, kept := s.View.HeldIn(t.ID, s.Times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
 		if len(t.Dropped) > 0 && held != 0 && held <= t.Dropped[0].Dropped && s.Times.Timestamp-t.Dropped[0].Dropped > kept {
 			s.WarnOf(OfTable(t.Name),
@@ -51,18 +53,25 @@ func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 		return "the table is being rebuilt", "wait, or run nyala table cancel-rebuild " + t.Name
 	case p.High > t.Due(s.Times):
 		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
+	case p.High > s.View.Due(t, s.Times) && s.View.SpaceShortage(t.ID) != "":
+		return "full disks keep its connectors from reading what Kafka had by then", freeSpace
 	case p.High > s.View.Due(t, s.Times):
 		return "connector " + strings.Join(s.View.HoldingRetention(t, s.Times, 0), ", ") + " has not read what Kafka had by then",
 			catchUp
 	}
+
+	passCheckpoints := letConnectorsRun
+	if s.View.SpaceShortage(t.ID) != "" {
+		passCheckpoints = freeSpace
+	}
 	for _, id := range p.Tablets {
 		if tablet, ok := s.View.Tablet(id); ok && tablet.Asleep == nil {
-			why, remedy = s.whyAwake(s.mergeTablet(t, p, tablet.Bucket, tablet))
+			why, remedy = s.whyAwake(s.mergeTablet(t, p, tablet.Bucket, tablet), passCheckpoints)
 			return fmt.Sprintf("tablet %d %s", id, why), remedy
 		}
 	}
 	if t.SleepLedger != nil && t.SleepLedger.Low <= p.Low {
-		return "it may have rows beyond the checkpoints", letConnectorsRun
+		return "it may have rows beyond the checkpoints", passCheckpoints
 	}
 	for _, location := range s.View.AwaitedArchives(t) {
 		if s.View.AwaitsArchive(t.Name, location, s.Times) {
@@ -75,8 +84,9 @@ func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 
 const letConnectorsRun = "let the table's connectors catch up, and add back any that was removed"
 
-// whyAwake returns why a tablet of an expired range does not sleep.
-func (s *Builder) whyAwake(t api.Tablet) (why, remedy string) {
+// whyAwake returns why a tablet of an expired range does not sleep. passCheckpoints is the remedy for rows
+// beyond the checkpoints.
+func (s *Builder) whyAwake(t api.Tablet, passCheckpoints string) (why, remedy string) {
 	if t.Leader == "" {
 		return "has no leader", "start or reconnect the nodes of its replicas"
 	}
@@ -90,10 +100,10 @@ func (s *Builder) whyAwake(t api.Tablet) (why, remedy string) {
 	}
 	switch leader, known := s.View.Node(t.Leader); {
 	case s.Reports.Said[t.Leader].Awake != "":
-		return "may have rows beyond the checkpoints", letConnectorsRun
+		return "may have rows beyond the checkpoints", passCheckpoints
 	case known && leader.PurgeDue != 0:
 		return "may have to finish a purge", "see what the purge on " + t.Leader + " waits for"
 	}
 	return "still receives rows, or has some that are unflushed or beyond the checkpoints",
-		"stop the writes to that range, check the disks, and " + letConnectorsRun
+		"stop the writes to that range, check the disks, and " + passCheckpoints
 }

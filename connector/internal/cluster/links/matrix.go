@@ -35,6 +35,10 @@ type row struct {
 	LostBrokers    []string `json:"lost_brokers,omitempty"`    // the addresses that it cannot connect to
 	ReachedBrokers []string `json:"reached_brokers,omitempty"` // those of other rows that it can
 
+	FullDisk    bool  `json:"full_disk,omitempty"`    // one has reached node.disk
+	SlowDisk    bool  `json:"slow_disk,omitempty"`    // that of its log is many times slower than most
+	WriteMillis int64 `json:"write_millis,omitempty"` // how long its log takes for a write, rounded up; 0 if unknown
+
 	LackedCold []string `json:"lacked_cold,omitempty"` // the destinations of cold ranges that it cannot read, although others could
 }
 

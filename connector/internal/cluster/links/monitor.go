@@ -40,6 +40,7 @@ type Options struct {
 	Catalog  func() *catalog.Snapshot
 	Starting func() bool   // the node has not joined the cluster yet
 	HungDisk func() string // a directory whose disk hangs, or ""
+	FullDisk func() bool   // a disk has reached node.disk
 	Dial     func(ctx context.Context, broker string) (net.Conn, error)
 	Logger   *slog.Logger
 
@@ -57,6 +58,7 @@ type Monitor struct {
 	links, lost, silent streaks
 	relapse             int                 // evaluations for which the quarantine is still held
 	qualities           map[string]*quality // of the links to the other nodes
+	speed               speed
 
 	mu struct {
 		sync.Mutex
@@ -156,9 +158,12 @@ func (m *Monitor) evaluate(ctx context.Context) {
 	if snapshot.Supports(catalog.FeatureLossyLinks) { // a node of an older release would not act on its verdict
 		own.Lossy, own.Shaky = m.measureLinks(others)
 	}
+	if snapshot.Supports(catalog.FeatureDiskStates) { // until then, no table would pause for the disks of others
+		m.measureDisks(&own, all)
+	}
 	all[m.Node] = own
 	e := m.gather(all, snapshot)
-	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e)}
+	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e), write: m.speed.recent()}
 	m.holdQuarantine(v, before)
 	own.Level = v.Own().Level
 	all[m.Node] = own
@@ -228,6 +233,21 @@ func (m *Monitor) measureLinks(others []string) (lossy, shaky []string) {
 	m.qualities = qualities
 	return filter(others, func(node string) bool { return qualities[node].lossy(now) }),
 		filter(others, func(node string) bool { return qualities[node].shaky() })
+}
+
+// measureDisks samples the disk of the log, and sets the fields of this node's row. It adds that row to all.
+func (m *Monitor) measureDisks(own *row, all matrix) {
+	sample, wrote := m.Log.SampleDisk()
+	if wrote {
+		m.speed.add(sample)
+	}
+	own.FullDisk = m.FullDisk()
+	own.WriteMillis = m.speed.writeMillis()
+	all[m.Node] = *own
+	own.SlowDisk = m.speed.judge(time.Now(), all)
+	if !wrote && (own.SlowDisk || all.doubtsDisks()) {
+		m.Log.ProbeDisk()
+	}
 }
 
 // suspects updates the records, and returns the nodes that are due a probation. A node that has lost

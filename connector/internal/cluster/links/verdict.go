@@ -38,6 +38,8 @@ func judge(e evidence) verdicts {
 	v.judgeDisks(e)
 	v.judgeBrokers(e)
 	v.judgeLosses(e)
+	v.judgeSpace(e)
+	v.judgeSpeed(e)
 	v.judgeSuspects(e)
 	return v
 }
@@ -170,6 +172,29 @@ func (v verdicts) judgeLosses(e evidence) {
 	for _, node := range chosen {
 		others := strings.Join(neighbors(lossy, node), ", ")
 		v[node] = Verdict{Impaired, codes.Reasonf(codes.LossyLink, "its link to %s loses or delays packets", others)}
+	}
+}
+
+// judgeSpace leaves the work to the nodes that have space. A full node stays ready, because it still serves reads.
+// Whether the others may write is not decided here, but by catalog.Snapshot.SpaceShortage.
+func (v verdicts) judgeSpace(e evidence) {
+	v.impair(e, Probation, func(node string) codes.Reason {
+		if e.matrix[node].FullDisk {
+			return codes.Reason{Code: codes.FullDisk, Text: "its disk is full"}
+		}
+		return codes.Reason{}
+	})
+}
+
+// judgeSpeed takes the work of the nodes with slow disks, if a majority remains. They can do it, unlike full ones.
+func (v verdicts) judgeSpeed(e evidence) {
+	working := v.working(e)
+	slow := filter(working, func(node string) bool { return e.matrix[node].SlowDisk })
+	if !e.isMajority(len(working) - len(slow)) {
+		return
+	}
+	for _, node := range slow {
+		v[node] = Verdict{Probation, codes.Reason{Code: codes.SlowDisk, Text: "its disk is slow"}}
 	}
 }
 

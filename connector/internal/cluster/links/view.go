@@ -5,6 +5,9 @@ package links
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"nyala/connector/catalog"
 )
 
 // View is one node's evaluation of the matrix. It is immutable.
@@ -13,6 +16,7 @@ type View struct {
 	matrix    matrix
 	unreached []string
 	verdicts  verdicts
+	write     time.Duration // how long this node's log has recently taken for one
 }
 
 // Own returns the verdict on this node.
@@ -30,6 +34,30 @@ func (v *View) Unreached() []string { return v.unreached }
 
 // Lossy lists the live nodes to which this one's link loses or delays many packets.
 func (v *View) Lossy() []string { return filter(v.matrix[v.self].Lossy, v.Alive) }
+
+// Disks returns the state of each live node's disks. A slow disk counts only while its node has given up its work,
+// so that a majority of the nodes stays eligible.
+func (v *View) Disks() map[string]catalog.DiskState {
+	states := map[string]catalog.DiskState{}
+	for node, r := range v.matrix {
+		switch {
+		case r.FullDisk:
+			states[node] = catalog.DiskFull
+		case r.SlowDisk && v.Level(node) != Working:
+			states[node] = catalog.DiskSlow
+		default:
+			states[node] = catalog.DiskWell
+		}
+	}
+	return states
+}
+
+// SlowDisk reports whether this node's disk counts as slow. It returns the recent time of a write, and the time
+// within which most nodes write, which is 0 if that is unknown.
+func (v *View) SlowDisk() (own, usual time.Duration, slow bool) {
+	usual, _ = v.matrix.usualWrite()
+	return v.write, usual, v.matrix[v.self].SlowDisk
+}
 
 // LacksCold reports whether a node has lost its own access to a destination of cold ranges. That does not
 // lower its level, because it can still lead all other tablets.
