@@ -365,9 +365,12 @@ soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestHealingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
-.PHONY: soak-lasting soak-lost
+.PHONY: soak-lasting soak-large soak-lost
 soak-lasting: ## the same with faults that do not heal; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestLastingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+
+soak-large: ## a simulated cluster that grows to 30 nodes, with a full and a slow disk; one seed, FROM=1
+	$(SOAK) -test.run '^TestLargeSimulation$$' -sim.large -sim.seed $(FROM) $(ARGS)
 
 soak-lost: ## the same with objects that cold storage loses; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestLostObjectSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)

@@ -255,6 +255,9 @@ func (s *sequence) exerciseStorage(t *rapid.T) {
 	if kind%4 == 2 && s.nodes == 3 {
 		s.step("add or remove a node", (*cluster).swapNode)
 	}
+	if kind == 16 && s.nodes == 3 {
+		s.step("fill and free the disk of n3", (*cluster).fillDisk)
+	}
 	s.step("flush", (*cluster).flush)
 	s.expireRows()
 }

@@ -1,6 +1,6 @@
 package sequences_test
 
-// The step that adds and removes a node.
+// The steps that add and remove a node, and fill its disk.
 
 import (
 	"errors"
@@ -30,6 +30,14 @@ func (c *cluster) swapNode() {
 	c.await("n4 exits", func() bool { return errors.Is(c.Nodes["n4"].Err(), node.ErrRemoved) })
 	c.Kill("n4", 1)
 	c.useMachines(3)
+}
+
+// fillDisk makes n3 give up its partitions and leaderships, and lets it return.
+func (c *cluster) fillDisk() {
+	c.Occupy("n3", 92)
+	c.await("n3 has left its work", func() bool { return !c.view().IsEligible("n3") && len(c.Nodes["n3"].Connectors.All()) == 0 })
+	c.Occupy("n3", 10)
+	c.await("n3 is eligible", func() bool { return c.view().IsEligible("n3") })
 }
 
 func (c *cluster) useMachines(count int) {

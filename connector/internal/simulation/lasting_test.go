@@ -31,11 +31,14 @@ type outage struct {
 	dead     []string    // without power
 	hung     []string    // the disk of their tablets
 	noKafka  []string    // they lack one broker, or all
+	full     []string    // their disks are beyond node.disk
+	slow     []string    // their syncs take slowSync
 }
 
 func (o outage) and(more outage) outage {
 	return outage{slices.Concat(o.cut, more.cut), slices.Concat(o.rejected, more.rejected), slices.Concat(o.dead, more.dead),
-		slices.Concat(o.hung, more.hung), slices.Concat(o.noKafka, more.noKafka)}
+		slices.Concat(o.hung, more.hung), slices.Concat(o.noKafka, more.noKafka), slices.Concat(o.full, more.full),
+		slices.Concat(o.slow, more.slow)}
 }
 
 func (o outage) linked(a, b string) bool {
@@ -68,6 +71,8 @@ var lastingFaults = []struct {
 	{"lost zone", func(l *lasting, a, _ string) outage { return outage{dead: l.zoneOf(a)} }},
 	{"hung disk", func(_ *lasting, a, _ string) outage { return outage{hung: []string{a}} }},
 	{"lost broker", func(_ *lasting, a, _ string) outage { return outage{noKafka: []string{a}} }},
+	{"full disk", func(_ *lasting, a, _ string) outage { return outage{full: []string{a}} }},
+	{"slow disk", func(_ *lasting, a, _ string) outage { return outage{slow: []string{a}} }},
 }
 
 // pairs lists the links into a set of nodes from the others.
@@ -118,12 +123,14 @@ func simulateLasting(t *testing.T, seed uint64) {
 		l.phase(step, 1)
 		l.addFault()
 		l.checkService()
+		l.checkDisks()
 		l.checkSeen()
 		l.checkMarks()
 	}
 	for _, link := range l.outage.rejected {
 		l.Firewall(link[0], link[1], false)
 	}
+	l.freeDisks()
 	l.endFaults()
 	l.checkEnd()
 }
@@ -143,6 +150,7 @@ func (l *lasting) addFault() {
 }
 
 func (l *lasting) inject(o outage) {
+	l.sickenDisks(o)
 	for _, link := range o.cut {
 		l.block(link[0], link[1])
 	}
@@ -190,7 +198,7 @@ func (l *lasting) tolerates(o outage) bool {
 // spares reports whether some nodes have no fault, and reach each other.
 func (o outage) spares(nodes []string) bool {
 	return !slices.ContainsFunc(nodes, func(a string) bool {
-		return slices.Contains(o.hung, a) || slices.Contains(o.noKafka, a) ||
+		return slices.Contains(slices.Concat(o.hung, o.noKafka, o.full, o.slow), a) ||
 			slices.ContainsFunc(nodes, func(b string) bool { return !o.linked(a, b) })
 	})
 }

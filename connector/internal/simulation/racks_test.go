@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"nyala/connector/catalog"
 )
 
-// rackLayouts has a letter for each node's rack, or - for none. A smaller cluster uses the first ones.
+// rackLayouts has a letter for each node's rack, or - for none. A smaller cluster uses the first ones, and a
+// larger one repeats them.
 var rackLayouts = []string{"abcabcabc", "aabbccabc", "aabcdbcda", "aaabcabca", "ababababc", "aa-b-cb-c"}
 
 // drawRacks gives racks to the nodes of three seeds in four.
 func (s *simulation) drawRacks() {
 	if rng := rand.New(rand.NewPCG(s.Seed, 620)); rng.IntN(4) > 0 {
-		layout := rackLayouts[rng.IntN(len(rackLayouts))]
+		layout := strings.Repeat(rackLayouts[rng.IntN(len(rackLayouts))], len(s.IDs()))
 		s.SetRacks(layout)
 		s.note("the racks are %s", layout[:len(s.IDs())])
 		s.Happened("racks")

@@ -78,7 +78,8 @@ func (r *runner) run(seed uint64, total int) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), seedTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+r.t.Name()+"$", "-test.v", "-test.timeout=0", "-sim.inside",
-		fmt.Sprint("-sim.seed=", seed), "-sim.traces="+*simTraces, fmt.Sprint("-sim.cold=", *simCold))
+		fmt.Sprint("-sim.seed=", seed), "-sim.traces="+*simTraces, fmt.Sprint("-sim.cold=", *simCold),
+		fmt.Sprint("-sim.large=", *simLarge))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=300")
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it prints its stacks
 	output, err := cmd.CombinedOutput()
