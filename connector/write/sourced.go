@@ -25,10 +25,10 @@ func (s *Server) writeSourced(ctx context.Context, q *request, w *prepared) (out
 		return outcome{startAgain: !w.confirmed}, err
 	}
 
-	// The catalog rejects the command during a pause, which may also have ended by now. Each pause raises
-	// PutFloor. A concurrent retry may have begun in the new table, but these rows are routed to the old one.
+	// The catalog rejects the command during a pause, which may have ended by now, and after a swap. Each
+	// pause raises PutFloor. Only the old table counts here, because the rows are routed to its tablets.
 	_, begun := w.writerIn(view, q.source).Find(q.sequence)
-	if successorOf(view, w.table) != nil || (!begun && view.PutFloor() != w.view.PutFloor()) {
+	if !begun && view.PutFloor() != w.view.PutFloor() {
 		return outcome{startAgain: true}, errSwitching
 	}
 

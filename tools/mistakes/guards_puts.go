@@ -19,7 +19,7 @@ func putGuards() []guard {
 			"$code\nif $broken {\nnext = max(a.Position, 1)\n}", "TestPutsOfEarlierProcessAreDuplicates", `1\|late`),
 		one("a rebuild fences no tablet", "connector/internal/job/rebuild/rebuilder.go", `t.Table == s.Old`, never, fences, "want a rejection"),
 		one("a new range is not fenced", "connector/catalog/apply_settings_version.go", `(t.Retired || s.Rebuilding(table))`, never,
-			"TestRebuildFencesNewRanges", "1000"),
+			"TestRebuildFencesNewRanges", `got \[1\|a\]`),
 		one("an applied put is reported as fenced", "offsets/ledger.go", `seg.Source.OfPuts()`, never, fences, "before the fence"),
 		one("a lost rebuild fences puts permanently", "connector/catalog/apply_recover.go", `s.NextTable += lostTablesMax`,
 			`if !$broken { $code }`, "TestRecoveryLiftsFenceOfLostRebuild", "only the first rejected"),

@@ -259,8 +259,8 @@ func (s *step) beginPass(ctx context.Context) error {
 	return s.commit(ctx, next)
 }
 
-// fencePuts makes the old table reject the puts that were admitted earlier, and are still
-// in flight. A tablet that is created or woken later gets the floor from the catalog.
+// fencePuts makes the old table reject the puts that were admitted earlier, and are still in flight. A
+// tablet that is created or woken later gets the floor from the catalog.
 func (s *step) fencePuts(ctx context.Context) error {
 	view := s.System.Catalog.Snapshot()
 	var awake []catalog.TabletID
