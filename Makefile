@@ -365,7 +365,7 @@ soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestHealingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
-.PHONY: soak-lasting soak-large soak-lost
+.PHONY: soak-lasting soak-large soak-lost soak-replaced
 soak-lasting: ## the same with faults that do not heal; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestLastingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
@@ -374,6 +374,9 @@ soak-large: ## a simulated cluster that grows to 30 nodes, with a full and a slo
 
 soak-lost: ## the same with objects that cold storage loses; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestLostObjectSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
+
+soak-replaced: ## the same with tablets that lose all their replicas; SEEDS=1000 FROM=1
+	$(SOAK) -test.run '^TestReplacedTabletSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
 	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all

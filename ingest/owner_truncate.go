@@ -5,6 +5,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -83,7 +84,7 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 }
 
 // sendTruncation queues a piece without rows for every tablet that existed when the truncation was
-// first sent, after the owner's earlier pieces.
+// first sent, or has replaced another. It follows the owner's earlier pieces.
 func (w *worker) sendTruncation(c *chunk) {
 	if next, _ := w.session.options.host().Checkpoint(w.source); next >= c.span.Next {
 		return // another owner has applied it, which a tablet created since then cannot know
@@ -92,7 +93,7 @@ func (w *worker) sendTruncation(c *chunk) {
 		"offset", c.span.Next-1)
 	for _, r := range w.layout.Ranges {
 		for _, tablet := range r.Tablets {
-			if tablet < w.truncateBelow {
+			if tablet < w.truncateBelow || slices.Contains(r.Replacements, tablet) {
 				c.pending.Add(1)
 				w.queue(tablet, piece{chunk: c})
 			}

@@ -41,6 +41,9 @@ type Layout struct {
 type RangeTablets struct {
 	Low, High int64
 	Tablets   []uint64
+	// Replacements are those of Tablets that have taken the place of a lost one. They get the records
+	// of their predecessor again, and so also the truncations from before their own creation.
+	Replacements []uint64
 }
 
 // sameSchema compares two schemas of one table. A catalog may return a copy each time.

@@ -37,7 +37,18 @@ type Recovery struct {
 	Alive []string `json:"alive,omitempty"`
 	// Unchecked lists where such signs could not be looked for.
 	Unchecked []string `json:"unchecked,omitempty"`
+	// Backup is the id of the backup from which tablets without a replica are filled, or "".
+	Backup string `json:"backup,omitempty"`
+	// Report identifies the tablets that have no replica left. Pass it with the recovery, which is then rejected if
+	// it would give up others.
+	Report string `json:"report,omitempty"`
 }
+
+// NoBackup is the location with which a recovery uses no backup.
+const NoBackup = "none"
+
+// GapTabletLost is the reason in nyala.gaps of a replaced tablet that may lack rows.
+const GapTabletLost = "tablet_lost"
 
 // LostTablet is a tablet that lost its quorum.
 type LostTablet struct {
@@ -47,6 +58,10 @@ type LostTablet struct {
 	Bucket int    `json:"bucket"`
 	Node   string `json:"node"` // the most up-to-date replica; "" if none is left
 	Whole  bool   `json:"whole,omitempty"`
+	// Replaced is set if it has no replica left, and a new tablet takes its place. Gap is set if that may not get
+	// exactly its rows back.
+	Replaced bool `json:"replaced,omitempty"`
+	Gap      bool `json:"gap,omitempty"`
 }
 
 // MissingRecord is an offset range of a partition in which records may be missing. They are re-read

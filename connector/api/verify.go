@@ -92,6 +92,9 @@ type Verification struct {
 
 	// LostRows counts the rows that nyala unsafe drop-rowset has given up. They explain differences, but excuse none.
 	LostRows int64 `json:"lost_rows,omitempty"`
+	// LostTablets counts the tablets that a recovery has replaced with a gap. The table may lack rows of theirs that
+	// Kafka does not have, and that no comparison can find.
+	LostTablets int64 `json:"lost_tablets,omitempty"`
 
 	DeletedLetters int64 `json:"deleted_letters,omitempty"` // absent dead letters that may have been deleted, or have expired
 

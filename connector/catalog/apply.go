@@ -70,6 +70,7 @@ func (c *change) execute(command Command) Result {
 	result := command.apply(c)
 	c.forgetJobs(func(j Job) bool { return !c.view().runsJobs(j.Node) })
 	c.clearSleepLedger()
+	c.endRefills()
 	return result
 }
 

@@ -359,6 +359,7 @@ func (c *change) rebuiltTable(r *Rebuild, old *Table, last Pass) *Table {
 	next.LettersRecovered = old.LettersRecovered
 	next.Generations = old.Generations
 	next.Losses = old.Losses
+	next.Refill = old.Refill
 	next.inheritSymptoms(old)
 	if c.view().Supports(featureLineage) {
 		next.Lineage = old.Lineage

@@ -26,6 +26,8 @@ type Recover struct {
 	Lost       []Member   `json:"lost"`
 	Tablets    []Survivor `json:"tablets,omitempty"`
 	Connectors []Fallen   `json:"connectors,omitempty"`
+	// Empty lists the tablets without a replica that are replaced by empty ones (apply_replace.go).
+	Empty []Replacement `json:"empty,omitempty"`
 	// NextTablet is above every tablet id for which any node has files. A catalog that lost its
 	// latest entries could otherwise reuse those ids.
 	NextTablet TabletID `json:"nextTablet,omitempty"`
@@ -87,18 +89,24 @@ func (cmd Recover) apply(c *change) Result {
 		c.recoverTablet(survivor)
 	}
 
-	// The connectors read again what the survivors may lack. One may have been dropped since the
-	// command was planned.
-	for _, rewind := range cmd.Connectors {
-		if old, ok := s.Connector(rewind.Connector); ok {
-			s.Connectors = put(s.Connectors, c.readAgain(old, rewind.From), connectorName)
+	c.rewind(cmd.Connectors)
+
+	// A rebuild ends first, because a new tablet would otherwise start with its fences.
+	if s.Rebuild != nil {
+		c.abandonRebuild("the cluster was recovered after a lost quorum, so copied rows may be missing")
+	}
+	c.replaceByEmpty(cmd.Empty)
+	return c.done()
+}
+
+// rewind makes connectors read again what recovered tablets may lack. One may have been dropped since
+// the command was planned.
+func (c *change) rewind(connectors []Fallen) {
+	for _, rewind := range connectors {
+		if old, ok := c.view().Connector(rewind.Connector); ok {
+			c.withConnector(c.readAgain(old, rewind.From))
 		}
 	}
-
-	if s.Rebuild != nil {
-		return c.abandonRebuild("the cluster was recovered after a lost quorum, so copied rows may be missing")
-	}
-	return c.done()
 }
 
 // recoverTablet makes a survivor the only replica of its tablet.
@@ -130,13 +138,20 @@ func (c *change) recoverTablet(survivor Survivor) {
 		c.assumeExpired()
 		c.assumeOffloaded()
 	}
-	c.recoverSums(&next)
-	c.recoverCold(&next)
+	c.assumeLostEntries(&next)
+}
+
+// assumeLostEntries corrects what the catalog has recorded of the entries that a recovered or replaced
+// tablet may lack.
+func (c *change) assumeLostEntries(next *Tablet) {
+	c.recoverSums(next)
+	c.recoverCold(next)
 
 	// An awake tablet may have lost the rows of direct writes, so a repeated request must be
 	// written again. A sum would count such a request twice, and recoverSums has closed its writers
 	// instead.
-	table, ok := s.TableByID(old.Table)
+	s := c.edit()
+	table, ok := s.TableByID(next.Table)
 	if ok && next.Asleep == nil && table.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {
 		s.Tables = put(s.Tables, table.withoutWrites(), tableID)
 	}
@@ -153,7 +168,7 @@ func (cmd Recover) check(s *Snapshot) Result {
 			return reject(Conflict, "tablet %d: %s has no replica to recover from", tablet.ID, survivor.Member)
 		}
 	}
-	return Result{}
+	return s.checkReplacements(cmd.Empty, cmd.Lost)
 }
 
 // IsGone reports whether a member was replaced, removed or declared lost. It can never rejoin.

@@ -37,6 +37,9 @@ type BeginRestore struct {
 	SavedState
 	Names  map[string]string `json:"names"`  // the connectors' new names, by their names in the backup
 	Revise Revise            `json:"revise"` // applied when the restore is complete
+
+	// Replaces is set if the tablets replace lost ones. There are then no tables, connectors or revision.
+	Replaces *FromBackup `json:"replaces,omitempty"`
 }
 
 // StageRestore records that a node has staged all its replicas. The last one completes the restore.
@@ -124,6 +127,9 @@ func (cmd BeginRestore) apply(c *change) Result {
 	if err := cmd.Conflict(view); err != nil {
 		return reject(Conflict, "%v", err)
 	}
+	if cmd.Replaces != nil {
+		return cmd.beginReplacing(c)
+	}
 	if cmd.ID != view.NextTable || cmd.Revise.Revision.Number != view.Definition.Newest().Number+1 {
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
 	}
@@ -195,6 +201,7 @@ func (cmd *BeginRestore) wellFormed() bool {
 func (c *change) reserve(restore *Restore) {
 	s := c.edit()
 	s.Restore = restore
+	c.assumeReplays()
 	s.NextTable += TableID(len(restore.Tables))
 	s.NextTablet += TabletID(len(restore.Tablets))
 	for i := range restore.Tables {
@@ -362,6 +369,10 @@ func (cmd StageRestore) apply(c *change) Result {
 		c.now = max(c.now, Micros(restore.Tablets[i].Image.Last))
 	}
 
+	if restore.Replaces != nil {
+		return c.finishReplacing(restore)
+	}
+
 	// The revision comes before the tables, because it is the last step that can be rejected.
 	result := restore.Revise.apply(c)
 	if result.Err() != nil {
@@ -426,6 +437,7 @@ func (c *change) installTable(restore *Restore, table Table) {
 	// history, and exports must not take it for the original.
 	table.Created = c.now
 	table.Forgotten = 0
+	table.Refill.Exact, table.Refill.Inexact = nil, nil // those ids may be another tablet's here
 	table.Rebuilt.Origin = 0
 	table.FormerName = ""
 	table.ExpiryPass = ExpiryPass{}

@@ -79,6 +79,11 @@ func (s *Snapshot) blocked(command Command) string {
 	case ChangeTable:
 		return s.Conflict(altering, s.idOf(cmd.Table))
 	case Seek:
+		// The restore will rewind the connector to offsets of its present run.
+		rewinds := func(f Fallen) bool { return f.Connector == cmd.Connector }
+		if r := s.Restore; r != nil && r.Replaces != nil && slices.ContainsFunc(r.Replaces.Connectors, rewinds) {
+			return r.Busy()
+		}
 		return s.Conflict(steering, s.tableOf(cmd.Connector))
 	case SetDesired:
 		return s.Conflict(steering, s.tableOf(cmd.Connector))

@@ -219,6 +219,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureSymptoms:        10,
 	FeatureLostRows:        10,
+	FeatureReplacedTablets: 10,
 	FeatureDiskStates:      10,
 	FeatureExportFormats:   10,
 	FeatureCompleteness:    10,

@@ -52,6 +52,9 @@ func (cmd RaiseFormat) apply(c *change) Result {
 	c.setEachProvenance(func(t *Table) Provenance { return t.ProvenanceAt(old, c.now) })
 	c.adoptGenerations()
 	c.startDeadlines(old)
+	if old < FeatureReplacedTablets.Format() {
+		c.assumeReplays()
+	}
 	return c.done()
 }
 

@@ -135,7 +135,7 @@ type Table struct {
 	// Overtaken is the time up to which retention does not wait for the table's input. OvertakeInput writes it,
 	// from format 10 on.
 	Overtaken Micros `json:"overtaken,omitempty"`
-	// Forgotten is the drop time of the most recently deleted range, or the time of a later Loss. A read at
+	// Forgotten is the drop time of the most recently deleted range, or of a later Loss or Refill. A read at
 	// or before that time would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Successor is set in a restored table, and in one that may have taken the name of another. See
@@ -180,8 +180,10 @@ type Table struct {
 	SleepLedger *SleepLedger `json:"early,omitempty"`
 	// ColdDirectory is set while the table may have objects in cold storage (cold.go).
 	ColdDirectory ColdDirectory `json:"coldDirectory,omitzero"`
-	// Losses are the rowsets that it has given up, oldest first. Rebuilds and backups pass them on.
+	// Losses are the rowsets and tablets that it has given up, oldest first. Rebuilds and backups pass
+	// them on, and Refill too (apply_replace.go).
 	Losses []Loss `json:"losses,omitempty"`
+	Refill Refill `json:"refill,omitzero"`
 	// Symptoms is written by NoteSymptoms, from format 10 on.
 	Symptoms Symptoms `json:"symptoms,omitzero"`
 	// Change is the pending schema version, or nil.
@@ -257,6 +259,8 @@ type Tablet struct {
 	Woken Micros `json:"woken,omitempty"`
 	// Recovered is set while the tablet is recovering from its last replica (apply_recover.go).
 	Recovered *Recovered `json:"recovered,omitempty"`
+	// Replaces is the id of the tablet without a replica whose place it has taken, or 0.
+	Replaces TabletID `json:"replaces,omitempty"`
 	// Offloaded is set while the tablet may have rowsets in cold storage (cold.go).
 	Offloaded *OffloadPermit `json:"offloaded,omitempty"`
 	// Manifest is the state that its manifest in cold storage describes. NoteManifest writes it.

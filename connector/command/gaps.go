@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"nyala/connector/api"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/store/batch"
@@ -30,7 +31,9 @@ commit of the consumer group left out are not losses, so only --all lists them. 
 conditions, use nyala scan nyala.gaps.
 
 The reason rowset_dropped stands for rows that nyala unsafe drop-rowset has given up. Such a line
-names a table and an object instead of a connector and a topic, and LOST counts rows.`,
+names a table and an object instead of a connector and a topic, and LOST counts rows. The reason
+tablet_lost stands for a tablet that nyala unsafe recover has replaced, and may not have refilled
+completely. Its line names the table and the tablet, and the number of lost rows is unknown.`,
 		Args: arguments(),
 	}
 	t := p.target(c)
@@ -66,7 +69,9 @@ names a table and an object instead of a connector and a topic, and LOST counts 
 func gapCells(b *batch.Batch, row int) []any {
 	var cells []any
 	for i := range b.Columns {
-		if i == 6 {
+		if i == 6 && string(b.Columns[i].Bytes(row)) == api.GapTabletLost {
+			cells = append(cells, "?")
+		} else if i == 6 {
 			cells = append(cells, count(b.Columns[5].Int(row)-b.Columns[4].Int(row)))
 		}
 		cells = append(cells, systemCell(&b.Columns[i], row))

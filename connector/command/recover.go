@@ -25,6 +25,7 @@ func (p *program) unsafeCommand() *cobra.Command {
 
 func (p *program) recoverCommand() *cobra.Command {
 	var yes, dryRun, asJSON bool
+	var from, backup string
 	c := &cobra.Command{
 		Use:   "recover [NODE...]",
 		Short: "Recover from the remaining replicas after nodes are permanently lost",
@@ -37,16 +38,21 @@ reread those records. Records that Kafka has deleted in the meantime are lost. W
 command only shows what would be missing without the nodes that are currently unreachable.
 Kafka does not have direct writes, so the command prints the time after which they may be lost.
 
+A tablet that has no replica left is replaced, and filled from the newest scheduled backup, or one
+in --from, and then from Kafka. If it may still lack rows, nyala gaps lists it.
+
 The recovery is rejected if the nodes show signs of life: in the consumer groups, at their http
 addresses, or to a remaining node. After a fresh loss, that check can take half a minute.
 
 Never start a lost node again with its old data directory. With an empty one, it can rejoin.`,
-		Example: "  nyala unsafe recover\n  nyala unsafe recover n2 n3",
+		Example: "  nyala unsafe recover\n  nyala unsafe recover n2 n3\n  nyala unsafe recover n2 n3 n4 --from s3://vault/tracking",
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the nodes and show the possible losses, without recovering")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the possible losses as JSON")
+	c.Flags().StringVar(&from, "from", "", "fill tablets without a replica from a backup in this `location`, or from none")
+	c.Flags().StringVar(&backup, "backup", "", "with --from: use the backup with this `id` instead of the newest")
 	c.RunE = func(c *cobra.Command, lost []string) error {
 		if len(lost) > 0 && !yes && !dryRun && !isTerminal(p.stdin) {
 			return usageError("recovering without %s needs confirmation: pass --yes to skip it", strings.Join(lost, ", "))
@@ -56,9 +62,14 @@ Never start a lost node again with its old data directory. With an empty one, it
 			return err
 		}
 		q, r := url.Values{}, &api.Recovery{}
-		if len(lost) > 0 {
-			q.Set("lost", strings.Join(lost, ","))
+		set := func(name, value string) {
+			if value != "" {
+				q.Set(name, value)
+			}
 		}
+		set("lost", strings.Join(lost, ","))
+		set("from", from)
+		set("backup", backup)
 		text, err := call(c.Context(), client, http.MethodGet, "/api/v1/recovery", q, r)
 		if err != nil {
 			return err
@@ -77,6 +88,7 @@ Never start a lost node again with its old data directory. With an empty one, it
 			}
 		}
 		var done api.Recovery
+		set("report", r.Report)
 		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, &done); err != nil {
 			return err
 		}
@@ -128,6 +140,7 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 	if err := writeLostTablets(w, r.Tablets); err != nil {
 		return err
 	}
+	writeReplacements(w, r)
 	for _, loss := range r.Losses {
 		fmt.Fprintf(w, "\nWarning: %s.\n", loss)
 	}
@@ -166,6 +179,30 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 	_, err := fmt.Fprint(w, "\nPartitions with GONE records will stop, unless the connector has on_offset_out_of_range: skip. In that "+
 		"case, nyala gaps lists them.\n")
 	return err
+}
+
+// writeReplacements says what becomes of the tablets without a replica.
+func writeReplacements(w io.Writer, r *api.Recovery) {
+	var replaced, gaps int
+	for _, t := range r.Tablets {
+		if t.Replaced {
+			replaced++
+		}
+		if t.Gap {
+			gaps++
+		}
+	}
+	if replaced == 0 {
+		return
+	}
+	from, outcome := "Kafka", "That brings all rows back."
+	if r.Backup != "" {
+		from = "backup " + r.Backup + " and from Kafka"
+	}
+	if gaps > 0 {
+		outcome = count(int64(gaps)) + " of them may still lack rows afterwards."
+	}
+	fmt.Fprintf(w, "\n%s without a replica will be replaced, and filled from %s. %s\n", plural(replaced, "tablet"), from, outcome)
 }
 
 // has returns a count and a noun followed by "has" or "have".

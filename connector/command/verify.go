@@ -216,6 +216,7 @@ func (p *program) printVerified(v verified) error {
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.Expired, "rows have expired"},
 		{v.LostRows, "rows were given up with a lost object: see nyala gaps"},
+		{v.LostTablets, "tablets were lost, so the table may lack rows that Kafka does not have: see nyala gaps"},
 		//nyala:noremedy it names a cause
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
@@ -286,7 +287,7 @@ func (p *program) printTotalReasons(format string, rows map[string]int64) {
 var singular = strings.NewReplacer("offsets have", "offset has", "offsets precede", "offset precedes", "offsets are", "offset is",
 	"records were", "record was", "records belong to ranges", "record belongs to a range", "rows differ", "row differs",
 	"dead letters are", "dead letter is", "rows or dead letters", "row or dead letter", "their records", "its record",
-	"they predate", "it predates", "rows keep", "row keeps", "rows have", "row has", "were not", "was not")
+	"they predate", "it predates", "rows keep", "row keeps", "rows have", "row has", "tablets were", "tablet was", "were not", "was not")
 
 // outcomeSum lists the outcomes that occurred.
 func outcomeSum(o api.Outcomes) string {

@@ -50,6 +50,12 @@ type Snapshot struct {
 	// outcome of every record that the table's topics had at that time, and of every direct write that
 	// was acknowledged before it. It is never later than Timestamp.
 	CompleteThrough int64 `json:"complete_through,omitempty"`
+
+	// ReplacedAt is when a recovery last replaced a tablet without a replica, or 0. Refilled and Lost are the
+	// ids that such tablets had. The table has the rows of the former again, but may lack those of the latter.
+	ReplacedAt int64    `json:"replaced_at,omitempty"`
+	Refilled   []uint64 `json:"refilled,omitempty"`
+	Lost       []uint64 `json:"lost,omitempty"`
 }
 
 // Tablet is a tablet of a snapshot. Low is the lower bound of its range.

@@ -48,6 +48,8 @@ func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
 
 // Snapshot settles a table at a timestamp in microseconds since 1970. 0 means now.
 func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapshot, error) {
+	s.awaitRefill(ctx, table)
+
 	// What is complete before the table is settled precedes the timestamp. Nothing is known of the past.
 	var complete Completeness
 	if s.Completeness != nil && at <= 0 {
@@ -59,6 +61,9 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 	}
 	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp,
 		KeptFrom: t.Table.KeptFrom()}
+	if err := out.setReplaced(t.Table); err != nil {
+		return nil, err
+	}
 	if latest := s.confirm(ctx, out, t.Table); latest != nil && complete != nil {
 		// The table's connectors at the timestamp are those of the view before it, or of that after it.
 		out.CompleteThrough = min(complete(t.View, t.Table), complete(latest, t.Table), t.Timestamp)
@@ -75,6 +80,39 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 	}
 	out.Sources = s.sources(ctx, t, at > 0)
 	return out, nil
+}
+
+// refillLimit is how long a snapshot waits for the end of a refill. The checkpoints show that a little
+// after the rows.
+const refillLimit = 5 * time.Second
+
+func (s *Server) awaitRefill(ctx context.Context, table string) {
+	ctx, cancel := context.WithTimeout(ctx, refillLimit)
+	defer cancel()
+	for ctx.Err() == nil {
+		view := s.Reader.Node.Catalog()
+		if t, ok := view.Table(table); !ok || !t.Refill.IsRunning() {
+			return
+		}
+		view.AwaitChange(ctx, refillLimit)
+	}
+}
+
+// setReplaced lists the table's replaced tablets. It rejects a snapshot during their refill, because an
+// export would then lose old rows that its readers rely on.
+func (s *Snapshot) setReplaced(t *catalog.Table) error {
+	if t.Refill.IsRunning() {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
+			"table %s lacks rows until its replaced tablets are refilled: wait, and see nyala status", t.Name)
+	}
+	s.ReplacedAt = int64(t.Refill.Began)
+	for _, id := range t.Refill.Exact {
+		s.Refilled = append(s.Refilled, uint64(id))
+	}
+	for _, id := range t.Refill.Inexact {
+		s.Lost = append(s.Lost, uint64(id))
+	}
+	return nil
 }
 
 // confirmLimit is how long a snapshot waits for the catalog.

@@ -106,6 +106,9 @@ func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 				"--since, and continue from that", l.uri())
 		case l.TableID != s.TableID:
 			return fmt.Errorf("export: table %s was rebuilt or was recreated after %s: run a full export without --since", s.Table, l.uri())
+		case l.Timestamp < s.ReplacedAt:
+			return fmt.Errorf("export: a lost tablet of table %s was replaced after %s: run a full export without --since",
+				s.Table, l.uri())
 		case i > 0 && l.Timestamp != c[i-1].Since.Timestamp:
 			return fmt.Errorf("export: %s was replaced after %s built on it: run a full export without --since", l.uri(), c[i-1].uri())
 		case l.Timestamp > s.Timestamp:

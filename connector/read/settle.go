@@ -205,6 +205,9 @@ func (r *Reader) reachesBack(s *Settled) error {
 	if n := len(s.Table.Losses); n > 0 && s.Timestamp <= int64(s.Table.Losses[n-1].At) {
 		why = "it has given up lost rows since; see nyala gaps"
 	}
+	if r := s.Table.Refill; r.Began != 0 && s.Timestamp <= int64(max(r.Began, r.Ended)) {
+		why = "a recovery has replaced a lost tablet since"
+	}
 	return tooOld(s.Table.Name, s.Timestamp, oldest, why)
 }
 

@@ -179,7 +179,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{o: o, byCell: o.Table.Schema.CellVersionsColumn() >= 0, began: time.Now(), readers: map[string]*ingest.Rereader{},
 		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, rejections: map[recordID]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
-	r.result.LostRows = o.Table.LostRows()
+	r.result.LostRows, r.result.LostTablets = o.Table.LostRows(), int64(o.Table.LostTablets())
 	r.hash, r.letters, r.expiry = newHasher(o.Table.Schema), newLetterHasher(), newExpiry(o.Table.Schema, o.expired)
 	for i := range o.Table.Schema.Columns {
 		if !slices.Contains(o.Kept, i) && isHashed(&o.Table.Schema.Columns[i]) {

@@ -23,7 +23,7 @@ type guard struct {
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
-	healthGuards(), diskGuards(), totalGuards(), verdictGuards(),
+	healthGuards(), diskGuards(), totalGuards(), verdictGuards(), replacementGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
 	forgottenTopicGuards(),
 	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),

@@ -24,12 +24,15 @@ func (a *attempt) goneTablets() []uint64 {
 // findArchived sets a.archived. An archive has the only copy of its rows, so the export fails rather
 // than lose them.
 func (a *attempt) findArchived() error {
-	gone := a.goneTablets()
+	gone := slices.DeleteFunc(a.goneTablets(), func(id uint64) bool { return slices.Contains(a.snapshot.Refilled, id) })
+	hasLost := slices.ContainsFunc(gone, func(id uint64) bool { return slices.Contains(a.snapshot.Lost, id) })
 	wasArchive := (a.last.Archive || a.Frozen) && len(gone) > 0
 	rebuilt := a.last.Schema < a.snapshot.FirstSchema
 	switch {
 	case wasArchive && rebuilt:
 		return errors.New("the table was rebuilt, and the archived ranges do not have its columns: export to another destination")
+	case hasLost && (wasArchive || a.KeepDropped):
+		return errors.New("it has rows of a tablet that the cluster has lost: keep it, and export to another destination")
 	case wasArchive && !a.KeepDropped:
 		return errors.New("it has archived ranges, which would be deleted: set keep_dropped: true again, or export to another destination")
 	case a.KeepDropped && !rebuilt:

@@ -63,6 +63,9 @@ func (a *attempt) hasOnlyInserts(ctx context.Context) (bool, error) {
 	if a.last.Schema < a.snapshot.FirstSchema {
 		return false, nil // after a rebuild, an append snapshot would have every row twice
 	}
+	if a.last.Timestamp < a.snapshot.ReplacedAt && len(a.goneTablets()) > len(a.archived) {
+		return false, nil // and likewise the rows of a replaced tablet
+	}
 	if a.Purge != nil || len(a.purged) > 0 || len(a.last.lostPages) > 0 {
 		return false, nil // only the last snapshot is kept, or is readable
 	}

@@ -144,14 +144,9 @@ func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clustertest.Config, "buckets: 2}", "buckets: 6}\n    replicas: 1", 1) // so that each node has a tablet
 		c := clustertest.NewOf(t, 3, 3, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app"))
-		c.AllowVault()
 		c.StartAll()
 		defer c.StopAll()
-		c.Produce(0, 50)
-		c.Await("n1", 50)
-		c.AwaitHealthy("n1")
-		c.BackUp(clustertest.Vault)
-		c.Produce(50, 101)
+		c.Produce(0, 101)
 		c.Await("n1", 101)
 		c.AwaitHealthy("n1")
 		time.Sleep(3 * time.Second)
@@ -165,18 +160,12 @@ func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 		c.StartWith("n2", empty)
 		time.Sleep(5 * time.Second)
 		r := remedytest.FollowStatus(c, "If that is lost permanently, run nyala unsafe recover")
-		report := r.Run("nyala unsafe recover")
+		r.Run("nyala unsafe recover")
 		c.AwaitThat("the empty directory joins", func() bool {
 			node, _ := c.Nodes["n1"].Catalog.Snapshot().Node("n2")
 			return node.Member() == c.Nodes["n2"].Member()
 		})
-
-		restore := remedytest.Follow(c, report.Stdout,
-			"restore a backup with nyala restore --from DIR --table TABLE --as NEW_NAME, and drop")
-		restore.Run("nyala restore", clustertest.Vault, "events", "saved")
-		restore.Run("nyala connector resume")
-		restore.WantRows("saved", "id,text", clustertest.EventRows(0, 101)...)
-		r.WantRows("saved", "id,text", clustertest.EventRows(0, 101)...)
+		r.WantRows("events", "id,text", clustertest.EventRows(0, 101)...)
 	})
 }
 

@@ -123,6 +123,7 @@ func TestPeerMethodsKeepTheirNumbers(t *testing.T) {
 		want := map[uint8]string{
 			1: "hello", 2: "register", 3: "manifest", 4: "rested", 5: "replica state", 6: "force leader", 7: "clock", 8: "dial back",
 			9: "gauges", 11: "relay status", 12: "roster", 14: "exempt", 15: "remnants", 16: "deletes", 20: "probe", 23: "read cold",
+			30: "plan recovery",
 		}
 		got := map[uint8]string{}
 		for number, handler := range c.Nodes["n1"].PeerCalls() {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,7 +15,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/status"
 	"nyala/store/vfs"
 )
 
@@ -40,6 +40,7 @@ func (s *simulation) loseQuorum(left string) {
 	if s.seeks != nil {
 		s.produceForSeek()
 	}
+	written := s.latestTime(others)
 	var doubtful *directWrite
 	if s.orders != nil {
 		s.changeOrders(10)
@@ -51,7 +52,10 @@ func (s *simulation) loseQuorum(left string) {
 	}
 	time.Sleep(3 * time.Second)
 	s.checkWrongSide(left, others)
-	s.recoverWithout(lost, left)
+	report := s.recoverWithout(lost, left)
+	if len(s.IDs()) == 3 { // otherwise a node that was not cut off may have the write
+		s.WantTimesBefore(report, written, "table "+ordersTable, "the catalog")
+	}
 	if s.lostRows {
 		return
 	}
@@ -59,6 +63,16 @@ func (s *simulation) loseQuorum(left string) {
 		doubtful.before = -1 // the runbook says to send it again
 	}
 	s.continueAfterLoss()
+}
+
+// latestTime returns the latest time of day or timestamp of some nodes, whose clocks may be wrong.
+func (s *simulation) latestTime(nodes []string) time.Time {
+	var latest int64
+	for _, id := range nodes {
+		now, timestamp := s.Nodes[id].Clocks.Read()
+		latest = max(latest, now, timestamp)
+	}
+	return time.UnixMicro(latest)
 }
 
 // prepareLoss ends the work whose models cannot follow a loss of history. It reports whether the seed can have one
@@ -108,17 +122,22 @@ func (s *simulation) checkWrongSide(left string, others []string) {
 	}
 }
 
-// recoverWithout destroys the lost nodes, and recovers through left, which is cut off until then.
-func (s *simulation) recoverWithout(lost []string, left string) {
-	known := s.Nodes[left].Catalog.Snapshot().NextTablet
+// recoverWithout destroys the lost nodes, and recovers through left, which is cut off until then. In
+// half of the seeds, it is also down for a while, as after a power cut.
+func (s *simulation) recoverWithout(lost []string, left string) (report api.Recovery) {
+	before := s.Nodes[left].Catalog.Snapshot()
 	for _, id := range lost {
 		s.Kill(id, 0)
 		s.Disks[id] = clustertest.NewDisk(vfs.NewMem())
 	}
 	s.witness.forgetHistory(lost)
 	s.Isolate(left, false)
+	if s.Seed%2 == 1 {
+		s.Kill(left, 1)
+		time.Sleep(20 * time.Second)
+		s.Start(left)
+	}
 	time.Sleep(5 * time.Second)
-	var report api.Recovery
 	began := time.Now()
 	s.await(began.Add(endLimit), func() (err error) {
 		if time.Since(began) > groupTimeout {
@@ -131,35 +150,40 @@ func (s *simulation) recoverWithout(lost []string, left string) {
 	})
 	s.Happened("recovered")
 	s.noteColdRecovery()
-	s.checkLosses(report, left, lost, known)
+	s.checkLosses(report, left, lost, before)
+	return report
 }
 
 // checkLosses checks the tablets that a recovery reports without a replica. Each must have been created
-// while left was cut off, and its table must not read as if it were complete. The other oracles find a
-// loss that is not reported.
-func (s *simulation) checkLosses(report api.Recovery, left string, lost []string, known catalog.TabletID) {
+// while left was cut off, or have had no other node. It must be replaced, and its table must record any gap
+// that the report announces. The other oracles find a loss that is not reported.
+func (s *simulation) checkLosses(report api.Recovery, left string, lost []string, before *catalog.Snapshot) {
 	view := s.Nodes[left].Catalog.Snapshot()
 	incomplete := slices.ContainsFunc(report.Tablets, func(t api.LostTablet) bool { return t.Table == ordersTable && !t.Whole })
 	if incomplete && slices.Contains(s.Events(), "put") && !strings.Contains(fmt.Sprint(report.Losses), "direct writes") {
 		s.T.Fatalf("got the losses %q, want the puts of table %s", report.Losses, ordersTable)
 	}
-	survives := func(r catalog.Replica) bool { return r.Node != left && !slices.Contains(lost, r.Node) }
-	for _, t := range view.WithoutDropped().Tablets {
-		i := slices.IndexFunc(report.Tablets, func(o api.LostTablet) bool { return o.ID == status.TabletID(t.ID) })
-		if i < 0 || report.Tablets[i].Node != "" {
+
+	survives := func(r catalog.Replica) bool { return r.Voter && !slices.Contains(lost, r.Node) }
+	for _, t := range report.Tablets {
+		number, _ := strconv.ParseUint(t.ID, 10, 64)
+		id := catalog.TabletID(number)
+		if now, exists := view.Tablet(id); t.Node != "" || catalog.IsHidden(t.Table) || (exists && view.IsDropped(now)) {
 			continue
 		}
-		table := report.Tablets[i].Table
-		if t.ID < known || slices.ContainsFunc(t.Replicas, survives) {
-			s.T.Fatalf("tablet %+v is reported as lost, but has a replica", t)
-		}
-		if !strings.Contains(fmt.Sprint(report.Losses), "table "+table+" loses all rows") {
-			s.T.Fatalf("got the losses %q, want table %s", report.Losses, table)
-		}
-		if rows, err := s.Table(left, table, "id"); err == nil {
-			s.T.Fatalf("table %s has lost tablet %d, but reads as %d rows", table, t.ID, len(rows))
+		if old, known := before.Tablet(id); !t.Replaced || (known && slices.ContainsFunc(old.Replicas, survives)) {
+			s.T.Fatalf("tablet %+v is reported as lost, but is not replaced, or has a replica: %q", t, report.Losses)
 		}
 		s.Happened("lost tablet")
+		if !t.Gap {
+			continue
+		}
+
+		table, _ := view.Table(t.Table)
+		isRecorded := view.IsBeingReplaced(id) || slices.ContainsFunc(table.Losses, func(l catalog.Loss) bool { return l.Tablet == id })
+		if !isRecorded || !strings.Contains(fmt.Sprint(report.Losses), "table "+t.Table+" may lose rows") {
+			s.T.Fatalf("got the losses %q and %+v, want a gap of tablet %d", report.Losses, table.Losses, id)
+		}
 		s.lostRows = true
 	}
 }
@@ -190,7 +214,8 @@ func TestLostTabletIsReported(t *testing.T) {
 		}
 		time.Sleep(8 * time.Second)
 		s.recoverWithout(lost, "n5")
-		if !s.lostRows {
+		s.lostRows = true // the models lack the table
+		if !slices.Contains(s.Events(), "lost tablet") {
 			t.Fatal("no tablet was lost")
 		}
 	})

@@ -68,7 +68,7 @@ type simulation struct {
 	injected   []string             // the faults, each with its node
 	rejections []*kfake.FaultHandle // the errors injected into Kafka
 	compared   comparisons          // only the goroutine of the test counts
-	lostRows   bool                 // a tablet has lost all its replicas, which ends the seed
+	lostRows   bool                 // a replaced tablet has a gap, which ends the seed
 	steps      []string             // what note recorded
 	trace      *os.File             // the steps and the logs of the nodes
 }

@@ -50,8 +50,17 @@ func (s *Builder) reportLosses(k *catalog.Connector) {
 
 // noteLostRows notes the rows that a table has recently given up.
 func (s *Builder) noteLostRows(t *catalog.Table) {
-	if n := len(t.Losses); n > 0 && !t.Retired && s.Since(t.Losses[n-1].At) < lossShown {
+	hasRecent := func(isTablet bool) bool {
+		return slices.ContainsFunc(s.View.OwnLosses(t), func(l catalog.Loss) bool {
+			return l.IsTablet() == isTablet && s.Since(l.At) < lossShown
+		})
+	}
+	if hasRecent(false) {
 		s.WarnOf(OfTable(t.Name), "table %s has given up %s, whose objects in cold storage were lost: see nyala gaps", t.Name,
 			english.Plural(int(t.LostRows()), "row", ""))
+	}
+	if hasRecent(true) {
+		s.WarnOf(OfTable(t.Name), "table %s may lack rows of %s that had no replica left: see nyala gaps, and %s", t.Name,
+			english.Plural(t.LostTablets(), "tablet", ""), ReplacedRunbook)
 	}
 }

@@ -22,6 +22,7 @@ type Builder struct {
 	View        *catalog.Snapshot
 	Reports     control.Nodes
 	checkpoints []catalog.Checkpoint
+	stranded    []*catalog.Tablet // those that need a recovery
 	features    Sources
 	Times       catalog.Times
 
@@ -151,6 +152,14 @@ func (s *Builder) mergeTables() {
 					continue
 				}
 				out := s.mergeTablet(table, p, bucket, t)
+				if s.needsRecovery(t) { // reportQuorum names the way out
+					s.UnderReplicated++
+					s.stranded = append(s.stranded, t)
+					sum.SizeUnknown = true
+					sum.Tablets++
+					s.Tablets = append(s.Tablets, out)
+					continue
+				}
 				s.reportReplacements(OfTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
 				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) }) ||
 					slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return s.hasLostData(r.Member) })

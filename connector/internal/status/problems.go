@@ -66,6 +66,9 @@ const ColdRunbook = "docs/operate/cold.md"
 // NoReplicaRunbook explains how to get the cold rows of a tablet without any replica.
 const NoReplicaRunbook = "docs/operate/cold.md#all-replicas-of-a-tablet-are-lost"
 
+// ReplacedRunbook explains what happens to a tablet without any replica.
+const ReplacedRunbook = "docs/operate/runbooks.md#a-tablet-without-a-replica"
+
 var runbooks = map[string]string{
 	CauseNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", CauseNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-at-a-bad-record",

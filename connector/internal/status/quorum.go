@@ -29,6 +29,10 @@ func (n *Local) NoQuorum(needed func(*catalog.Tablet) bool) *web.Error {
 			return nil
 		}
 		what = "tablet " + TabletID(view.Tablets[i].ID)
+		if view.HasLostAllReplicas(view.Tablets[i]) {
+			return &web.Error{Status: http.StatusServiceUnavailable, Code: CauseNoQuorum, Text: fmt.Sprintf(
+				"%s has no replica left: see nyala status (%s)", what, ReplacedRunbook)}
+		}
 	}
 	return &web.Error{Status: http.StatusServiceUnavailable, Code: CauseNoQuorum, Text: fmt.Sprintf(
 		"node %s reaches no quorum of %s: start or reconnect the nodes that nyala status lists (%s)",
@@ -81,12 +85,63 @@ func (s *Builder) catalogIsLed() bool {
 
 // lacksQuorum reports whether the catalog or one of a table's tablets has no quorum.
 func (s *Builder) lacksQuorum(table string) bool {
-	return !s.catalogIsLed() || slices.Contains(s.lost, table)
+	return !s.catalogIsLed() || slices.Contains(s.lost, table) || slices.Contains(s.tablesOf(s.stranded), table)
+}
+
+// needsRecovery reports whether no election or repair can give a tablet a quorum again.
+func (s *Builder) needsRecovery(t *catalog.Tablet) bool {
+	return s.View.HasLostAllReplicas(t) || (s.View.NeedsRecovery(t) && t.Asleep == nil && s.View.NeedsRecovery(promoted(t)))
+}
+
+// tablesOf returns the sorted names of the tables of some tablets.
+func (s *Builder) tablesOf(tablets []*catalog.Tablet) (names []string) {
+	for _, t := range tablets {
+		table, _ := s.View.TableByID(t.Table)
+		names = append(names, table.Name)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// reportStranded reports the tablets whose replicas were on nodes that have been declared lost.
+func (s *Builder) reportStranded() {
+	if len(s.stranded) == 0 {
+		return
+	}
+	var nodes []string
+	lacks, isRestoring := "no replica left", true
+	for _, t := range s.stranded {
+		for _, r := range t.Replicas {
+			if r.Voter && s.View.IsGone(r.Member) {
+				nodes = append(nodes, r.Node)
+			}
+		}
+		if !s.View.HasLostAllReplicas(t) {
+			lacks = "too few replicas left for a quorum"
+		}
+		isRestoring = isRestoring && s.View.IsBeingReplaced(t.ID)
+	}
+
+	// The command must name each node that was declared lost and has not returned.
+	for _, n := range s.View.Nodes {
+		if s.View.IsGone(n.Member()) {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	slices.Sort(nodes)
+	f := Finding{Cause: Cause{CauseNoQuorum, "lost"}, Severity: api.SeverityDown, Runbook: ReplacedRunbook,
+		Remedy: "the lost nodes cannot return, so run nyala unsafe recover " + strings.Join(slices.Compact(nodes), " ")}
+	f.Text = fmt.Sprintf("%s of %s %s %s", english.Plural(len(s.stranded), "tablet", ""), shorten(s.tablesOf(s.stranded)),
+		english.PluralWord(len(s.stranded), "has", "have"), lacks)
+	if isRestoring {
+		f.Remedy = "wait until the replacements have been copied from backup " + s.View.Restore.Backup
+	}
+	s.Report(f)
 }
 
 // reportQuorum reports that the catalog or some tablets have no quorum. The text includes the
 // reasons of the nodes that are down, which may have remedies of their own.
 func (s *Builder) reportQuorum() {
+	s.reportStranded()
 	f := Finding{Cause: Cause{Kind: CauseNoQuorum}, Severity: api.SeverityDown, Text: "the cluster has no quorum",
 		Remedy: "an election takes 2 s; if this persists, check the nodes' disks, and the network between their `peer` addresses"}
 	switch {

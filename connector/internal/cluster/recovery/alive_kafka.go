@@ -101,7 +101,8 @@ func (s *search) memberships() []string {
 	signs := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
 		for node, host := range s.groups[name].Members {
-			if slices.Contains(s.planned.Lost, node) || !slices.Contains(s.planned.responded, node) {
+			isLost := slices.ContainsFunc(s.planned.command.Lost, func(m catalog.Member) bool { return m.Node == node })
+			if isLost || !slices.Contains(s.planned.responded, node) {
 				signs[node] = fmt.Sprintf("%s is a member of the consumer group %s, from %s", node, s.groups[name].Group, host)
 			}
 		}

@@ -12,4 +12,12 @@
 //   - Replayed dead letters are resent from nyala.replays to each tablet whose ledger lacks them.
 //   - Nodes that show signs of life are not declared lost. If any run nevertheless, the handshake
 //     rejects them, so that the two histories never mix, and they stop.
+//
+// A tablet without any replica is replaced by one that is empty, or has the files of a backup. It is
+// then a survivor that lags far behind, with two differences (replace.go):
+//
+//   - Its rewind stops where reading again would not be exact: at the start of Kafka's log, of the
+//     connector's run, and of its oldest settings. So it stops no partition, and sends no record to
+//     another tablet than the first time.
+//   - Unless the plan can show that it gets exactly its rows back, the table records a gap.
 package recovery

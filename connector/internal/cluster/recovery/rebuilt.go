@@ -35,14 +35,11 @@ func (p *recoveryPlan) checkCopy(table *catalog.Table, left *leftTablet, t *api.
 	if table.Rebuilt.At == 0 || left.created > table.Rebuilt.At || rebuild.HasCopy(left.ledger) {
 		return
 	}
-	part := fmt.Sprint("bucket ", t.Bucket)
-	if t.Range != "" {
-		part += " of range " + t.Range
-	}
+	p.noteIncomplete(table.ID, 0) // the copied rows are older than the tablet
 	p.Losses = append(p.Losses, fmt.Sprintf("table %s, %s, may lack rows that the rebuild of %s copied. Its direct writes and "+
 		"replayed dead letters from before then are not restored: export them from the table %[1]s_before_REVISION, or from "+
 		"a restored backup, and add the missing ones with nyala load --op insert, which keeps newer rows",
-		table.Name, part, swapText(table)))
+		table.Name, partOf(t), swapText(table)))
 }
 
 // checkReread reports the ranges in which records from before a rebuild may be applied again.

@@ -29,6 +29,7 @@ func TestPlanNamesWhatARebuiltTableLoses(t *testing.T) {
 		k := &catalog.Connector{Name: "app", Table: "t", Life: 2,
 			Versions: []catalog.SettingsVersion{{Version: 2, Since: c.since, From: []catalog.Position{{Next: 40}}}}}
 		p := &recoveryPlan{left: []leftTablet{{table: "t", created: c.created, ledger: c.ledger}}}
+		p.completeUntil = map[catalog.TableID]catalog.Micros{}
 		p.checkCopy(table, &p.left[0], &api.LostTablet{Bucket: 1})
 		rewind := p.rewindOf(k, table, []catalog.Checkpoint{{Source: app, Next: 60}})
 		p.checkReread(k, table, rewind)

@@ -1,30 +1,25 @@
 package recovery
 
-// Recovery from permanent quorum loss.
+// Plans a recovery from permanent quorum loss.
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"sync/atomic"
-	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/peer"
-	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/ingest"
-	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/raftlog"
 	"nyala/store"
@@ -36,7 +31,8 @@ import (
 //
 // Each step may be interrupted and repeated. If the system group lost its quorum, the node with its
 // newest log continues alone (ForceCatalogLeader). A single catalog command (catalog.Recover) then
-// does the rest: each node applies it to its replicas (package replicas).
+// does the rest: each node applies it to its replicas (package replicas). Only the tablets that come from a
+// backup are left to a restore.
 type Recoverer struct {
 	*feature.Host
 	recovering atomic.Bool // ForceCatalogLeader is running
@@ -63,6 +59,9 @@ type nodeState struct {
 	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those that run on the node, or missed a sleep
 	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
 	Hears   []catalog.Member                  `json:"hears"`
+
+	// Unopened are the other tablets of which it has a log. They sleep, are starting, or are damaged.
+	Unopened map[catalog.TabletID]bool `json:"unopened,omitempty"`
 }
 
 // ServeReplicaState handles replicaStateMethod.
@@ -72,6 +71,7 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 		return nodeState{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
 	}
 	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}, Hears: r.heardMembers()}
+	out.Unopened = map[catalog.TabletID]bool{}
 	out.System.Index, out.System.Term = system.Last()
 	for _, id := range r.Raft.Stored() {
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
@@ -79,6 +79,9 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 	for _, id := range ids {
 		tablet, has := r.openReplica(id)
 		if tablet == nil || tablet.Err() != nil {
+			if r.Raft.Next(raftlog.GroupID(id)) > 1 {
+				out.Unopened[id] = true
+			}
 			continue
 		}
 		ledger := tablet.Ledger()
@@ -113,8 +116,11 @@ type recoveryPlan struct {
 	api.Recovery
 	command   catalog.Recover
 	left      []leftTablet
-	responded []string // the nodes that did, with or without their data
-	stale     bool     // the catalog that will be kept is newer than this node's
+	emptied   []*emptied           // the tablets that are replaced
+	restore   catalog.BeginRestore // of those that a backup has, if there are any
+	ofTablets []string             // those of Losses that are about tablets without a replica
+	responded []string             // the nodes that did, with or without their data
+	stale     bool                 // the catalog that will be kept is newer than this node's
 
 	completeUntil map[catalog.TableID]catalog.Micros // only of the tables that may lack writes
 }
@@ -132,9 +138,15 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 	return t.table == k.Table || t.table == schema.DeadLettersTable || t.table == schema.GapsTable
 }
 
-// plan determines what was lost with the given nodes. If none is given, it assumes the unresponsive
-// nodes.
-func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
+// request has the parameters of a recovery.
+type request struct {
+	Lost   []string `json:"lost"`   // nil means the unresponsive nodes
+	From   string   `json:"from"`   // the location of the backups; "" means those of the definition
+	Backup string   `json:"backup"` // an id there; "" means the newest
+}
+
+// plan determines what was lost with some nodes.
+func (r *Recoverer) plan(ctx context.Context, q request) (*recoveryPlan, error) {
 	clock := r.Catalog.Clock()
 	view := r.Catalog.Snapshot()
 	if !view.Supports(catalog.FeatureRecovery) { // without a quorum, the format of an old directory cannot be raised
@@ -142,7 +154,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
 	}
 	reports, silent := r.queryAll(ctx, view)
-	lost, err := checkLost(view, reports, silent, lost)
+	lost, err := checkLost(view, reports, silent, q.Lost)
 	if err != nil {
 		return nil, err
 	}
@@ -172,8 +184,14 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 			p.add(view, t, reports)
 		}
 	}
+	if err := r.planReplacements(ctx, p, view, q); err != nil {
+		return nil, err
+	}
 	r.warnOfWrites(p, view, clock)
 	r.planRewinds(ctx, p, view)
+	if view.Supports(catalog.FeatureReplacedTablets) { // every node then knows the parameter
+		p.Report = reportID(p.Tablets)
+	}
 	return p, nil
 }
 
@@ -182,20 +200,39 @@ func (r *Recoverer) planRewinds(ctx context.Context, p *recoveryPlan, view *cata
 	checkpoints := r.Catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		table, _ := view.Table(k.Table)
-		if rewind := p.rewindOf(k, table, checkpoints); rewind != nil {
-			var needSeek []ingest.RereadSource
+		var needSeek []ingest.RereadSource
+		rewind := p.rewindOf(k, table, checkpoints)
+		if rewind != nil {
 			if table.Schema.SumColumn() != nil {
 				p.limitToSums(view, k, rewind)
 			} else {
 				needSeek = p.beforeSeeks(k)
 			}
 			p.checkReread(k, table, rewind)
-			p.command.Connectors = append(p.command.Connectors, *rewind)
-			p.Records = append(p.Records, r.missing(ctx, view, k, rewind.From)...)
-			for _, m := range r.describe(ctx, view, k, needSeek) {
-				m.NeedsSeek = true
-				p.Records = append(p.Records, m)
+		}
+
+		// A tablet from a backup gets its records only when it has been copied.
+		var later *catalog.Fallen
+		for _, e := range p.emptied {
+			if e.saved == nil {
+				rewind = lower(rewind, e.rewinds[k.Name])
+			} else {
+				later = lower(later, e.rewinds[k.Name])
 			}
+		}
+		if rewind != nil {
+			p.command.Connectors = append(p.command.Connectors, *rewind)
+		}
+		if later != nil {
+			p.restore.Replaces.Connectors = append(p.restore.Replaces.Connectors, *later)
+		}
+
+		if both := lower(rewind, later); both != nil {
+			p.Records = append(p.Records, r.missing(ctx, view, k, both.From)...)
+		}
+		for _, m := range r.describe(ctx, view, k, needSeek) {
+			m.NeedsSeek = true
+			p.Records = append(p.Records, m)
 		}
 	}
 }
@@ -240,11 +277,12 @@ func (r *Recoverer) queryAll(ctx context.Context, view *catalog.Snapshot) (repor
 	})
 }
 
-// checkLost returns the lost nodes: those that do not respond or have lost their data. If any are
-// named, the names must match them exactly.
+// checkLost returns the lost nodes: those that do not respond or have lost their data. That includes
+// one that has rejoined, if a tablet still needs its former data. If any are named, all others must
+// respond.
 func checkLost(view *catalog.Snapshot, reports map[string]nodeState, silent map[string]error, named []string) (lost []string, err error) {
 	for _, node := range view.Nodes {
-		if !runs(reports, node.Member()) {
+		if !runs(reports, node.Member()) || isMissed(view, node) {
 			lost = append(lost, node.Name)
 		}
 	}
@@ -260,13 +298,21 @@ func checkLost(view *catalog.Snapshot, reports map[string]nodeState, silent map[
 		}
 	}
 	for _, name := range lost {
-		if !slices.Contains(named, name) {
+		if node, _ := view.Node(name); !slices.Contains(named, name) && !runs(reports, node.Member()) {
 			return nil, web.Errorf(http.StatusConflict, "node_down",
 				"node %s does not answer: start it, since it may have data that the others lost, or name it as lost too (%v)",
 				name, silent[name])
 		}
 	}
 	return lost, nil
+}
+
+// isMissed reports whether a tablet has no quorum without a former data directory of a node.
+func isMissed(view *catalog.Snapshot, node *catalog.Node) bool {
+	wasThere := func(r catalog.Replica) bool { return r.Voter && r.Node == node.Name && view.IsGone(r.Member) }
+	return len(node.Past) > 0 && slices.ContainsFunc(view.Tablets, func(t *catalog.Tablet) bool {
+		return slices.ContainsFunc(t.Replicas, wasThere) && view.NeedsRecovery(t)
+	})
 }
 
 // runs reports whether a member responded. A node that lost its data is a different member.
@@ -292,15 +338,13 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 			out.Node, best, from = m.Node, has, m.Member
 		}
 	}
-	p.Tablets = append(p.Tablets, out)
-	if !view.IsDropped(t) && (!out.Whole || out.Node == "") {
-		p.noteIncomplete(table.ID, max(best.Last, partition.Created))
-	}
 	if out.Node == "" {
-		if !view.IsDropped(t) && !catalog.IsHidden(table.Name) {
-			p.Losses = union(p.Losses, noReplicaLeft(table.Name))
-		}
+		p.addWithoutReplica(view, t, out, reports)
 		return
+	}
+	p.Tablets = append(p.Tablets, out)
+	if !view.IsDropped(t) && !out.Whole {
+		p.noteIncomplete(table.ID, max(best.Last, partition.Created))
 	}
 	p.command.Tablets = append(p.command.Tablets, catalog.Survivor{Tablet: t.ID, Member: from})
 	if !out.Whole {
@@ -423,109 +467,4 @@ func (r *Recoverer) queryKafka(ctx context.Context, view *catalog.Snapshot, k *c
 	}
 	defer kafka.Close()
 	return kafka.Sources(), nil
-}
-
-// ServePlan responds with what a recovery would do.
-func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
-	plan, err := r.checkedPlan(req)
-	if err != nil {
-		return err
-	}
-	return web.WriteJSON(w, plan.preview(r.System.Self.Node))
-}
-
-func (r *Recoverer) planFor(req *http.Request) (*recoveryPlan, error) {
-	q := req.URL.Query()
-	var lost []string
-	if text := q.Get("lost"); text != "" {
-		lost = strings.Split(text, ",")
-	}
-	return r.plan(req.Context(), lost)
-}
-
-// ServeRecover executes a recovery. The request must name the lost nodes.
-func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error {
-	if req.URL.Query().Get("lost") == "" {
-		return web.BadRequest("name the permanently lost nodes: lost=n2,n3")
-	}
-	plan, err := r.checkedPlan(req)
-	if err != nil {
-		return err
-	}
-	out := plan.Recovery
-	if plan.Catalog != "" {
-		if err := r.recoverCatalog(req.Context(), plan); err != nil {
-			return err
-		}
-		if plan, err = r.planFor(req); err != nil { // plan again with the newest catalog
-			return err
-		}
-		correctReport(&out, plan.Recovery)
-	}
-	if len(plan.Tablets) > 0 { // even if none has a replica left: empty directories cannot join until then
-		if err := r.apply(req.Context(), plan); err != nil {
-			return err
-		}
-	}
-	return web.WriteJSON(w, out)
-}
-
-// recoverCatalog makes the node with the newest catalog continue alone, and waits until it leads.
-func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
-	command := catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet}
-	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
-	defer cancel()
-	if _, err := forceLeaderMethod.Call(ctx, r.Raft, plan.Catalog, command); err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v",
-			plan.Catalog, err)
-	}
-	_, err := r.System.Latest(ctx)
-	return err
-}
-
-// ForceCatalogLeader handles forceLeaderMethod: this node becomes the system group's only
-// voter. The command is the first that the catalog then applies.
-func (r *Recoverer) ForceCatalogLeader(ctx context.Context, command catalog.Recover) error {
-	if !r.recovering.CompareAndSwap(false, true) {
-		return errors.New("connector: the catalog is already being recovered")
-	}
-	defer r.recovering.Store(false)
-	if err := r.awaitNoLeader(ctx); err != nil {
-		return err
-	}
-	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: r.System.Self}}
-	if err := r.System.StartAlone(ctx, r.Raft, command); err != nil {
-		return err
-	}
-	r.Logger.Warn("catalog recovered after quorum loss", "lost", command.Lost)
-	return nil
-}
-
-// leaderLapse exceeds the time for which a node follows a leader that has lost its quorum.
-const leaderLapse = 10 * time.Second
-
-// awaitNoLeader fails if the system group keeps its leader.
-func (r *Recoverer) awaitNoLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
-	defer cancel()
-	for ; ; wait.Sleep(ctx, 50*time.Millisecond) {
-		leader, known := r.System.Member().Leader()
-		if !known {
-			return nil
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("connector: node %s leads the system group, which needs no recovery", leader)
-		}
-	}
-}
-
-// apply proposes the recovery to the catalog, and waits until this node has applied it.
-func (r *Recoverer) apply(ctx context.Context, plan *recoveryPlan) error {
-	done, err := r.System.Propose(ctx, plan.command)
-	if err != nil {
-		return system.AsConflict(err)
-	}
-	r.Logger.Warn("tablets recovered after quorum loss", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
-	_, err = r.Catalog.Await(ctx, done.Generation)
-	return err
 }

@@ -24,7 +24,7 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 		}
 		if until, incomplete := p.completeUntil[t.ID]; incomplete {
 			u := view.Unrecoverable(t, view.Cluster, clock)
-			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.Clocks.Before(int64(until))))...)
+			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(max(r.Clocks.Before(int64(until)), 0)))...)
 			p.Losses = append(p.Losses, u.PurgeWarnings(until)...)
 			p.Losses = append(p.Losses, view.ForgottenTopicWarnings(t, until)...)
 		}

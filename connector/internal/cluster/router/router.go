@@ -92,6 +92,9 @@ func (r *Router) layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layo
 		}
 		for _, id := range p.Tablets {
 			span.Tablets = append(span.Tablets, uint64(id))
+			if tablet, ok := view.Tablet(id); ok && tablet.Replaces != 0 {
+				span.Replacements = append(span.Replacements, uint64(id))
+			}
 		}
 		l.Ranges = append(l.Ranges, span)
 	}

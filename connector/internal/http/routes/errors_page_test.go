@@ -136,6 +136,7 @@ var errorSections = []struct {
 		{"backup_incomplete", "no", "The backup was stored, but lacks a damaged table."},
 		{"backup_unavailable", "later", "The backup could not be written or read."},
 		{"restore_rejected", "no", "The backup cannot be restored into this cluster. Nothing was restored."},
+		{"stale_report", "no", "A recovery would give up tablets that its report did not show. No tablet was changed."},
 		{"restore_not_found", "no", "No restore is running."},
 	}},
 	{"Nodes and tablets", "", []errorRow{

@@ -228,7 +228,8 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 }
 
 func (p *part) saved() catalog.SavedTablet {
-	t := catalog.Tablet{ID: p.ID, Table: p.Table, Bucket: p.Bucket, Low: p.Low, High: p.High, Schema: p.Schema, Wakes: p.Wakes}
+	t := catalog.Tablet{ID: p.ID, Table: p.Table, Bucket: p.Bucket, Low: p.Low, High: p.High, Schema: p.Schema, Wakes: p.Wakes,
+		Replaces: p.Replaces}
 	if p.Asleep != nil && p.Asleep.Closed == p.Image.Closed { // otherwise it was woken before it was pinned
 		t.Asleep = p.Asleep
 	}

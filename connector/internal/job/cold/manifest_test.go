@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
 	"nyala/store/vfs"
@@ -58,7 +60,12 @@ func TestColdRowsAreLoadedAfterTheirOnlyReplicaIsLost(t *testing.T) {
 		node := w.OldestTablet("n1").Leader
 		w.Stop(node)
 		time.Sleep(time.Minute)
-		remedytest.Nyala(w.Cluster, "unsafe", "recover", node)
+
+		// Its tablets stay without a replica if a recovery is interrupted, or was that of an earlier release.
+		via := w.Nodes[slices.Min(slices.Collect(maps.Keys(w.Nodes)))]
+		lost, _ := via.Catalog.Snapshot().Node(node)
+		_, err := via.System.Commit(w.T.Context(), catalog.Recover{Lost: []catalog.Member{lost.Member()}})
+		w.Must(err)
 		r := remedytest.FollowStatus(w.Cluster, "add a table with the same columns, and run nyala load NEW_TABLE %s")
 		if strings.Contains(r.Text, "nyala table drop") {
 			t.Errorf("got %s", r.Text)
@@ -77,5 +84,30 @@ func TestColdRowsAreLoadedAfterTheirOnlyReplicaIsLost(t *testing.T) {
 		w.Must(w.Shared.Remove(path.Dir(objects[0]) + "/manifest"))
 		w.Must(vfs.ReplaceFile(w.Shared, objects[len(objects)-1], []byte("other")))
 		w.wantOutput(1, "load saved "+path.Dir(path.Dir(objects[0])), "manifest is missing", objects[len(objects)-1], "already loaded")
+	})
+}
+
+func TestColdRowsOfAReplacedTabletAreLoadedIntoItsTable(t *testing.T) {
+	oneReplica := func(w *world) { w.Config.Tables[0].Replicas = 1 }
+	withRows(t, 3, oneReplica, func(w *world) {
+		w.AwaitCold("events", oldDays)
+		w.awaitManifests()
+		w.Must(w.Broker.DeleteRecords("app", 0, -1))
+		node := w.OldestTablet("n1").Leader
+		w.Stop(node)
+		time.Sleep(time.Minute)
+
+		printed := remedytest.Nyala(w.Cluster, "unsafe", "recover", node).String()
+		r := remedytest.Follow(w.Cluster, printed, "When the refill has ended, load each of them: nyala load %s %s --op insert")
+		time.Sleep(2 * grace) // no sweep may delete the objects
+		r.Run("nyala load")
+		gaps := remedytest.Nyala(w.Cluster, "gaps").Stdout
+		for _, directory := range regexp.MustCompile(clustertest.ColdTo+`\S+`).FindAllString(gaps, -1) {
+			r.Nyala("load", "events", directory, "--op", "insert")
+		}
+
+		// Today's rows were only in Kafka and on the disks.
+		w.send(0, "again", 0, 1, 2)
+		r.WantRows("events", "text", slices.Collect(maps.Values(w.texts))...)
 	})
 }

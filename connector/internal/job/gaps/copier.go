@@ -34,7 +34,7 @@ type Copier struct {
 	*feature.Host
 	copied sync.Map // by connector: its incarnation and number of gaps when this node last wrote them
 
-	copiedLosses sync.Map // by table id: its number of losses when this node last wrote them
+	copiedLosses sync.Map // by table id: the copiedLosses that this node last wrote
 }
 
 // New returns a Copier.

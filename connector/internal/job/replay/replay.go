@@ -297,6 +297,13 @@ func (r *Replay) claim(ctx context.Context, claims *batch.Builder) error {
 	if err := r.hook(ctx, "judged"); err != nil {
 		return err
 	}
+
+	// A recovery that loses nyala.replays must know whether it had any claim.
+	if t, ok := r.Catalog.Snapshot().Table(schema.ReplaysTable); ok && t.Provenance.Puts == catalog.NeverWritten {
+		if _, err := r.System.Commit(ctx, catalog.NotePuts{Table: t.ID}); err != nil {
+			return err
+		}
+	}
 	if err := r.writer.WriteRows(ctx, schema.ReplaysTable, claims, batch.Insert); err != nil {
 		return err
 	}

@@ -11,5 +11,8 @@
 //
 // Creating the tables first would oblige reads, writes, repairs and retention to skip them.
 //
+// A recovery uses steps 2 to 4 for the tablets that have no replica left (catalog.FromBackup). Those
+// take the places of the lost tablets, in the tables that exist.
+//
 // Package job runs step 3 on each node, and the step waits for its goroutines.
 package restore

@@ -95,11 +95,9 @@ func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
 	a.Begin("copying", total, api.UnitBytes)
 	g, copying := errgroup.WithContext(ctx)
 	g.SetLimit(vault.AtOnce)
-	for i, table := range r.Tables {
-		for _, t := range r.TabletsOf(table.ID) {
-			if _, here := t.Replica(s.System.Self); here {
-				g.Go(func() error { return st.tablet(copying, &r.Tables[i], t) })
-			}
+	for i, t := range r.Tablets {
+		if _, here := t.Replica(s.System.Self); here {
+			g.Go(func() error { return st.tablet(copying, &r.Tablets[i]) })
 		}
 	}
 	if err := g.Wait(); err != nil {
@@ -108,7 +106,7 @@ func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
 	return s.commit(ctx, catalog.StageRestore{ID: r.ID, Member: s.System.Self})
 }
 
-func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.SavedTablet) error {
+func (s *staging) tablet(ctx context.Context, t *catalog.SavedTablet) error {
 	copied := func(bytes int64) {
 		if s.current.Bytes.Add(bytes) > s.before {
 			s.current.Advanced()
@@ -122,6 +120,11 @@ func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.S
 	}
 	rename := func(source offsets.Source) offsets.Source { return renamed(s.Names, source) }
 	options := store.ImportOptions{Open: s.object, Rename: rename, Copied: copied}
+	if s.Replaces != nil { // its files are all that it needs, even in a system table
+		return s.Replicas.Stage(ctx, t, options, func() error { return nil })
+	}
+
+	table := &s.Tables[slices.IndexFunc(s.Tables, func(o catalog.Table) bool { return o.ID == t.Table })]
 	s.importCold(&options, table, t)
 	return s.Replicas.Stage(ctx, t, options, func() error {
 		if !table.IsSystem() || t.Image.Rows == 0 {
