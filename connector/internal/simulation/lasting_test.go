@@ -64,15 +64,15 @@ var lastingFaults = []struct {
 	{"cut link", func(_ *lasting, a, b string) outage { return outage{cut: [][2]string{{a, b}, {b, a}}} }},
 	{"one-way link", func(_ *lasting, a, b string) outage { return outage{cut: [][2]string{{a, b}}} }},
 	{"firewall", func(_ *lasting, a, b string) outage { return outage{rejected: [][2]string{{a, b}}} }},
-	{"closed port", func(l *lasting, a, _ string) outage { return outage{rejected: pairs(l.IDs(), []string{a})} }},
+	{"full disk", func(_ *lasting, a, _ string) outage { return outage{full: []string{a}} }},
 	{"cut-off zone", func(l *lasting, a, _ string) outage { return outage{cut: pairs(l.IDs(), l.zoneOf(a))} }},
-	{"cut between zones", func(l *lasting, a, b string) outage { return outage{cut: pairs(l.zoneOf(a), l.zoneOf(b))} }},
+	{"slow disk", func(_ *lasting, a, _ string) outage { return outage{slow: []string{a}} }},
 	{"lost node", func(_ *lasting, a, _ string) outage { return outage{dead: []string{a}} }},
 	{"lost zone", func(l *lasting, a, _ string) outage { return outage{dead: l.zoneOf(a)} }},
 	{"hung disk", func(_ *lasting, a, _ string) outage { return outage{hung: []string{a}} }},
 	{"lost broker", func(_ *lasting, a, _ string) outage { return outage{noKafka: []string{a}} }},
-	{"full disk", func(_ *lasting, a, _ string) outage { return outage{full: []string{a}} }},
-	{"slow disk", func(_ *lasting, a, _ string) outage { return outage{slow: []string{a}} }},
+	{"closed port", func(l *lasting, a, _ string) outage { return outage{rejected: pairs(l.IDs(), []string{a})} }},
+	{"cut between zones", func(l *lasting, a, b string) outage { return outage{cut: pairs(l.zoneOf(a), l.zoneOf(b))} }},
 }
 
 // pairs lists the links into a set of nodes from the others.

@@ -62,7 +62,8 @@ var healingSeeds = seedSet{
 
 var lastingSeeds = seedSet{
 	gate:     []uint64{1, 3},
-	compared: comparisons{"ready nodes": 100, "puts during a restart": 100, "lags of missing records": 3},
+	features: []string{"full disk"},
+	compared: comparisons{"ready nodes": 100, "puts during a restart": 100, "lags of missing records": 3, "bad disks": 1},
 }
 
 var lostObjectSeeds = seedSet{gate: []uint64{1}}

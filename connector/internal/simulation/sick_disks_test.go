@@ -34,24 +34,22 @@ func (l *lasting) freeDisks() {
 }
 
 // checkDisks requires that the status blames exactly the bad disks, and that their nodes have given up their work.
-// It excuses a node with a second fault, which may be unable to compare its disk with others.
+// It excuses a node that is not ready, because that may be unable to compare its disk with others.
 func (l *lasting) checkDisks() {
 	o := l.outage
-	alive := slices.DeleteFunc(l.IDs(), func(id string) bool { return l.Nodes[id] == nil })
-	linked := slices.DeleteFunc(slices.Clone(alive), func(a string) bool {
-		return slices.ContainsFunc(alive, func(b string) bool { return !o.linked(a, b) })
-	})
-	if len(linked) == 0 {
-		return
+	ready := slices.DeleteFunc(l.IDs(), func(id string) bool { return l.Nodes[id] == nil || !l.Nodes[id].Ready() })
+	well := slices.DeleteFunc(slices.Clone(ready), func(id string) bool { return !o.spares([]string{id}) })
+	if 2*len(well) <= len(l.IDs()) {
+		return // a broken link has quarantined its well end, so the others have to keep working
 	}
 
-	status := l.Nodes[linked[0]].Cluster.Status(context.Background())
+	status := l.Nodes[well[0]].Cluster.Status(context.Background())
 	for _, n := range status.Nodes {
 		full, slow := slices.Contains(o.full, n.ID), slices.Contains(o.slow, n.ID)
 		if (n.Disk != "" && !full) || (n.DiskSlow != "" && !slow) {
 			l.T.Fatalf("the status blames a good disk: %s%s", clustertest.JSON(n), l.describeNodes())
 		}
-		if !(full || slow) || !slices.Contains(linked, n.ID) {
+		if !(full || slow) || !slices.Contains(ready, n.ID) {
 			continue
 		}
 		l.compared["bad disks"]++
