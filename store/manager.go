@@ -35,6 +35,7 @@ type Manager struct {
 	budget          *budget.Budget
 	workers         chan *worker  // idle workers; limits concurrent encoding
 	copies          chan struct{} // semaphore for flushes that are being copied
+	refills         chan struct{} // semaphore for the files that refill is receiving
 	compactionSlots chan struct{} // semaphore for the compactions that this node proposes
 	repeatSlot      chan struct{} // semaphore for repeating another node's compaction, which flushes wait for
 	largeRowSlots   chan struct{} // semaphore for the entries that read or complete large rows
@@ -85,6 +86,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	m := &Manager{options: o, budget: budget.New(o.MemoryBytes), workers: make(chan *worker, o.Workers),
 		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
 		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
+	m.refills = make(chan struct{}, refillsMax)
 	m.largeRowSlots = make(chan struct{}, max(1, o.MemoryBytes/largeRowSlotBytes))
 	m.budget.SetAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
 	m.mu.directories = map[ID]*disk.Directory{}

@@ -11,6 +11,10 @@ import (
 	"nyala/store/internal/manifest"
 )
 
+// refillsMax bounds the files that a node receives for refills at a time. Its peers send only a few at once, and
+// reject the rest. The many copies of moving tablets would otherwise fail, and so would those of flushes.
+const refillsMax = 4
+
 // Refilled returns the bytes that this node's new, lagging and damaged replicas have copied from
 // other nodes and reused from spare files or an interrupted copy since it started.
 func (m *Manager) Refilled() (copied, reused int64) { return m.copied.Load(), m.reused.Load() }
@@ -22,19 +26,31 @@ func (m *Manager) refill(ctx context.Context, id ID, fetch Fetcher, name string,
 		return nil
 	}
 	return download(ctx, m.options.FS, func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
+		select {
+		case m.refills <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 		in, err := fetch(ctx, name, off)
 		if err != nil {
+			<-m.refills
 			return nil, err
 		}
 		return &limitedReader{in, ctx, m}, nil
 	}, name, want, temp)
 }
 
-// limitedReader pauses after each read, to keep the node's total copy rate within the limit.
+// limitedReader pauses after each read, to keep the node's total copy rate within the limit. It holds
+// a place in Manager.refills until it is closed, which happens once.
 type limitedReader struct {
 	io.ReadCloser
 	ctx     context.Context
 	manager *Manager
+}
+
+func (r *limitedReader) Close() error {
+	defer func() { <-r.manager.refills }()
+	return r.ReadCloser.Close()
 }
 
 // refillBurst is how much unused time a copy may catch up on.

@@ -3,8 +3,10 @@ package store
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -49,5 +51,44 @@ func TestRefill(t *testing.T) {
 		if left, _ := mem.List("t"); err != nil || len(left)+len(m.Spares()) > 0 {
 			t.Errorf("got %v, and %q is left", err, left)
 		}
+	})
+}
+
+// TestRefillsTakeTurns: however many replicas are copied, a peer is not asked for more files than it sends at once.
+func TestRefillsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		content, hasher := []byte("rows"), rowset.NewHasher()
+		hasher.Write(content)
+		want := manifest.File{Size: int64(len(content)), Hash: hasher.Sum()}
+		m, err := NewManager(ManagerOptions{FS: vfs.NewMem(), Dir: "t"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close()
+
+		// The first attempt of each file fails, which must free its place too.
+		var fetching atomic.Int64
+		var all sync.WaitGroup
+		for id := range ID(5 * refillsMax) {
+			failed := false
+			fetch := func(context.Context, string, int64) (io.ReadCloser, error) {
+				defer fetching.Add(-1)
+				if n := fetching.Add(1); n > refillsMax {
+					t.Errorf("%d files are fetched at once", n)
+				}
+				time.Sleep(time.Second)
+				if !failed {
+					failed = true
+					return nil, io.ErrClosedPipe
+				}
+				return io.NopCloser(bytes.NewReader(content)), nil
+			}
+			all.Go(func() {
+				if err := m.refill(t.Context(), id, fetch, "file", want, fmt.Sprint("t/", id)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
 	})
 }

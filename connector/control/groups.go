@@ -95,8 +95,9 @@ func (g *Groups) reconcileMembers(ctx context.Context, t *catalog.Tablet, group 
 	changes := planMembers(t, group.Members())
 	changeMembers(ctx, g.Node, g.Logger, group, changes)
 	if len(changes) > 0 && changes[0].action == promoteToVoter {
+		// A leader that leaves hands over instead. For a sleeping tablet, no write suffers if it does so now.
 		removals := slices.DeleteFunc(planMembers(t, group.Members()), func(c memberChange) bool {
-			return c.action != removeMember || c.member.Node == g.Name
+			return c.action != removeMember || (c.member.Node == g.Name && t.Asleep == nil)
 		})
 		changeMembers(ctx, g.Node, g.Logger, group, removals)
 	}

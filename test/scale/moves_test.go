@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -91,8 +92,8 @@ type movesSample struct {
 // awaitMoves waits until the last node and the healing satisfy a condition.
 func (r *run) awaitMoves(what string, reached func(api.Node, api.Healing) bool) (s movesSample) {
 	r.await(what, func() error {
-		status, err := r.status()
-		if err != nil {
+		var status api.Status
+		if err := r.client().Get(r.t.Context(), "/api/v1/status", url.Values{"tablets": {api.TabletsNone}}, &status); err != nil {
 			return err
 		}
 		last := status.Nodes[len(status.Nodes)-1]
