@@ -20,7 +20,7 @@ const mirrorConnector = `connectors:
      add: {part: partition, at: offset, line: index}}
   - {name: shop, topics_regex: '^maxwell$', table: "{topic}", create_tables: true, envelope: maxwell}`
 
-func (s *simulation) mirrors() bool { return s.online && !*simCold && s.Seed%3 == 2 }
+func (s *simulation) mirrors() bool { return s.online && !s.healing && !*simCold && s.Seed%3 == 2 }
 
 func (s *simulation) prepareMirror() {
 	if !s.mirrors() {
