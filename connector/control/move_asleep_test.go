@@ -215,13 +215,16 @@ func TestPlannedMoveIsHealthy(t *testing.T) {
 		for deadline := time.Now().Add(time.Minute); len(m.view().ReplicasOn(drained)) > 0; time.Sleep(50 * time.Millisecond) {
 			s := m.Nodes["n1"].Cluster.Status(t.Context())
 
+			// The drained node also leaves its consumer group, whose lag is unknown while it rebalances.
+			reasons := slices.DeleteFunc(s.Reasons, func(reason string) bool { return strings.Contains(reason, "its lag is unknown") })
+
 			// A sample may fall between two leaders, but the next one must not.
 			isOther := func(reason string) bool { return !strings.Contains(reason, "has no leader") }
-			isElecting := !s.Healthy && !slices.ContainsFunc(s.Reasons, isOther)
-			isFaulty := !s.Healthy && (!isElecting || wasElecting)
+			isElecting := len(reasons) > 0 && !slices.ContainsFunc(reasons, isOther)
+			isFaulty := len(reasons) > 0 && (!isElecting || wasElecting)
 			wasElecting = isElecting
 			if isFaulty || s.UnderReplicated > 0 || s.CanLose.Nodes != 1 || time.Now().After(deadline) {
-				t.Fatalf("got %q, %d under-replicated tablets, and %+v", s.Reasons, s.UnderReplicated, s.CanLose)
+				t.Fatalf("got %q, %d under-replicated tablets, and %+v", reasons, s.UnderReplicated, s.CanLose)
 			}
 			if under, _ := m.view().ReplicaTotals(); under > 0 {
 				t.Fatalf("the metric counts %d under-replicated tablets", under)
