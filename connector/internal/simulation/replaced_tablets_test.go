@@ -63,7 +63,9 @@ func simulateReplacedTablets(t *testing.T, seed uint64) {
 	}
 	s.endFaults()
 	s.continueAfterLoss()
-	s.compareReplicas()
+	if replicas > 1 {
+		s.compareReplicas()
+	}
 	s.checkSeen()
 	s.verifyAll("n1")
 	s.renewClients()

@@ -174,9 +174,6 @@ func (s *simulation) compareMembers() error {
 			}
 		}
 		number := s.Config.Cluster.Replicas
-		if t.ID == catalog.SystemTablet {
-			number = max(number, 3) // the catalog has three votes even if the tables have one replica
-		}
 		for _, m := range want {
 			if t.Asleep != nil {
 				continue

@@ -64,6 +64,7 @@ func fiveNodesWithRows(t *testing.T) *clustertest.Cluster {
 	c.Await("n1", 100)
 	c.AwaitHealthy("n1")
 	c.AwaitFormat("n1")
+	time.Sleep(10 * time.Second) // until the new cluster is balanced, so that the tablets keep their nodes
 	return c
 }
 
