@@ -95,7 +95,7 @@ func measureStream(t *testing.T, version, binary string, nodes int) (cost stream
 	name := fmt.Sprintf("nodes-%d-%s", nodes, version)
 	t.Run(name, func(t *testing.T) {
 		s := beginStream(t, name, binary, nodes)
-		cost = streamCost{nodes: nodes, idleCores: s.coresDuring(idleFor)}
+		cost = streamCost{nodes: nodes}
 
 		ctx, stop := context.WithCancel(t.Context())
 		var producing sync.WaitGroup
@@ -109,11 +109,16 @@ func measureStream(t *testing.T, version, binary string, nodes int) (cost stream
 		cost.freshness = s.meanFreshness()
 		stop()
 		producing.Wait()
+		s.AwaitCount(t, "t", int(s.sent.Load()))
+
+		// The idle cost is measured last, because a cluster that has just started is not idle yet.
+		time.Sleep(warmUpFor)
+		cost.idleCores = s.coresDuring(idleFor)
+		cost.cores -= cost.idleCores
 
 		s.logf("%.3f cores besides %.3f idle ones, %.1f us an event, %.0f entries a second, mean freshness %v; "+
 			"the machine was %.0f %% busy, and the reference work took %.0f us", cost.cores, cost.idleCores, cost.cores*1e6/streamRate,
 			cost.entries, cost.freshness.Round(time.Millisecond), 100*cost.busy, cost.referenceMicros)
-		s.AwaitCount(t, "t", int(s.sent.Load()))
 	})
 	if cost.freshness == 0 {
 		t.FailNow()
@@ -207,7 +212,7 @@ func (s *stream) measureCPU(cost *streamCost) {
 		}
 	})
 	slices.Sort(cores)
-	cost.cores = cores[1] - cost.idleCores
+	cost.cores = cores[1]
 
 	busyAfter, allAfter := machineTicks(s.t)
 	cost.busy = (busyAfter - busy) / (allAfter - all)
