@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
 	"nyala/store/vfs"
 )
 
@@ -488,6 +487,31 @@ func TestLostElection(t *testing.T) {
 			t.Errorf("%v: %s", err, w.describe())
 		}
 		w.writes(3)
+		w.finish()
+	})
+}
+
+// One follower cannot be dialled, so its log is short, and it keeps polling the others. Another one does
+// not hear the leader. The polls must not make it depose a leader that a quorum follows.
+func TestPollOfShortLogDeposesNoLeader(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.boot("n1", "n2", "n3", "n4", "n5")
+		leader := w.stableLeader()
+		followers := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == leader })
+		for _, n := range w.nodes {
+			w.net.Firewall(n.name, followers[0].name, true)
+		}
+		w.writes(3)
+		time.Sleep(time.Second)
+
+		term := leader.group().Status().Term
+		w.net.Partition(leader.name, followers[1].name)
+		time.Sleep(20 * time.Second)
+		if s := leader.group().Status(); s.State != "Leader" || s.Term != term {
+			t.Errorf("the leader of term %d was deposed: %s", term, w.describe())
+		}
+		w.writes(1)
 		w.finish()
 	})
 }

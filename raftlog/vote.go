@@ -104,8 +104,26 @@ func (e *election) campaignInstead(q, answer any) {
 		}
 		candidate = entryID{index: q.LastLogIndex, term: q.LastLogTerm}
 	}
-	if e.group.lastEntry().after(candidate) {
-		e.campaign(event{cause: candidateBehind, term: e.group.running().CurrentTerm() + 1})
+	g := e.group
+	if !g.lastEntry().after(candidate) {
+		return
+	}
+
+	// A candidate that asks for votes has raised the term, so no leader is left to protect.
+	ev := event{cause: candidateBehind, term: g.running().CurrentTerm() + 1}
+	if _, isPoll := q.(*raft.RequestPreVoteRequest); !isPoll {
+		e.campaign(ev)
+		return
+	}
+
+	// A poll proves no such thing. There may be a leader that only the two of them do not hear, and each
+	// poll would depose it again.
+	if decide(e.assess(ev)).does == campaigns {
+		g.spawn(func() {
+			if e.wouldWin(ev.term, g.log.o.Timings.Heartbeat) {
+				e.campaign(ev)
+			}
+		})
 	}
 }
 
