@@ -13,7 +13,7 @@ import (
 
 // fetchLead is how long before the tick a poll loop resumes. It covers a fetch, and the decoding of a
 // period's records.
-const fetchLead = 15 * time.Millisecond
+const fetchLead = 10 * time.Millisecond
 
 // fetchWindow keeps a poll loop from fetching records that would only wait for the tick (send_tick.go).
 //
@@ -22,12 +22,24 @@ const fetchLead = 15 * time.Millisecond
 // and the client makes no further fetch until it is polled again. The setting fetch.min.bytes would add
 // its wait to that for the tick, and cannot follow the load.
 type fetchWindow struct {
-	caughtUp bool      // the last poll has reached the end of each partition that it had records of
-	ends     time.Time // the loop does not rest before this time
+	caughtUp bool // the last poll has reached the end of each partition that it had records of
+
+	// The first poll after a rest returns what the client fetched before it, and only the next response of
+	// each broker has the records since. So the loop rests again when it has those, or at the time ends.
+	hasRested bool // set by a rest, and reset by the next poll
+	awaited   int  // responses
+	ends      time.Time
 }
 
-// polled notes the result of a poll.
+// polled notes the result of a poll, which has one Fetch for each broker that has responded.
 func (w *fetchWindow) polled(fetches kgo.Fetches) {
+	if w.hasRested {
+		w.awaited = len(fetches)
+	} else {
+		w.awaited -= len(fetches)
+	}
+	w.hasRested = false
+
 	w.caughtUp = fetches.NumRecords() > 0
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if n := len(p.Records); n > 0 && p.Records[n-1].Offset+1 < p.LastStableOffset {
@@ -36,18 +48,15 @@ func (w *fetchWindow) polled(fetches kgo.Fetches) {
 	})
 }
 
-// await rests until shortly before the next tick, or until ctx is done.
+// await rests until shortly before a tick, or until ctx is done.
 func (w *fetchWindow) await(ctx context.Context, s *Sender) {
-	if !w.caughtUp || time.Now().Before(w.ends) {
+	isOpen := w.awaited > 0 && time.Now().Before(w.ends)
+	if !w.caughtUp || isOpen {
 		return
 	}
-	rest := s.untilFetchWindow()
-	if rest == 0 {
-		return
+	if rest := s.untilFetchWindow(); rest > 0 {
+		wait.Sleep(ctx, rest)
+		w.hasRested = true
+		w.ends = time.Now().Add(fetchLead)
 	}
-	wait.Sleep(ctx, rest)
-
-	// The first poll returns what the client fetched before the rest, and only the next one the records
-	// since. So a loop that wakes late still gets an entire window.
-	w.ends = time.Now().Add(fetchLead)
 }

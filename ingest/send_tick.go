@@ -13,7 +13,7 @@ const (
 	// other one. tickMax keeps the mean time until a row is readable below 100 ms.
 	tickEvery   = 50 * time.Millisecond
 	tickPerNode = 10 * time.Millisecond
-	tickMax     = 100 * time.Millisecond
+	tickMax     = 90 * time.Millisecond
 	// smallNodesMax is the number of nodes up to which a cluster is small. It prefers a low latency to
 	// fewer entries.
 	smallNodesMax = int(tickEvery / tickPerNode)
@@ -108,7 +108,11 @@ func (s *Sender) untilFetchWindow() time.Duration {
 	if t.isHeavy(c) || t.current.rows+t.before.rows == 0 {
 		return 0
 	}
-	return max(untilMultiple(c.period)-fetchLead, 0)
+	rest := untilMultiple(c.period) - fetchLead
+	if rest <= 0 { // the window before this tick has passed
+		rest += c.period
+	}
+	return rest
 }
 
 // awaitsTickLocked reports whether p is part of a trickle. If so, the next tick starts its queue.

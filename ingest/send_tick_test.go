@@ -107,7 +107,7 @@ func TestLargeClusterFetchesBeforeTick(t *testing.T) {
 		}
 		w.awaitRows(trickle + 1)
 		mu.Lock()
-		if offTick.Load() > 0 || fetches.Load() > trickle/3 || slowest > tickMax+5*time.Millisecond {
+		if offTick.Load() > 0 || fetches.Load() > trickle/8 || slowest > tickMax+fetchLead+5*time.Millisecond {
 			t.Errorf("a trickle: %d of %d entries off the tick, %d fetches, and a row after %v",
 				offTick.Load(), entries.Load(), fetches.Load(), slowest)
 		}

@@ -100,7 +100,7 @@ func (g *Group) resultsOf(result []byte, count int) [][]byte {
 const (
 	gatherFor     = 3 * time.Millisecond
 	gatherPerNode = time.Millisecond
-	gatherMax     = 12 * time.Millisecond
+	gatherMax     = 10 * time.Millisecond
 )
 
 // gathering releases the proposals that may be delayed (wait.MayDelay) together, over all groups that

@@ -76,7 +76,8 @@ type streamCost struct {
 	busy             float64 // the share of the machine's CPU time that was in use
 	referenceMicros  float64
 	entries          float64       // a second, in the logs of the table
-	freshness        time.Duration // the mean time from producing an event until a get finds it
+	freshness        time.Duration // the mean time from producing an event until it is readable
+	found            time.Duration // and until a get has returned it
 }
 
 // over returns the ratio of c's CPU time to that of another cluster, if the cores had been equally fast.
@@ -106,7 +107,7 @@ func measureStream(t *testing.T, version, binary string, nodes int) (cost stream
 
 		// Gets cost CPU too, so the freshness is measured after the rest.
 		s.measureCPU(&cost)
-		cost.freshness = s.meanFreshness()
+		cost.freshness, cost.found = s.meanFreshness()
 		stop()
 		producing.Wait()
 		s.AwaitCount(t, "t", int(s.sent.Load()))
@@ -116,9 +117,10 @@ func measureStream(t *testing.T, version, binary string, nodes int) (cost stream
 		cost.idleCores = s.coresDuring(idleFor)
 		cost.cores -= cost.idleCores
 
-		s.logf("%.3f cores besides %.3f idle ones, %.1f us an event, %.0f entries a second, mean freshness %v; "+
-			"the machine was %.0f %% busy, and the reference work took %.0f us", cost.cores, cost.idleCores, cost.cores*1e6/streamRate,
-			cost.entries, cost.freshness.Round(time.Millisecond), 100*cost.busy, cost.referenceMicros)
+		s.logf("%.3f cores besides %.3f idle ones, %.1f us an event, %.0f entries a second, mean freshness %v, "+
+			"or %v with the get; the machine was %.0f %% busy, and the reference work took %.0f us",
+			cost.cores, cost.idleCores, cost.cores*1e6/streamRate, cost.entries, cost.freshness.Round(time.Millisecond),
+			cost.found.Round(time.Millisecond), 100*cost.busy, cost.referenceMicros)
 	})
 	if cost.freshness == 0 {
 		t.FailNow()
@@ -236,26 +238,30 @@ func (s *stream) entries() (total float64) {
 	return total
 }
 
-// meanFreshness follows single events, one after the other, until a get finds them.
-func (s *stream) meanFreshness() time.Duration {
+// meanFreshness follows single events, one after the other. It returns the mean time until one was readable, and
+// until a get had returned it.
+func (s *stream) meanFreshness() (readable, found time.Duration) {
 	const events, pollEvery = 100, 4 * time.Millisecond
-	var total time.Duration
 	for i := range int64(events) {
 		// The pause keeps the events from having a fixed phase relative to the nodes' ticks.
-		time.Sleep(time.Duration(noise(i, 2)) % (100 * time.Millisecond))
+		time.Sleep(time.Duration(noise(i, 2)) % (180 * time.Millisecond))
 		id := s.sent.Load()
 		for s.sent.Load() == id {
 			time.Sleep(200 * time.Microsecond)
 		}
 
+		// The row has become readable after the last get that missed it began, and before the next one ended.
 		began := time.Now()
-		for !s.has(id) {
-			rig.Check(s.t, rig.Expect(time.Since(began) < timeout, "event %d has not arrived", id))
+		var missedAt time.Duration
+		for at := time.Since(began); !s.has(id); at = time.Since(began) {
+			rig.Check(s.t, rig.Expect(at < timeout, "event %d has not arrived", id))
+			missedAt = at
 			time.Sleep(pollEvery)
 		}
-		total += time.Since(began)
+		readable += (missedAt + time.Since(began)) / 2
+		found += time.Since(began)
 	}
-	return total / events
+	return readable / events, found / events
 }
 
 func (s *stream) has(id int64) bool {
