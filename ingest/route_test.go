@@ -22,7 +22,8 @@ func TestRowsOfAnOlderSchemaKeepTheirTablets(t *testing.T) {
 			c.rows.Columns[1].AppendInt(id)
 		}
 		c.view = c.rows.View()
-		l := &Layout{Schema: layout, Floor: math.MinInt64, Ranges: []RangeTablets{{0, 10, []uint64{1, 2}}, {10, 20, []uint64{3, 4}}}}
+		ranges := []RangeTablets{{Low: 0, High: 10, Tablets: []uint64{1, 2}}, {Low: 10, High: 20, Tablets: []uint64{3, 4}}}
+		l := &Layout{Schema: layout, Floor: math.MinInt64, Ranges: ranges}
 		if _, err := c.route(t.Context(), nil, "events", l); err != nil {
 			t.Fatal(err)
 		}
