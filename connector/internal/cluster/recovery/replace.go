@@ -87,6 +87,7 @@ func (r *Recoverer) planReplacements(ctx context.Context, p *recoveryPlan, view 
 				}
 				e.planRewind(view, k, logs[k.Name])
 				e.checkDeadLetters(view, k, logs[k.Name])
+				e.checkExpiry(logs[k.Name])
 			}
 			e.checkOtherInput(view, p.Catalog != "")
 			p.checkReplays(view, e)
@@ -186,6 +187,15 @@ func (e *emptied) checkDeadLetters(view *catalog.Snapshot, k *catalog.Connector,
 	hasDroppedRanges := t.Floor != math.MinInt64
 	if e.table.Name == schema.DeadLettersTable && (t.Schema.SumColumn() != nil || hasDroppedRanges || logs.hasRegistry) {
 		e.doubt("connector %s does not find overflows, late records and unknown schemas again", k.Name)
+	}
+}
+
+// checkExpiry looks for rows that have expired and started again. That depends on when their records were
+// read, so reading them all at once can add the records of the expired row to the new one.
+func (e *emptied) checkExpiry(logs *connectorLogs) {
+	hasExpiry := e.table.Expire.IsSet() || len(e.table.Expired) > 0
+	if hasExpiry && !logs.replacesRows {
+		e.doubt("rows that had expired and started again can get their older records back, which makes a sum too high")
 	}
 }
 

@@ -32,9 +32,10 @@ type connectorLogs struct {
 	compacted  map[string]time.Duration      // by topic: how long compaction keeps its tombstones
 	unknown    error                         // why Kafka could not be queried
 
-	followsKeys bool           // the connector has write: changes
-	hasRegistry bool           // it may read schemas from a registry
-	now         catalog.Micros // the timestamp of the query
+	followsKeys  bool           // the connector has write: changes
+	replacesRows bool           // each of its records replaces the entire row
+	hasRegistry  bool           // it may read schemas from a registry
+	now          catalog.Micros // the timestamp of the query
 }
 
 // listLogs returns no partitions for a removed connector, because it reads nothing again.
@@ -75,6 +76,7 @@ func (r *Recoverer) queryLogs(ctx context.Context, k *catalog.Connector, c confi
 		out.partitions[p.Source] = p
 	}
 	out.followsKeys = c.Write == configs.WriteChanges
+	out.replacesRows = out.followsKeys || c.Write == configs.WriteUpsert
 	out.compacted, err = logs.TombstonesKept(ctx)
 	return err
 }

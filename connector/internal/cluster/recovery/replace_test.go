@@ -231,6 +231,18 @@ func TestSumsOfALostTabletAreCountedOnce(t *testing.T) {
 	}
 }
 
+// Whether a record starts an expired total again depends on when it is read.
+func TestExpiringSumsOfALostTabletAreNotCalledExact(t *testing.T) {
+	withFragile(t, sumsConfig, func(c *fragile) {
+		c.ingest(0, 30)
+		c.lose()
+		c.wantText(c.recover(), "which makes a sum too high")
+		c.wantText(remedytest.Nyala(c.Cluster, "gaps"), api.GapTabletLost)
+	},
+		"merge: sum}]", "merge: sum}, {name: at, type: timestamp, merge: max}]\n    expire: {column: at, after: 1d}",
+		"write: merge,", "write: merge, add: {at: timestamp},")
+}
+
 func TestSumsOfALostTabletAreNotReadFromBeforeARebuild(t *testing.T) {
 	withFragile(t, sumsConfig, func(c *fragile) {
 		c.ingest(0, 30)
