@@ -33,6 +33,7 @@ type emptied struct {
 	isUnchanged bool // saved has all of it
 
 	rewinds map[string]*catalog.Fallen // by connector
+	sources int                        // the partitions from which it gets records again
 	doubts  []string                   // why it may not get exactly its rows back
 	unread  []string                   // the connectors whose older records only a seek can bring back
 }
@@ -98,6 +99,7 @@ func (r *Recoverer) planReplacements(ctx context.Context, p *recoveryPlan, view 
 
 	for _, t := range view.Tables {
 		p.warnOfGaps(view, t)
+		p.warnOfOrder(t)
 	}
 	return nil
 }
@@ -227,6 +229,7 @@ func (e *emptied) planRewind(view *catalog.Snapshot, k *catalog.Connector, logs 
 		rewind.From = append(rewind.From, catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: min(from, c.Next)})
 	}
 
+	e.sources += sources
 	if len(k.Truncations) > 0 && k.Table == e.table.Name && (sources > 1 || len(view.ConnectorsOf(k.Table)) > 1) {
 		e.doubt("connector %s has truncated the table, and may now do so in another order", k.Name)
 	}
@@ -338,6 +341,17 @@ func (p *recoveryPlan) warnOfGaps(view *catalog.Snapshot, t *catalog.Table) {
 			p.warnOfTablets("if Kafka still has the older records of table %s, pause connector %s when the refill has ended, and run "+
 				"nyala connector seek %[2]s --to earliest", t.Name, connector)
 		}
+	}
+}
+
+// warnOfOrder warns if the last record of a key may not be the same as the first time. Nothing records in which
+// order the partitions were read, nor whether a key has had records in several.
+func (p *recoveryPlan) warnOfOrder(t *catalog.Table) {
+	hasVersions := t.Schema.VersionColumn() >= 0 || t.Schema.CellVersionsColumn() >= 0
+	mixesSources := slices.ContainsFunc(p.emptied, func(e *emptied) bool { return e.table == t && e.sources > 1 })
+	if mixesSources && !hasVersions && !t.IsSystem() {
+		p.warnOfTablets("table %s has no version column: if the records of one key are in several partitions, its row may get the "+
+			"values of an older record than before", t.Name)
 	}
 }
 

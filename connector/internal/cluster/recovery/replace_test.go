@@ -131,6 +131,19 @@ func TestLostTabletIsRefilledFromKafka(t *testing.T) {
 	})
 }
 
+func TestRefillFromSeveralPartitionsWarnsOfTheirOrder(t *testing.T) {
+	withFragile(t, clustertest.Config, func(c *fragile) {
+		c.ingest(0, 10)
+		_, err := c.KafkaAdmin().UpdatePartitions(c.T.Context(), 2, "app")
+		c.Must(err)
+		c.Produce(10, 30)
+		c.AwaitDecided("n1", 30)
+		c.lose()
+		c.wantText(c.recover(), "may get the values of an older record")
+		c.Await("n1", 30)
+	})
+}
+
 func TestWhatKafkaLacksOfALostTabletIsAGap(t *testing.T) {
 	withFragile(t, clustertest.Config, func(c *fragile) {
 		c.ingest(0, 60)
