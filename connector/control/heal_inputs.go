@@ -70,6 +70,10 @@ func (h *Healer) followDisks() {
 // queryStorage queries the nodes if that is due, and reports whether it did. It skips the query if
 // every node has every tablet, because nothing could move.
 func (h *Healer) queryStorage(ctx context.Context, view *catalog.Snapshot) bool {
+	if !h.storage.Returning && h.hasJustReturned(view) {
+		h.returned, h.queried = time.Now(), time.Time{}
+	}
+
 	h.storage.Fresh = false
 	every := storageEvery
 	if h.storage.Returning {
@@ -90,6 +94,17 @@ func (h *Healer) queryStorage(ctx context.Context, view *catalog.Snapshot) bool 
 	h.queried, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageDelay
 	h.storage.Returning = time.Since(h.returned) < storageReturn
 	return true
+}
+
+// hasJustReturned reports whether the catalog shows that a node without replicas has just come back. A new leader
+// has not seen for how long it was away, and the repair of a lost node often moves the leadership.
+func (h *Healer) hasJustReturned(view *catalog.Snapshot) bool {
+	now := timesOf(h.Times, time.Now).Timestamp
+	return slices.ContainsFunc(view.Nodes, func(n *catalog.Node) bool {
+		isBack := n.State == catalog.NodeUp && n.Since > n.Registered && time.Duration(now-n.Since)*time.Microsecond < storageReturn
+		isRecordedLate := n.State == catalog.NodeDown && h.silent[n.Name] == 0
+		return (isBack || isRecordedLate) && len(view.ReplicasOn(n.Member())) <= 1 // it may have a copy of the catalog
+	})
 }
 
 func (n Nodes) storage(percent int64) catalog.Storage {
