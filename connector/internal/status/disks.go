@@ -62,7 +62,7 @@ func (s *Builder) noteOvertaken(t *catalog.Table) {
 		return
 	}
 	s.Report(Finding{Cause: Cause{CauseRetention, t.Name + " overtaken"}, Of: OfTable(t.Name), Severity: api.SeverityOK,
-		Code: codes.RetentionOvertook, Runbook: runbooks[CauseDiskFull],
+		Code: codes.RetentionOvertook, Runbook: fullDisksRunbook,
 		Text: fmt.Sprintf("table %s: until %s, ranges expired while full disks kept records unread in Kafka: "+
 			"the unread records of those ranges are late, and do not become rows",
 			t.Name, time.UnixMicro(int64(t.Overtaken)).UTC().Format(time.RFC3339))})

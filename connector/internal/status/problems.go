@@ -60,6 +60,8 @@ const (
 // OverdueRunbook is the manual's page on recurring work that is overdue.
 const OverdueRunbook = "docs/operate/troubleshooting.md#overdue-backups-exports-and-scrubs"
 
+const fullDisksRunbook = "docs/operate/troubleshooting.md#full-disks"
+
 // ColdRunbook is the manual's page on cold ranges.
 const ColdRunbook = "docs/operate/cold.md"
 
@@ -71,7 +73,7 @@ const ReplacedRunbook = "docs/operate/runbooks.md#a-tablet-without-a-replica"
 
 var runbooks = map[string]string{
 	CauseNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", CauseNodeDown: "docs/operate/runbooks.md#a-lost-node",
-	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-at-a-bad-record",
+	CauseDiskFull: fullDisksRunbook, CauseBadRecord: "docs/ingest/bad-records.md#stop-at-a-bad-record",
 	CauseClock: "docs/operate/runbooks.md#a-wrong-clock", CauseRetention: "docs/operate/troubleshooting.md#overdue-retention",
 	CauseExpiry:       "docs/operate/expiry.md#when-expiry-is-overdue",
 	CauseIgnored:      "docs/operate/troubleshooting.md#records-that-change-nothing",
