@@ -78,9 +78,13 @@ func (g *Groups) round(ctx context.Context, view *catalog.Snapshot) {
 // not matter who leads it.
 func (g *Groups) reconcileAsleep(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) {
 	group := g.leads(t.ID)
-	if group == nil || g.leaveFirst(ctx, view, t, group) {
+	if group == nil {
 		return
 	}
+	if g.leaveFirst(ctx, view, t, group) {
+		return
+	}
+
 	g.reconcileMembers(ctx, t, group)
 	members, index := group.Committed()
 	if report, changed := reportMembers(view, t, members, index); changed {
