@@ -490,6 +490,9 @@ func TestReplayedRowsAreAGapOnlyIfTheirClaimsAreLost(t *testing.T) {
 					_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.Recover{Empty: []catalog.Replacement{lost}})
 					c.Must(err)
 					c.AwaitHealthy("n1")
+
+					// The replacement can make the balancer move a tablet of events, whose copy would survive the loss.
+					time.Sleep(time.Minute)
 				}
 				c.lose()
 				printed := c.recover()
