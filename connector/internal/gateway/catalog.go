@@ -42,5 +42,5 @@ func (c *session) catalogScript(ctx context.Context, names []string) (string, er
 		return "", err
 	}
 	tables = slices.DeleteFunc(tables, func(t pgcatalog.Table) bool { return t.Name == "" })
-	return pgcatalog.Load(tables, c.settings.current), nil
+	return pgcatalog.Load(tables), nil
 }

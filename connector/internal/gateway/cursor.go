@@ -144,6 +144,9 @@ func (cur *cursor) begin() error {
 		if err := lease.Prepare("tables", tables); err != nil {
 			return err
 		}
+		if err := lease.Run(pgcatalog.Session(c.settings.current)); err != nil {
+			return err
+		}
 	}
 	return lease.Begin(pgcatalog.SearchPath(cur.query.UsesCatalog) + "," + c.settings.schemas())
 }

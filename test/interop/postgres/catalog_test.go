@@ -15,20 +15,22 @@ import (
 	"nyala/test/internal/rig"
 )
 
-var updateCatalog = flag.Bool("update", false, "rewrite pgcatalog's postgres.sql")
+var updateCatalog = flag.Bool("update", false, "rewrite pgcatalog's generated files")
 
 func TestCatalogIsPostgreSQLs(t *testing.T) {
-	const path = "../../../connector/internal/gateway/pgcatalog/postgres.sql"
 	c := superuser(t, rig.StartPostgres(t), "postgres")
 	if version := c.PgConn().ParameterStatus("server_version"); !strings.HasPrefix(version, "15.") {
 		t.Skipf("needs PostgreSQL 15, got %s", version)
 	}
-	want := rig.Must(c.text(string(rig.Must(os.ReadFile("testdata/generate_catalog.sql"))))) + "\n"
-	if *updateCatalog {
-		rig.Check(t, os.WriteFile(path, []byte(want), 0o644))
-	}
-	if got := string(rig.Must(os.ReadFile(path))); got != want {
-		t.Errorf("%s is out of date: run this test with -update. It lacks:\n%s", path, otherLines(want, got))
+	for file, generator := range map[string]string{"postgres.sql": "generate_catalog.sql", "relations.txt": "generate_relations.sql"} {
+		path := "../../../connector/internal/gateway/pgcatalog/" + file
+		want := rig.Must(c.text(string(rig.Must(os.ReadFile("testdata/"+generator))))) + "\n"
+		if *updateCatalog {
+			rig.Check(t, os.WriteFile(path, []byte(want), 0o644))
+		}
+		if got := string(rig.Must(os.ReadFile(path))); got != want {
+			t.Errorf("%s is out of date: run this test with -update. It lacks:\n%s", path, otherLines(want, got))
+		}
 	}
 }
 
@@ -83,7 +85,7 @@ func TestClientsListTheSameTablesAsInPostgreSQL(t *testing.T) {
 	t.Run("the differences that the manual lists", func(t *testing.T) {
 		c := connect(t, twinURL(w.gateway))
 		c.want("select indkey[0], indkey[1] from pg_index where indrelid = 'events'::regclass", "NULL|2")
-		c.want("select 'events'::regclass, pg_table_size('events'), (select count(*) from pg_proc)", "1608350398|NULL|0")
+		c.want("select 'events'::regclass, pg_table_size('events')", "1608350398|NULL")
 	})
 	t.Run("JDBC", func(t *testing.T) {
 		w.wantSameOutput(t, func(address string) string {
@@ -97,4 +99,22 @@ func TestClientsListTheSameTablesAsInPostgreSQL(t *testing.T) {
 		w.wantSameOutput(t, func(address string) string { return output(t, exec.Command(python, "inspector.py", twinURL(address))) },
 			"['tenant', 'event_time', 'event_id']", "NUMERIC(precision=12, scale=2)")
 	})
+}
+
+func TestTheCatalogKeepsNothingOfAConnection(t *testing.T) {
+	g := startGateway(t, startCluster(t, twinTables), "--concurrency", "1")
+	ana := connect(t, g.url()+"&application_name=canary")
+	bo := connect(t, strings.Replace(g.url(), "ana@", "bo@", 1)+"&application_name=second&search_path=system")
+	const session = "select current_setting('application_name'), usename, pg_table_is_visible('main.events'::regclass) from pg_user"
+
+	// A load recreates its tables, so they get new OIDs in DuckDB.
+	const loaded = "select max(table_oid) from duckdb_tables() where database_name = 'memory' and current_user is not null"
+	before := rig.Must(ana.text(loaded))
+	ana.want(session, "canary|ana|t")
+	bo.want(session, "second|bo|f")
+	bo.want(loaded, before)
+
+	ana.want(session, "canary|ana|t")
+	bo.want("select count(*) from duckdb_variables() where value like '%canary%'", "0")
+	bo.want("select usename from query_table('memory.pg_private.' || 'pg_user')", "NULL")
 }

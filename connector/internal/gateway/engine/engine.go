@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"nyala/connector/internal/gateway/pgcatalog"
 	"nyala/connector/internal/gateway/relay"
 )
 
@@ -82,7 +83,7 @@ func (e *engine) reset(ctx context.Context) bool {
 		return false
 	}
 	e.proxy.ClearFailure()
-	rows, err := e.shell.run(ctx, "ROLLBACK;\n"+settingsScript)
+	rows, err := e.shell.run(ctx, "ROLLBACK;\n"+pgcatalog.Reset+settingsScript)
 	return err == nil && fmt.Sprint(rows) == e.settings
 }
 

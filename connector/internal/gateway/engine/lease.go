@@ -93,11 +93,19 @@ func (l *Lease) Prepare(name, script string) error {
 	if l.engine.scripts[name] == script {
 		return nil
 	}
+	if err := l.Run(script); err != nil {
+		return err
+	}
+	l.engine.scripts[name] = script
+	return nil
+}
+
+// Run runs a script of the gateway.
+func (l *Lease) Run(script string) error {
 	if _, err := l.engine.shell.run(l.ctx, script); err != nil {
 		l.cancel(l.explain(err)) // a part of the script may have run
 		return context.Cause(l.ctx)
 	}
-	l.engine.scripts[name] = script
 	return nil
 }
 

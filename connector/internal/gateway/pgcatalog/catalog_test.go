@@ -38,11 +38,11 @@ func TestLoadEncodesAllNamesAndIsRepeatable(t *testing.T) {
 	a := Table{Schema: name, Name: name, Columns: []api.ExportColumn{{Name: name, Type: name}}, PrimaryKey: []string{name}}
 	b := Table{Schema: "main", Name: "b"}
 	settings := map[string]string{name: name, "session_authorization": name}
-	script := Load([]Table{a, b}, settings)
-	if strings.Contains(script, "canary") {
+	script := Load([]Table{a, b})
+	if strings.Contains(script+Session(settings), "canary") {
 		t.Error("the script has a name as text")
 	}
-	if script != Load([]Table{b, a}, settings) {
+	if script != Load([]Table{b, a}) {
 		t.Error("the same tables result in another script")
 	}
 }

@@ -2,8 +2,12 @@
 // list tables, columns and primary keys.
 //
 // Every relation of PostgreSQL 15's pg_catalog and information_schema exists with all its columns, so
-// that a new client does not fail on a missing one. Most are empty. postgres.sql creates them, and is
-// generated from a real server by TestCatalogIsPostgreSQLs in test/interop/postgres.
+// that a new client does not fail on a missing one. Most are empty. relations.txt lists them, and
+// postgres.sql has the built-in types with their functions. TestCatalogIsPostgreSQLs in
+// test/interop/postgres generates both files from a real server.
+//
+// An engine runs Setup once, Load whenever the tables have changed, and Session before each catalog
+// statement. All that belongs to a connection is in the one variable that Session sets and Reset removes.
 //
 // The objects are in three schemas of the database memory:
 //

@@ -14,6 +14,14 @@ CREATE MACRO memory.pg.pg_get_userbyid(id) AS memory.pg.current_user();
 CREATE MACRO memory.pg.pg_encoding_to_char(id) AS 'UTF8';
 CREATE MACRO memory.pg.pg_is_in_recovery() AS false;
 CREATE MACRO memory.pg.pg_backend_pid() AS 0;
+CREATE MACRO memory.pg.pg_my_temp_schema() AS 0;
+CREATE MACRO memory.pg.pg_is_other_temp_schema(id) AS false;
+CREATE MACRO memory.pg.pg_advisory_unlock_all() AS '';
+
+-- An engine cannot change its session, so a call within a query succeeds only if the setting already has the value.
+CREATE MACRO memory.pg.set_config(setting, wanted, is_local) AS if(
+  memory.pg.current_setting(setting) = wanted, wanted,
+  error('set_config cannot change "' || setting || '" within a query: use SET, or select the call alone'));
 
 -- Names and literals.
 CREATE MACRO memory.pg.pg_get_keywords() AS TABLE SELECT keyword_name AS word FROM duckdb_keywords();
@@ -47,28 +55,42 @@ CREATE MACRO memory.pg.format_type(id, modifier) AS getvariable('pg_type_names')
   if(id::INT = 1700 AND modifier > 4, printf('(%d,%d)', (modifier - 4) >> 16, (modifier - 4) & 65535), '');
 
 -- OIDs by name.
-CREATE MACRO memory.pg.to_regclass(qualified) AS
-  getvariable('pg_relation_oids')[list_aggregate(memory.pg.parse_ident(qualified), 'string_agg', '.')];
+CREATE MACRO memory.pg_private.on_search_path(word) AS coalesce(
+  getvariable('pg_relation_oids')['pg_catalog.' || word],
+  getvariable('pg_relation_oids')[split_part(getvariable('pg_settings')['search_path'], ', ', 1) || '.' || word],
+  getvariable('pg_relation_oids')[split_part(getvariable('pg_settings')['search_path'], ', ', 2) || '.' || word]);
+CREATE MACRO memory.pg.to_regclass(qualified) AS list_transform([memory.pg.parse_ident(qualified)], lambda parts_:
+  if(len(parts_) = 1, memory.pg_private.on_search_path(parts_[1]), getvariable('pg_relation_oids')[parts_[-2] || '.' || parts_[-1]]))[1];
+CREATE MACRO memory.pg.to_regproc(word) AS getvariable('pg_function_oids')[memory.pg.parse_ident(word)[-1]];
 CREATE MACRO memory.pg.to_regtype(word) AS getvariable('pg_type_oids')[replace(lower(word), 'pg_catalog.', '')];
 CREATE MACRO memory.pg.to_regnamespace(word) AS getvariable('pg_schema_oids')[memory.pg.parse_ident(word)[1]];
+
+-- A relation is visible if its name alone finds it.
+CREATE MACRO memory.pg_private.name_of(id) AS getvariable('pg_relation_names')[id::INT];
+CREATE MACRO memory.pg.pg_table_is_visible(id) AS
+  memory.pg_private.on_search_path(memory.pg_private.name_of(id)['relname']) IS NOT DISTINCT FROM id::INT;
 
 -- Casts to regclass and its like become these calls. DuckDB has no type that compares as a number and prints as a name, so they
 -- turn a name into its OID, and an OID into its name.
 CREATE MACRO memory.pg_private.existing(kind, word, id) AS
   coalesce(try_cast(word AS INT), id, error(kind || ' "' || word || '" does not exist'));
+CREATE MACRO memory.pg_private.unnamed(id) AS if(id = 0, '-', id::TEXT);
 CREATE MACRO memory.pg.regclass
   (word TEXT) AS memory.pg_private.existing('relation', word, memory.pg.to_regclass(word)),
-  (id BIGINT) AS coalesce(getvariable('pg_relation_names')[id::INT], id::TEXT);
+  (id BIGINT) AS coalesce(
+    if(memory.pg.pg_table_is_visible(id), '', memory.pg_private.name_of(id)['nspname'] || '.') || memory.pg_private.name_of(id)['quoted'],
+    memory.pg_private.unnamed(id));
 CREATE MACRO memory.pg.regtype
   (word TEXT) AS memory.pg_private.existing('type', word, memory.pg.to_regtype(word)),
-  (id BIGINT) AS coalesce(getvariable('pg_type_names')[id::INT], id::TEXT);
+  (id BIGINT) AS coalesce(getvariable('pg_type_names')[id::INT], memory.pg_private.unnamed(id));
 CREATE MACRO memory.pg.regnamespace
   (word TEXT) AS memory.pg_private.existing('schema', word, memory.pg.to_regnamespace(word)),
-  (id BIGINT) AS coalesce(getvariable('pg_schema_names')[id::INT], id::TEXT);
-CREATE MACRO memory.pg.regproc(word) AS replace(word::TEXT, 'pg_catalog.', '');
+  (id BIGINT) AS coalesce(getvariable('pg_schema_names')[id::INT], memory.pg_private.unnamed(id));
+CREATE MACRO memory.pg.regproc
+  (word TEXT) AS memory.pg_private.existing('function', word, if(word = '-', 0, memory.pg.to_regproc(word))),
+  (id BIGINT) AS coalesce(getvariable('pg_function_names')[id::INT], memory.pg_private.unnamed(id));
 
 -- Tables and their primary keys.
-CREATE MACRO memory.pg.pg_table_is_visible(id) AS list_contains(getvariable('pg_visible_oids'), id::INT);
 CREATE MACRO memory.pg_private.key_list(id) AS '(' || list_aggregate(getvariable('pg_key_columns')[id::INT], 'string_agg', ', ') || ')';
 CREATE MACRO memory.pg.pg_get_constraintdef(id, pretty := false) AS 'PRIMARY KEY ' || memory.pg_private.key_list(id);
 CREATE MACRO memory.pg.pg_get_indexdef(id, number := 0, pretty := false) AS
@@ -96,7 +118,8 @@ CREATE MACRO memory.pg.has_database_privilege
   (id, privilege) AS memory.pg_private.only_reads(privilege),
   (who, id, privilege) AS memory.pg_private.only_reads(privilege);
 
--- Sizes are unknown.
+-- Sizes and statistics are unknown.
+CREATE MACRO memory.pg.pg_stat_get_numscans(id) AS NULL::BIGINT;
 CREATE MACRO memory.pg.pg_table_size(id) AS NULL::BIGINT;
 CREATE MACRO memory.pg.pg_indexes_size(id) AS NULL::BIGINT;
 CREATE MACRO memory.pg.pg_relation_size(id, fork := NULL) AS NULL::BIGINT;

@@ -1,4 +1,4 @@
--- Fills the catalog from the variables pg_tables and pg_settings. Load first recreates each relation into which this inserts.
+-- Fills the catalog from the variable pg_tables. Load first recreates each relation into which this inserts.
 CREATE OR REPLACE TABLE memory.pg_private.relations AS
 SELECT *, getvariable('pg_schema_oids')[nspname] AS namespace, if(len(keys) > 0, relname || '_pkey', NULL) AS keyname
 FROM (SELECT unnest(from_json(getvariable('pg_tables'), '[{"oid": "INT", "nspname": "TEXT", "relname": "TEXT", "keys": ["TEXT"],
@@ -13,28 +13,15 @@ FROM (
 JOIN memory.pg.pg_type t USING (typname)
 ORDER BY nspname, relname, attnum;
 
--- The session.
-INSERT INTO memory.pg.pg_settings BY NAME
-SELECT key AS name, value AS setting, value AS reset_val, 'string' AS vartype, 'user' AS context
-FROM (SELECT unnest(map_entries(getvariable('pg_settings')), max_depth := 2));
-
-INSERT INTO memory.pg.pg_roles BY NAME
-SELECT 10 AS oid, memory.pg.current_user() AS rolname, true AS rolcanlogin, true AS rolinherit, -1 AS rolconnlimit, false AS rolsuper,
-  false AS rolcreaterole, false AS rolcreatedb, false AS rolreplication, false AS rolbypassrls;
-
-INSERT INTO memory.pg.pg_user BY NAME
-SELECT 10 AS usesysid, memory.pg.current_user() AS usename, false AS usecreatedb, false AS usesuper, false AS userepl,
-  false AS usebypassrls;
-
 -- Tables and their primary keys.
-INSERT INTO memory.pg.pg_class BY NAME
+INSERT INTO memory.pg_private.pg_class BY NAME
 SELECT *, 10 AS relowner, -1 AS reltuples, 'p' AS relpersistence, true AS relispopulated
 FROM (
   SELECT oid, relname, namespace AS relnamespace, 'r' AS relkind, 2 AS relam, len(attributes) AS relnatts, 'd' AS relreplident,
-    keyname IS NOT NULL AS relhasindex, [printf('%1$s=r/%1$s', memory.pg.quote_ident(memory.pg.current_user()))] AS relacl
+    keyname IS NOT NULL AS relhasindex
   FROM memory.pg_private.relations
   UNION ALL
-  SELECT oid + 1, keyname, namespace, 'i', 403, len(keys), 'n', false, NULL FROM memory.pg_private.relations WHERE keyname IS NOT NULL
+  SELECT oid + 1, keyname, namespace, 'i', 403, len(keys), 'n', false FROM memory.pg_private.relations WHERE keyname IS NOT NULL
 );
 
 INSERT INTO memory.pg.pg_attribute BY NAME
@@ -56,30 +43,22 @@ FROM memory.pg_private.attributes WHERE keynum > 0 GROUP BY oid;
 INSERT INTO memory.pg.pg_constraint BY NAME
 SELECT oid, relname AS conname, relnamespace AS connamespace, 'p' AS contype, indrelid AS conrelid, oid AS conindid, indkey AS conkey,
   true AS convalidated, true AS conislocal, true AS connoinherit
-FROM memory.pg.pg_index JOIN memory.pg.pg_class ON oid = indexrelid;
+FROM memory.pg.pg_index JOIN memory.pg_private.pg_class ON oid = indexrelid;
 
--- The variables of functions.sql. A relation is visible if its name alone finds it. A table precedes a primary key of the same name.
+-- The variables of functions.sql. A table precedes a primary key of the same name.
 CREATE OR REPLACE TABLE memory.pg_private.names AS
-SELECT *, nullif(strpos('pg_catalog,' || getvariable('pg_settings')['search_path'], nspname), 0) AS precedence,
-  precedence IS NOT NULL AND row_number() OVER (PARTITION BY relname ORDER BY precedence, oid % 2) = 1 AS visible
-FROM (
-  SELECT key AS oid, 'pg_catalog' AS nspname, value AS relname
-  FROM (SELECT unnest(map_entries(getvariable('pg_catalog_names')), max_depth := 2))
-  UNION ALL
-  SELECT oid, getvariable('pg_schema_names')[relnamespace], relname FROM memory.pg.pg_class
-);
+SELECT key AS oid, 'pg_catalog' AS nspname, value AS relname
+FROM (SELECT unnest(map_entries(getvariable('pg_catalog_names')), max_depth := 2))
+UNION ALL
+SELECT oid, getvariable('pg_schema_names')[relnamespace], relname FROM memory.pg_private.pg_class;
 
-SET VARIABLE pg_visible_oids = (SELECT list(oid) FROM memory.pg_private.names WHERE visible);
 SET VARIABLE pg_relation_names = (
-  SELECT map(list(oid), list(if(visible, '', nspname || '.') || memory.pg.quote_ident(relname))) FROM memory.pg_private.names
+  SELECT map(list(oid), list({'nspname': nspname, 'relname': relname, 'quoted': memory.pg.quote_ident(relname)}))
+  FROM memory.pg_private.names
 );
 SET VARIABLE pg_relation_oids = (
   SELECT map(list(spelling), list(oid))
-  FROM (
-    SELECT relname AS spelling, oid FROM memory.pg_private.names WHERE visible
-    UNION ALL
-    SELECT nspname || '.' || relname, arg_min(oid, oid % 2) FROM memory.pg_private.names GROUP BY ALL
-  )
+  FROM (SELECT nspname || '.' || relname AS spelling, arg_min(oid, oid % 2) AS oid FROM memory.pg_private.names GROUP BY ALL)
 );
 SET VARIABLE pg_key_columns = (
   SELECT map(list(oid + 1), list(list_transform(keys, lambda key_: memory.pg.quote_ident(key_)))) FROM memory.pg_private.relations
@@ -91,8 +70,8 @@ SET VARIABLE pg_index_definitions = (
 );
 
 -- PostgreSQL's views.
-INSERT INTO memory.pg.pg_tables BY NAME
-SELECT nspname AS schemaname, relname AS tablename, memory.pg.current_user() AS tableowner, keyname IS NOT NULL AS hasindexes,
+INSERT INTO memory.pg_private.pg_tables BY NAME
+SELECT nspname AS schemaname, relname AS tablename, keyname IS NOT NULL AS hasindexes,
   false AS hasrules, false AS hastriggers, false AS rowsecurity
 FROM memory.pg_private.relations;
 
@@ -102,9 +81,6 @@ FROM memory.pg_private.relations WHERE keyname IS NOT NULL;
 
 INSERT INTO memory.pg.pg_stat_user_tables BY NAME
 SELECT oid AS relid, nspname AS schemaname, relname FROM memory.pg_private.relations;
-
-INSERT INTO memory.pg_information.schemata BY NAME
-SELECT 'nyala' AS catalog_name, nspname AS schema_name, memory.pg.current_user() AS schema_owner FROM memory.pg.pg_namespace;
 
 INSERT INTO memory.pg_information.tables BY NAME
 SELECT 'nyala' AS table_catalog, nspname AS table_schema, relname AS table_name, 'BASE TABLE' AS table_type, 'NO' AS is_insertable_into,

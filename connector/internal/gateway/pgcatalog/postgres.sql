@@ -1,255 +1,214 @@
 -- Code generated from PostgreSQL 15 by TestCatalogIsPostgreSQLs with -update. DO NOT EDIT.
-CREATE SCHEMA memory.pg;
-CREATE SCHEMA memory.pg_information;
-CREATE OR REPLACE TABLE memory.pg.pg_aggregate(aggfnoid text, aggkind text DEFAULT '', aggnumdirectargs int2 DEFAULT 0, aggtransfn text, aggfinalfn text, aggcombinefn text, aggserialfn text, aggdeserialfn text, aggmtransfn text, aggminvtransfn text, aggmfinalfn text, aggfinalextra bool DEFAULT false, aggmfinalextra bool DEFAULT false, aggfinalmodify text DEFAULT '', aggmfinalmodify text DEFAULT '', aggsortop int4 DEFAULT 0, aggtranstype int4 DEFAULT 0, aggtransspace int4 DEFAULT 0, aggmtranstype int4 DEFAULT 0, aggmtransspace int4 DEFAULT 0, agginitval text, aggminitval text);
-CREATE OR REPLACE TABLE memory.pg.pg_am(oid int4 DEFAULT 0, amname text, amhandler text, amtype text DEFAULT '');
-CREATE OR REPLACE TABLE memory.pg.pg_amop(oid int4 DEFAULT 0, amopfamily int4 DEFAULT 0, amoplefttype int4 DEFAULT 0, amoprighttype int4 DEFAULT 0, amopstrategy int2 DEFAULT 0, amoppurpose text DEFAULT '', amopopr int4 DEFAULT 0, amopmethod int4 DEFAULT 0, amopsortfamily int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_amproc(oid int4 DEFAULT 0, amprocfamily int4 DEFAULT 0, amproclefttype int4 DEFAULT 0, amprocrighttype int4 DEFAULT 0, amprocnum int2 DEFAULT 0, amproc text);
-CREATE OR REPLACE TABLE memory.pg.pg_attrdef(oid int4 DEFAULT 0, adrelid int4 DEFAULT 0, adnum int2 DEFAULT 0, adbin text);
-CREATE OR REPLACE TABLE memory.pg.pg_attribute(attrelid int4 DEFAULT 0, attname text, atttypid int4 DEFAULT 0, attstattarget int4 DEFAULT 0, attlen int2 DEFAULT 0, attnum int2 DEFAULT 0, attndims int4 DEFAULT 0, attcacheoff int4 DEFAULT 0, atttypmod int4 DEFAULT 0, attbyval bool DEFAULT false, attalign text DEFAULT '', attstorage text DEFAULT '', attcompression text DEFAULT '', attnotnull bool DEFAULT false, atthasdef bool DEFAULT false, atthasmissing bool DEFAULT false, attidentity text DEFAULT '', attgenerated text DEFAULT '', attisdropped bool DEFAULT false, attislocal bool DEFAULT false, attinhcount int4 DEFAULT 0, attcollation int4 DEFAULT 0, attacl text[], attoptions text[], attfdwoptions text[], attmissingval text);
-CREATE OR REPLACE TABLE memory.pg.pg_auth_members(roleid int4 DEFAULT 0, member int4 DEFAULT 0, grantor int4 DEFAULT 0, admin_option bool DEFAULT false);
-CREATE OR REPLACE TABLE memory.pg.pg_authid(oid int4 DEFAULT 0, rolname text, rolsuper bool DEFAULT false, rolinherit bool DEFAULT false, rolcreaterole bool DEFAULT false, rolcreatedb bool DEFAULT false, rolcanlogin bool DEFAULT false, rolreplication bool DEFAULT false, rolbypassrls bool DEFAULT false, rolconnlimit int4 DEFAULT 0, rolpassword text, rolvaliduntil timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_available_extension_versions(name text, version text, installed bool, superuser bool, trusted bool, relocatable bool, schema text, requires text[], comment text);
-CREATE OR REPLACE TABLE memory.pg.pg_available_extensions(name text, default_version text, installed_version text, comment text);
-CREATE OR REPLACE TABLE memory.pg.pg_backend_memory_contexts(name text, ident text, parent text, level int4, total_bytes int8, total_nblocks int8, free_bytes int8, free_chunks int8, used_bytes int8);
-CREATE OR REPLACE TABLE memory.pg.pg_cast(oid int4 DEFAULT 0, castsource int4 DEFAULT 0, casttarget int4 DEFAULT 0, castfunc int4 DEFAULT 0, castcontext text DEFAULT '', castmethod text DEFAULT '');
-CREATE OR REPLACE TABLE memory.pg.pg_class(oid int4 DEFAULT 0, relname text, relnamespace int4 DEFAULT 0, reltype int4 DEFAULT 0, reloftype int4 DEFAULT 0, relowner int4 DEFAULT 0, relam int4 DEFAULT 0, relfilenode int4 DEFAULT 0, reltablespace int4 DEFAULT 0, relpages int4 DEFAULT 0, reltuples float4, relallvisible int4 DEFAULT 0, reltoastrelid int4 DEFAULT 0, relhasindex bool DEFAULT false, relisshared bool DEFAULT false, relpersistence text DEFAULT '', relkind text DEFAULT '', relnatts int2 DEFAULT 0, relchecks int2 DEFAULT 0, relhasrules bool DEFAULT false, relhastriggers bool DEFAULT false, relhassubclass bool DEFAULT false, relrowsecurity bool DEFAULT false, relforcerowsecurity bool DEFAULT false, relispopulated bool DEFAULT false, relreplident text DEFAULT '', relispartition bool DEFAULT false, relrewrite int4 DEFAULT 0, relfrozenxid text, relminmxid text, relacl text[], reloptions text[], relpartbound text);
-CREATE OR REPLACE TABLE memory.pg.pg_collation(oid int4 DEFAULT 0, collname text, collnamespace int4 DEFAULT 0, collowner int4 DEFAULT 0, collprovider text DEFAULT '', collisdeterministic bool DEFAULT false, collencoding int4 DEFAULT 0, collcollate text, collctype text, colliculocale text, collversion text);
-CREATE OR REPLACE TABLE memory.pg.pg_config(name text, setting text);
-CREATE OR REPLACE TABLE memory.pg.pg_constraint(oid int4 DEFAULT 0, conname text, connamespace int4 DEFAULT 0, contype text DEFAULT '', condeferrable bool DEFAULT false, condeferred bool DEFAULT false, convalidated bool DEFAULT false, conrelid int4 DEFAULT 0, contypid int4 DEFAULT 0, conindid int4 DEFAULT 0, conparentid int4 DEFAULT 0, confrelid int4 DEFAULT 0, confupdtype text DEFAULT '', confdeltype text DEFAULT '', confmatchtype text DEFAULT '', conislocal bool DEFAULT false, coninhcount int4 DEFAULT 0, connoinherit bool DEFAULT false, conkey int2[], confkey int2[], conpfeqop int4[], conppeqop int4[], conffeqop int4[], confdelsetcols int2[], conexclop int4[], conbin text);
-CREATE OR REPLACE TABLE memory.pg.pg_conversion(oid int4 DEFAULT 0, conname text, connamespace int4 DEFAULT 0, conowner int4 DEFAULT 0, conforencoding int4 DEFAULT 0, contoencoding int4 DEFAULT 0, conproc text, condefault bool DEFAULT false);
-CREATE OR REPLACE TABLE memory.pg.pg_cursors(name text, statement text, is_holdable bool, is_binary bool, is_scrollable bool, creation_time timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_database(oid int4 DEFAULT 0, datname text, datdba int4 DEFAULT 0, encoding int4 DEFAULT 0, datlocprovider text DEFAULT '', datistemplate bool DEFAULT false, datallowconn bool DEFAULT false, datconnlimit int4 DEFAULT 0, datfrozenxid text, datminmxid text, dattablespace int4 DEFAULT 0, datcollate text, datctype text, daticulocale text, datcollversion text, datacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_db_role_setting(setdatabase int4 DEFAULT 0, setrole int4 DEFAULT 0, setconfig text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_default_acl(oid int4 DEFAULT 0, defaclrole int4 DEFAULT 0, defaclnamespace int4 DEFAULT 0, defaclobjtype text DEFAULT '', defaclacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_depend(classid int4 DEFAULT 0, objid int4 DEFAULT 0, objsubid int4 DEFAULT 0, refclassid int4 DEFAULT 0, refobjid int4 DEFAULT 0, refobjsubid int4 DEFAULT 0, deptype text DEFAULT '');
-CREATE OR REPLACE TABLE memory.pg.pg_description(objoid int4 DEFAULT 0, classoid int4 DEFAULT 0, objsubid int4 DEFAULT 0, description text);
-CREATE OR REPLACE TABLE memory.pg.pg_enum(oid int4 DEFAULT 0, enumtypid int4 DEFAULT 0, enumsortorder float4, enumlabel text);
-CREATE OR REPLACE TABLE memory.pg.pg_event_trigger(oid int4 DEFAULT 0, evtname text, evtevent text, evtowner int4 DEFAULT 0, evtfoid int4 DEFAULT 0, evtenabled text DEFAULT '', evttags text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_extension(oid int4 DEFAULT 0, extname text, extowner int4 DEFAULT 0, extnamespace int4 DEFAULT 0, extrelocatable bool DEFAULT false, extversion text, extconfig int4[], extcondition text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_file_settings(sourcefile text, sourceline int4, seqno int4, name text, setting text, applied bool, error text);
-CREATE OR REPLACE TABLE memory.pg.pg_foreign_data_wrapper(oid int4 DEFAULT 0, fdwname text, fdwowner int4 DEFAULT 0, fdwhandler int4 DEFAULT 0, fdwvalidator int4 DEFAULT 0, fdwacl text[], fdwoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_foreign_server(oid int4 DEFAULT 0, srvname text, srvowner int4 DEFAULT 0, srvfdw int4 DEFAULT 0, srvtype text, srvversion text, srvacl text[], srvoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_foreign_table(ftrelid int4 DEFAULT 0, ftserver int4 DEFAULT 0, ftoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_group(groname text, grosysid int4, grolist int4[]);
-CREATE OR REPLACE TABLE memory.pg.pg_hba_file_rules(line_number int4, type text, database text[], user_name text[], address text, netmask text, auth_method text, options text[], error text);
-CREATE OR REPLACE TABLE memory.pg.pg_ident_file_mappings(line_number int4, map_name text, sys_name text, pg_username text, error text);
-CREATE OR REPLACE TABLE memory.pg.pg_index(indexrelid int4 DEFAULT 0, indrelid int4 DEFAULT 0, indnatts int2 DEFAULT 0, indnkeyatts int2 DEFAULT 0, indisunique bool DEFAULT false, indnullsnotdistinct bool DEFAULT false, indisprimary bool DEFAULT false, indisexclusion bool DEFAULT false, indimmediate bool DEFAULT false, indisclustered bool DEFAULT false, indisvalid bool DEFAULT false, indcheckxmin bool DEFAULT false, indisready bool DEFAULT false, indislive bool DEFAULT false, indisreplident bool DEFAULT false, indkey int2[], indcollation int4[], indclass int4[], indoption int2[], indexprs text, indpred text);
-CREATE OR REPLACE TABLE memory.pg.pg_indexes(schemaname text, tablename text, indexname text, tablespace text, indexdef text);
-CREATE OR REPLACE TABLE memory.pg.pg_inherits(inhrelid int4 DEFAULT 0, inhparent int4 DEFAULT 0, inhseqno int4 DEFAULT 0, inhdetachpending bool DEFAULT false);
-CREATE OR REPLACE TABLE memory.pg.pg_init_privs(objoid int4 DEFAULT 0, classoid int4 DEFAULT 0, objsubid int4 DEFAULT 0, privtype text DEFAULT '', initprivs text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_language(oid int4 DEFAULT 0, lanname text, lanowner int4 DEFAULT 0, lanispl bool DEFAULT false, lanpltrusted bool DEFAULT false, lanplcallfoid int4 DEFAULT 0, laninline int4 DEFAULT 0, lanvalidator int4 DEFAULT 0, lanacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_largeobject(loid int4 DEFAULT 0, pageno int4 DEFAULT 0, data text);
-CREATE OR REPLACE TABLE memory.pg.pg_largeobject_metadata(oid int4 DEFAULT 0, lomowner int4 DEFAULT 0, lomacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_locks(locktype text, database int4, relation int4, page int4, tuple int2, virtualxid text, transactionid text, classid int4, objid int4, objsubid int2, virtualtransaction text, pid int4, mode text, granted bool, fastpath bool, waitstart timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_matviews(schemaname text, matviewname text, matviewowner text, tablespace text, hasindexes bool, ispopulated bool, definition text);
-CREATE OR REPLACE TABLE memory.pg.pg_namespace(oid int4 DEFAULT 0, nspname text, nspowner int4 DEFAULT 0, nspacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_opclass(oid int4 DEFAULT 0, opcmethod int4 DEFAULT 0, opcname text, opcnamespace int4 DEFAULT 0, opcowner int4 DEFAULT 0, opcfamily int4 DEFAULT 0, opcintype int4 DEFAULT 0, opcdefault bool DEFAULT false, opckeytype int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_operator(oid int4 DEFAULT 0, oprname text, oprnamespace int4 DEFAULT 0, oprowner int4 DEFAULT 0, oprkind text DEFAULT '', oprcanmerge bool DEFAULT false, oprcanhash bool DEFAULT false, oprleft int4 DEFAULT 0, oprright int4 DEFAULT 0, oprresult int4 DEFAULT 0, oprcom int4 DEFAULT 0, oprnegate int4 DEFAULT 0, oprcode text, oprrest text, oprjoin text);
-CREATE OR REPLACE TABLE memory.pg.pg_opfamily(oid int4 DEFAULT 0, opfmethod int4 DEFAULT 0, opfname text, opfnamespace int4 DEFAULT 0, opfowner int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_parameter_acl(oid int4 DEFAULT 0, parname text, paracl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_partitioned_table(partrelid int4 DEFAULT 0, partstrat text DEFAULT '', partnatts int2 DEFAULT 0, partdefid int4 DEFAULT 0, partattrs int2[], partclass int4[], partcollation int4[], partexprs text);
-CREATE OR REPLACE TABLE memory.pg.pg_policies(schemaname text, tablename text, policyname text, permissive text, roles text[], cmd text, qual text, with_check text);
-CREATE OR REPLACE TABLE memory.pg.pg_policy(oid int4 DEFAULT 0, polname text, polrelid int4 DEFAULT 0, polcmd text DEFAULT '', polpermissive bool DEFAULT false, polroles int4[], polqual text, polwithcheck text);
-CREATE OR REPLACE TABLE memory.pg.pg_prepared_statements(name text, statement text, prepare_time timestamptz, parameter_types text[], from_sql bool, generic_plans int8, custom_plans int8);
-CREATE OR REPLACE TABLE memory.pg.pg_prepared_xacts(transaction text, gid text, prepared timestamptz, owner text, database text);
-CREATE OR REPLACE TABLE memory.pg.pg_proc(oid int4 DEFAULT 0, proname text, pronamespace int4 DEFAULT 0, proowner int4 DEFAULT 0, prolang int4 DEFAULT 0, procost float4, prorows float4, provariadic int4 DEFAULT 0, prosupport text, prokind text DEFAULT '', prosecdef bool DEFAULT false, proleakproof bool DEFAULT false, proisstrict bool DEFAULT false, proretset bool DEFAULT false, provolatile text DEFAULT '', proparallel text DEFAULT '', pronargs int2 DEFAULT 0, pronargdefaults int2 DEFAULT 0, prorettype int4 DEFAULT 0, proargtypes int4[], proallargtypes int4[], proargmodes text[], proargnames text[], proargdefaults text, protrftypes int4[], prosrc text, probin text, prosqlbody text, proconfig text[], proacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_publication(oid int4 DEFAULT 0, pubname text, pubowner int4 DEFAULT 0, puballtables bool DEFAULT false, pubinsert bool DEFAULT false, pubupdate bool DEFAULT false, pubdelete bool DEFAULT false, pubtruncate bool DEFAULT false, pubviaroot bool DEFAULT false);
-CREATE OR REPLACE TABLE memory.pg.pg_publication_namespace(oid int4 DEFAULT 0, pnpubid int4 DEFAULT 0, pnnspid int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_publication_rel(oid int4 DEFAULT 0, prpubid int4 DEFAULT 0, prrelid int4 DEFAULT 0, prqual text, prattrs int2[]);
-CREATE OR REPLACE TABLE memory.pg.pg_publication_tables(pubname text, schemaname text, tablename text, attnames text[], rowfilter text);
-CREATE OR REPLACE TABLE memory.pg.pg_range(rngtypid int4 DEFAULT 0, rngsubtype int4 DEFAULT 0, rngmultitypid int4 DEFAULT 0, rngcollation int4 DEFAULT 0, rngsubopc int4 DEFAULT 0, rngcanonical text, rngsubdiff text);
-CREATE OR REPLACE TABLE memory.pg.pg_replication_origin(roident int4 DEFAULT 0, roname text);
-CREATE OR REPLACE TABLE memory.pg.pg_replication_origin_status(local_id int4, external_id text, remote_lsn text, local_lsn text);
-CREATE OR REPLACE TABLE memory.pg.pg_replication_slots(slot_name text, plugin text, slot_type text, datoid int4, database text, temporary bool, active bool, active_pid int4, xmin text, catalog_xmin text, restart_lsn text, confirmed_flush_lsn text, wal_status text, safe_wal_size int8, two_phase bool);
-CREATE OR REPLACE TABLE memory.pg.pg_rewrite(oid int4 DEFAULT 0, rulename text, ev_class int4 DEFAULT 0, ev_type text DEFAULT '', ev_enabled text DEFAULT '', is_instead bool DEFAULT false, ev_qual text, ev_action text);
-CREATE OR REPLACE TABLE memory.pg.pg_roles(rolname text, rolsuper bool, rolinherit bool, rolcreaterole bool, rolcreatedb bool, rolcanlogin bool, rolreplication bool, rolconnlimit int4, rolpassword text, rolvaliduntil timestamptz, rolbypassrls bool, rolconfig text[], oid int4);
-CREATE OR REPLACE TABLE memory.pg.pg_rules(schemaname text, tablename text, rulename text, definition text);
-CREATE OR REPLACE TABLE memory.pg.pg_seclabel(objoid int4 DEFAULT 0, classoid int4 DEFAULT 0, objsubid int4 DEFAULT 0, provider text, label text);
-CREATE OR REPLACE TABLE memory.pg.pg_seclabels(objoid int4, classoid int4, objsubid int4, objtype text, objnamespace int4, objname text, provider text, label text);
-CREATE OR REPLACE TABLE memory.pg.pg_sequence(seqrelid int4 DEFAULT 0, seqtypid int4 DEFAULT 0, seqstart int8, seqincrement int8, seqmax int8, seqmin int8, seqcache int8, seqcycle bool DEFAULT false);
-CREATE OR REPLACE TABLE memory.pg.pg_sequences(schemaname text, sequencename text, sequenceowner text, data_type text, start_value int8, min_value int8, max_value int8, increment_by int8, cycle bool, cache_size int8, last_value int8);
-CREATE OR REPLACE TABLE memory.pg.pg_settings(name text, setting text, unit text, category text, short_desc text, extra_desc text, context text, vartype text, source text, min_val text, max_val text, enumvals text[], boot_val text, reset_val text, sourcefile text, sourceline int4, pending_restart bool);
-CREATE OR REPLACE TABLE memory.pg.pg_shadow(usename text, usesysid int4, usecreatedb bool, usesuper bool, userepl bool, usebypassrls bool, passwd text, valuntil timestamptz, useconfig text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_shdepend(dbid int4 DEFAULT 0, classid int4 DEFAULT 0, objid int4 DEFAULT 0, objsubid int4 DEFAULT 0, refclassid int4 DEFAULT 0, refobjid int4 DEFAULT 0, deptype text DEFAULT '');
-CREATE OR REPLACE TABLE memory.pg.pg_shdescription(objoid int4 DEFAULT 0, classoid int4 DEFAULT 0, description text);
-CREATE OR REPLACE TABLE memory.pg.pg_shmem_allocations(name text, off int8, size int8, allocated_size int8);
-CREATE OR REPLACE TABLE memory.pg.pg_shseclabel(objoid int4 DEFAULT 0, classoid int4 DEFAULT 0, provider text, label text);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_activity(datid int4, datname text, pid int4, leader_pid int4, usesysid int4, usename text, application_name text, client_addr text, client_hostname text, client_port int4, backend_start timestamptz, xact_start timestamptz, query_start timestamptz, state_change timestamptz, wait_event_type text, wait_event text, state text, backend_xid text, backend_xmin text, query_id int8, query text, backend_type text);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_all_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_scan int8, idx_tup_read int8, idx_tup_fetch int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_all_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, n_dead_tup int8, n_mod_since_analyze int8, n_ins_since_vacuum int8, last_vacuum timestamptz, last_autovacuum timestamptz, last_analyze timestamptz, last_autoanalyze timestamptz, vacuum_count int8, autovacuum_count int8, analyze_count int8, autoanalyze_count int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_archiver(archived_count int8, last_archived_wal text, last_archived_time timestamptz, failed_count int8, last_failed_wal text, last_failed_time timestamptz, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_bgwriter(checkpoints_timed int8, checkpoints_req int8, checkpoint_write_time float8, checkpoint_sync_time float8, buffers_checkpoint int8, buffers_clean int8, maxwritten_clean int8, buffers_backend int8, buffers_backend_fsync int8, buffers_alloc int8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_database(datid int4, datname text, numbackends int4, xact_commit int8, xact_rollback int8, blks_read int8, blks_hit int8, tup_returned int8, tup_fetched int8, tup_inserted int8, tup_updated int8, tup_deleted int8, conflicts int8, temp_files int8, temp_bytes int8, deadlocks int8, checksum_failures int8, checksum_last_failure timestamptz, blk_read_time float8, blk_write_time float8, session_time float8, active_time float8, idle_in_transaction_time float8, sessions int8, sessions_abandoned int8, sessions_fatal int8, sessions_killed int8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_database_conflicts(datid int4, datname text, confl_tablespace int8, confl_lock int8, confl_snapshot int8, confl_bufferpin int8, confl_deadlock int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_gssapi(pid int4, gss_authenticated bool, principal text, encrypted bool);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_analyze(pid int4, datid int4, datname text, relid int4, phase text, sample_blks_total int8, sample_blks_scanned int8, ext_stats_total int8, ext_stats_computed int8, child_tables_total int8, child_tables_done int8, current_child_table_relid int4);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_basebackup(pid int4, phase text, backup_total int8, backup_streamed int8, tablespaces_total int8, tablespaces_streamed int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_cluster(pid int4, datid int4, datname text, relid int4, command text, phase text, cluster_index_relid int4, heap_tuples_scanned int8, heap_tuples_written int8, heap_blks_total int8, heap_blks_scanned int8, index_rebuild_count int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_copy(pid int4, datid int4, datname text, relid int4, command text, type text, bytes_processed int8, bytes_total int8, tuples_processed int8, tuples_excluded int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_create_index(pid int4, datid int4, datname text, relid int4, index_relid int4, command text, phase text, lockers_total int8, lockers_done int8, current_locker_pid int8, blocks_total int8, blocks_done int8, tuples_total int8, tuples_done int8, partitions_total int8, partitions_done int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_progress_vacuum(pid int4, datid int4, datname text, relid int4, phase text, heap_blks_total int8, heap_blks_scanned int8, heap_blks_vacuumed int8, index_vacuum_count int8, max_dead_tuples int8, num_dead_tuples int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_recovery_prefetch(stats_reset timestamptz, prefetch int8, hit int8, skip_init int8, skip_new int8, skip_fpw int8, skip_rep int8, wal_distance int4, block_distance int4, io_depth int4);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_replication(pid int4, usesysid int4, usename text, application_name text, client_addr text, client_hostname text, client_port int4, backend_start timestamptz, backend_xmin text, state text, sent_lsn text, write_lsn text, flush_lsn text, replay_lsn text, write_lag text, flush_lag text, replay_lag text, sync_priority int4, sync_state text, reply_time timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_replication_slots(slot_name text, spill_txns int8, spill_count int8, spill_bytes int8, stream_txns int8, stream_count int8, stream_bytes int8, total_txns int8, total_bytes int8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_slru(name text, blks_zeroed int8, blks_hit int8, blks_read int8, blks_written int8, blks_exists int8, flushes int8, truncates int8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_ssl(pid int4, ssl bool, version text, cipher text, bits int4, client_dn text, client_serial text, issuer_dn text);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_subscription(subid int4, subname text, pid int4, relid int4, received_lsn text, last_msg_send_time timestamptz, last_msg_receipt_time timestamptz, latest_end_lsn text, latest_end_time timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_subscription_stats(subid int4, subname text, apply_error_count int8, sync_error_count int8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_sys_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_scan int8, idx_tup_read int8, idx_tup_fetch int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_sys_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, n_dead_tup int8, n_mod_since_analyze int8, n_ins_since_vacuum int8, last_vacuum timestamptz, last_autovacuum timestamptz, last_analyze timestamptz, last_autoanalyze timestamptz, vacuum_count int8, autovacuum_count int8, analyze_count int8, autoanalyze_count int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_user_functions(funcid int4, schemaname text, funcname text, calls int8, total_time float8, self_time float8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_user_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_scan int8, idx_tup_read int8, idx_tup_fetch int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_user_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8, n_live_tup int8, n_dead_tup int8, n_mod_since_analyze int8, n_ins_since_vacuum int8, last_vacuum timestamptz, last_autovacuum timestamptz, last_analyze timestamptz, last_autoanalyze timestamptz, vacuum_count int8, autovacuum_count int8, analyze_count int8, autoanalyze_count int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_wal(wal_records int8, wal_fpi int8, wal_bytes text, wal_buffers_full int8, wal_write int8, wal_sync int8, wal_write_time float8, wal_sync_time float8, stats_reset timestamptz);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_wal_receiver(pid int4, status text, receive_start_lsn text, receive_start_tli int4, written_lsn text, flushed_lsn text, received_tli int4, last_msg_send_time timestamptz, last_msg_receipt_time timestamptz, latest_end_lsn text, latest_end_time timestamptz, slot_name text, sender_host text, sender_port int4, conninfo text);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_xact_all_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_xact_sys_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_xact_user_functions(funcid int4, schemaname text, funcname text, calls int8, total_time float8, self_time float8);
-CREATE OR REPLACE TABLE memory.pg.pg_stat_xact_user_tables(relid int4, schemaname text, relname text, seq_scan int8, seq_tup_read int8, idx_scan int8, idx_tup_fetch int8, n_tup_ins int8, n_tup_upd int8, n_tup_del int8, n_tup_hot_upd int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_all_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_blks_read int8, idx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_all_sequences(relid int4, schemaname text, relname text, blks_read int8, blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_all_tables(relid int4, schemaname text, relname text, heap_blks_read int8, heap_blks_hit int8, idx_blks_read int8, idx_blks_hit int8, toast_blks_read int8, toast_blks_hit int8, tidx_blks_read int8, tidx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_sys_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_blks_read int8, idx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_sys_sequences(relid int4, schemaname text, relname text, blks_read int8, blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_sys_tables(relid int4, schemaname text, relname text, heap_blks_read int8, heap_blks_hit int8, idx_blks_read int8, idx_blks_hit int8, toast_blks_read int8, toast_blks_hit int8, tidx_blks_read int8, tidx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_user_indexes(relid int4, indexrelid int4, schemaname text, relname text, indexrelname text, idx_blks_read int8, idx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_user_sequences(relid int4, schemaname text, relname text, blks_read int8, blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statio_user_tables(relid int4, schemaname text, relname text, heap_blks_read int8, heap_blks_hit int8, idx_blks_read int8, idx_blks_hit int8, toast_blks_read int8, toast_blks_hit int8, tidx_blks_read int8, tidx_blks_hit int8);
-CREATE OR REPLACE TABLE memory.pg.pg_statistic(starelid int4 DEFAULT 0, staattnum int2 DEFAULT 0, stainherit bool DEFAULT false, stanullfrac float4, stawidth int4 DEFAULT 0, stadistinct float4, stakind1 int2 DEFAULT 0, stakind2 int2 DEFAULT 0, stakind3 int2 DEFAULT 0, stakind4 int2 DEFAULT 0, stakind5 int2 DEFAULT 0, staop1 int4 DEFAULT 0, staop2 int4 DEFAULT 0, staop3 int4 DEFAULT 0, staop4 int4 DEFAULT 0, staop5 int4 DEFAULT 0, stacoll1 int4 DEFAULT 0, stacoll2 int4 DEFAULT 0, stacoll3 int4 DEFAULT 0, stacoll4 int4 DEFAULT 0, stacoll5 int4 DEFAULT 0, stanumbers1 text[], stanumbers2 text[], stanumbers3 text[], stanumbers4 text[], stanumbers5 text[], stavalues1 text, stavalues2 text, stavalues3 text, stavalues4 text, stavalues5 text);
-CREATE OR REPLACE TABLE memory.pg.pg_statistic_ext(oid int4 DEFAULT 0, stxrelid int4 DEFAULT 0, stxname text, stxnamespace int4 DEFAULT 0, stxowner int4 DEFAULT 0, stxstattarget int4 DEFAULT 0, stxkeys int2[], stxkind text[], stxexprs text);
-CREATE OR REPLACE TABLE memory.pg.pg_statistic_ext_data(stxoid int4 DEFAULT 0, stxdinherit bool DEFAULT false, stxdndistinct text, stxddependencies text, stxdmcv text, stxdexpr text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_stats(schemaname text, tablename text, attname text, inherited bool, null_frac float4, avg_width int4, n_distinct float4, most_common_vals text, most_common_freqs text[], histogram_bounds text, correlation float4, most_common_elems text, most_common_elem_freqs text[], elem_count_histogram text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_stats_ext(schemaname text, tablename text, statistics_schemaname text, statistics_name text, statistics_owner text, attnames text[], exprs text[], kinds text[], inherited bool, n_distinct text, dependencies text, most_common_vals text[], most_common_val_nulls text[], most_common_freqs text[], most_common_base_freqs text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_stats_ext_exprs(schemaname text, tablename text, statistics_schemaname text, statistics_name text, statistics_owner text, expr text, inherited bool, null_frac float4, avg_width int4, n_distinct float4, most_common_vals text, most_common_freqs text[], histogram_bounds text, correlation float4, most_common_elems text, most_common_elem_freqs text[], elem_count_histogram text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_subscription(oid int4 DEFAULT 0, subdbid int4 DEFAULT 0, subskiplsn text, subname text, subowner int4 DEFAULT 0, subenabled bool DEFAULT false, subbinary bool DEFAULT false, substream bool DEFAULT false, subtwophasestate text DEFAULT '', subdisableonerr bool DEFAULT false, subconninfo text, subslotname text, subsynccommit text, subpublications text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_subscription_rel(srsubid int4 DEFAULT 0, srrelid int4 DEFAULT 0, srsubstate text DEFAULT '', srsublsn text);
-CREATE OR REPLACE TABLE memory.pg.pg_tables(schemaname text, tablename text, tableowner text, tablespace text, hasindexes bool, hasrules bool, hastriggers bool, rowsecurity bool);
-CREATE OR REPLACE TABLE memory.pg.pg_tablespace(oid int4 DEFAULT 0, spcname text, spcowner int4 DEFAULT 0, spcacl text[], spcoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_timezone_abbrevs(abbrev text, utc_offset text, is_dst bool);
-CREATE OR REPLACE TABLE memory.pg.pg_timezone_names(name text, abbrev text, utc_offset text, is_dst bool);
-CREATE OR REPLACE TABLE memory.pg.pg_transform(oid int4 DEFAULT 0, trftype int4 DEFAULT 0, trflang int4 DEFAULT 0, trffromsql text, trftosql text);
-CREATE OR REPLACE TABLE memory.pg.pg_trigger(oid int4 DEFAULT 0, tgrelid int4 DEFAULT 0, tgparentid int4 DEFAULT 0, tgname text, tgfoid int4 DEFAULT 0, tgtype int2 DEFAULT 0, tgenabled text DEFAULT '', tgisinternal bool DEFAULT false, tgconstrrelid int4 DEFAULT 0, tgconstrindid int4 DEFAULT 0, tgconstraint int4 DEFAULT 0, tgdeferrable bool DEFAULT false, tginitdeferred bool DEFAULT false, tgnargs int2 DEFAULT 0, tgattr int2[], tgargs text, tgqual text, tgoldtable text, tgnewtable text);
-CREATE OR REPLACE TABLE memory.pg.pg_ts_config(oid int4 DEFAULT 0, cfgname text, cfgnamespace int4 DEFAULT 0, cfgowner int4 DEFAULT 0, cfgparser int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_ts_config_map(mapcfg int4 DEFAULT 0, maptokentype int4 DEFAULT 0, mapseqno int4 DEFAULT 0, mapdict int4 DEFAULT 0);
-CREATE OR REPLACE TABLE memory.pg.pg_ts_dict(oid int4 DEFAULT 0, dictname text, dictnamespace int4 DEFAULT 0, dictowner int4 DEFAULT 0, dicttemplate int4 DEFAULT 0, dictinitoption text);
-CREATE OR REPLACE TABLE memory.pg.pg_ts_parser(oid int4 DEFAULT 0, prsname text, prsnamespace int4 DEFAULT 0, prsstart text, prstoken text, prsend text, prsheadline text, prslextype text);
-CREATE OR REPLACE TABLE memory.pg.pg_ts_template(oid int4 DEFAULT 0, tmplname text, tmplnamespace int4 DEFAULT 0, tmplinit text, tmpllexize text);
-CREATE OR REPLACE TABLE memory.pg.pg_type(oid int4 DEFAULT 0, typname text, typnamespace int4 DEFAULT 0, typowner int4 DEFAULT 0, typlen int2 DEFAULT 0, typbyval bool DEFAULT false, typtype text DEFAULT '', typcategory text DEFAULT '', typispreferred bool DEFAULT false, typisdefined bool DEFAULT false, typdelim text DEFAULT '', typrelid int4 DEFAULT 0, typsubscript text, typelem int4 DEFAULT 0, typarray int4 DEFAULT 0, typinput text, typoutput text, typreceive text, typsend text, typmodin text, typmodout text, typanalyze text, typalign text DEFAULT '', typstorage text DEFAULT '', typnotnull bool DEFAULT false, typbasetype int4 DEFAULT 0, typtypmod int4 DEFAULT 0, typndims int4 DEFAULT 0, typcollation int4 DEFAULT 0, typdefaultbin text, typdefault text, typacl text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_user(usename text, usesysid int4, usecreatedb bool, usesuper bool, userepl bool, usebypassrls bool, passwd text, valuntil timestamptz, useconfig text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_user_mapping(oid int4 DEFAULT 0, umuser int4 DEFAULT 0, umserver int4 DEFAULT 0, umoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_user_mappings(umid int4, srvid int4, srvname text, umuser int4, usename text, umoptions text[]);
-CREATE OR REPLACE TABLE memory.pg.pg_views(schemaname text, viewname text, viewowner text, definition text);
-CREATE OR REPLACE TABLE memory.pg_information.administrable_role_authorizations(grantee text, role_name text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.applicable_roles(grantee text, role_name text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.attributes(udt_catalog text, udt_schema text, udt_name text, attribute_name text, ordinal_position int4, attribute_default text, is_nullable text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, attribute_udt_catalog text, attribute_udt_schema text, attribute_udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text, is_derived_reference_attribute text);
-CREATE OR REPLACE TABLE memory.pg_information.character_sets(character_set_catalog text, character_set_schema text, character_set_name text, character_repertoire text, form_of_use text, default_collate_catalog text, default_collate_schema text, default_collate_name text);
-CREATE OR REPLACE TABLE memory.pg_information.check_constraint_routine_usage(constraint_catalog text, constraint_schema text, constraint_name text, specific_catalog text, specific_schema text, specific_name text);
-CREATE OR REPLACE TABLE memory.pg_information.check_constraints(constraint_catalog text, constraint_schema text, constraint_name text, check_clause text);
-CREATE OR REPLACE TABLE memory.pg_information.collation_character_set_applicability(collation_catalog text, collation_schema text, collation_name text, character_set_catalog text, character_set_schema text, character_set_name text);
-CREATE OR REPLACE TABLE memory.pg_information.collations(collation_catalog text, collation_schema text, collation_name text, pad_attribute text);
-CREATE OR REPLACE TABLE memory.pg_information.column_column_usage(table_catalog text, table_schema text, table_name text, column_name text, dependent_column text);
-CREATE OR REPLACE TABLE memory.pg_information.column_domain_usage(domain_catalog text, domain_schema text, domain_name text, table_catalog text, table_schema text, table_name text, column_name text);
-CREATE OR REPLACE TABLE memory.pg_information.column_options(table_catalog text, table_schema text, table_name text, column_name text, option_name text, option_value text);
-CREATE OR REPLACE TABLE memory.pg_information.column_privileges(grantor text, grantee text, table_catalog text, table_schema text, table_name text, column_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.column_udt_usage(udt_catalog text, udt_schema text, udt_name text, table_catalog text, table_schema text, table_name text, column_name text);
-CREATE OR REPLACE TABLE memory.pg_information.columns(table_catalog text, table_schema text, table_name text, column_name text, ordinal_position int4, column_default text, is_nullable text, data_type text, character_maximum_length int4, character_octet_length int4, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, domain_catalog text, domain_schema text, domain_name text, udt_catalog text, udt_schema text, udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text, is_self_referencing text, is_identity text, identity_generation text, identity_start text, identity_increment text, identity_maximum text, identity_minimum text, identity_cycle text, is_generated text, generation_expression text, is_updatable text);
-CREATE OR REPLACE TABLE memory.pg_information.constraint_column_usage(table_catalog text, table_schema text, table_name text, column_name text, constraint_catalog text, constraint_schema text, constraint_name text);
-CREATE OR REPLACE TABLE memory.pg_information.constraint_table_usage(table_catalog text, table_schema text, table_name text, constraint_catalog text, constraint_schema text, constraint_name text);
-CREATE OR REPLACE TABLE memory.pg_information.data_type_privileges(object_catalog text, object_schema text, object_name text, object_type text, dtd_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.domain_constraints(constraint_catalog text, constraint_schema text, constraint_name text, domain_catalog text, domain_schema text, domain_name text, is_deferrable text, initially_deferred text);
-CREATE OR REPLACE TABLE memory.pg_information.domain_udt_usage(udt_catalog text, udt_schema text, udt_name text, domain_catalog text, domain_schema text, domain_name text);
-CREATE OR REPLACE TABLE memory.pg_information.domains(domain_catalog text, domain_schema text, domain_name text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, domain_default text, udt_catalog text, udt_schema text, udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.element_types(object_catalog text, object_schema text, object_name text, object_type text, collection_type_identifier text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, domain_default text, udt_catalog text, udt_schema text, udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.enabled_roles(role_name text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_data_wrapper_options(foreign_data_wrapper_catalog text, foreign_data_wrapper_name text, option_name text, option_value text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_data_wrappers(foreign_data_wrapper_catalog text, foreign_data_wrapper_name text, authorization_identifier text, library_name text, foreign_data_wrapper_language text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_server_options(foreign_server_catalog text, foreign_server_name text, option_name text, option_value text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_servers(foreign_server_catalog text, foreign_server_name text, foreign_data_wrapper_catalog text, foreign_data_wrapper_name text, foreign_server_type text, foreign_server_version text, authorization_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_table_options(foreign_table_catalog text, foreign_table_schema text, foreign_table_name text, option_name text, option_value text);
-CREATE OR REPLACE TABLE memory.pg_information.foreign_tables(foreign_table_catalog text, foreign_table_schema text, foreign_table_name text, foreign_server_catalog text, foreign_server_name text);
-CREATE OR REPLACE TABLE memory.pg_information.information_schema_catalog_name(catalog_name text);
-CREATE OR REPLACE TABLE memory.pg_information.key_column_usage(constraint_catalog text, constraint_schema text, constraint_name text, table_catalog text, table_schema text, table_name text, column_name text, ordinal_position int4, position_in_unique_constraint int4);
-CREATE OR REPLACE TABLE memory.pg_information.parameters(specific_catalog text, specific_schema text, specific_name text, ordinal_position int4, parameter_mode text, is_result text, as_locator text, parameter_name text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, udt_catalog text, udt_schema text, udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text, parameter_default text);
-CREATE OR REPLACE TABLE memory.pg_information.referential_constraints(constraint_catalog text, constraint_schema text, constraint_name text, unique_constraint_catalog text, unique_constraint_schema text, unique_constraint_name text, match_option text, update_rule text, delete_rule text);
-CREATE OR REPLACE TABLE memory.pg_information.role_column_grants(grantor text, grantee text, table_catalog text, table_schema text, table_name text, column_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.role_routine_grants(grantor text, grantee text, specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.role_table_grants(grantor text, grantee text, table_catalog text, table_schema text, table_name text, privilege_type text, is_grantable text, with_hierarchy text);
-CREATE OR REPLACE TABLE memory.pg_information.role_udt_grants(grantor text, grantee text, udt_catalog text, udt_schema text, udt_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.role_usage_grants(grantor text, grantee text, object_catalog text, object_schema text, object_name text, object_type text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.routine_column_usage(specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, table_catalog text, table_schema text, table_name text, column_name text);
-CREATE OR REPLACE TABLE memory.pg_information.routine_privileges(grantor text, grantee text, specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.routine_routine_usage(specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text);
-CREATE OR REPLACE TABLE memory.pg_information.routine_sequence_usage(specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, sequence_catalog text, sequence_schema text, sequence_name text);
-CREATE OR REPLACE TABLE memory.pg_information.routine_table_usage(specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, table_catalog text, table_schema text, table_name text);
-CREATE OR REPLACE TABLE memory.pg_information.routines(specific_catalog text, specific_schema text, specific_name text, routine_catalog text, routine_schema text, routine_name text, routine_type text, module_catalog text, module_schema text, module_name text, udt_catalog text, udt_schema text, udt_name text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, type_udt_catalog text, type_udt_schema text, type_udt_name text, scope_catalog text, scope_schema text, scope_name text, maximum_cardinality int4, dtd_identifier text, routine_body text, routine_definition text, external_name text, external_language text, parameter_style text, is_deterministic text, sql_data_access text, is_null_call text, sql_path text, schema_level_routine text, max_dynamic_result_sets int4, is_user_defined_cast text, is_implicitly_invocable text, security_type text, to_sql_specific_catalog text, to_sql_specific_schema text, to_sql_specific_name text, as_locator text, created timestamptz, last_altered timestamptz, new_savepoint_level text, is_udt_dependent text, result_cast_from_data_type text, result_cast_as_locator text, result_cast_char_max_length int4, result_cast_char_octet_length int4, result_cast_char_set_catalog text, result_cast_char_set_schema text, result_cast_char_set_name text, result_cast_collation_catalog text, result_cast_collation_schema text, result_cast_collation_name text, result_cast_numeric_precision int4, result_cast_numeric_precision_radix int4, result_cast_numeric_scale int4, result_cast_datetime_precision int4, result_cast_interval_type text, result_cast_interval_precision int4, result_cast_type_udt_catalog text, result_cast_type_udt_schema text, result_cast_type_udt_name text, result_cast_scope_catalog text, result_cast_scope_schema text, result_cast_scope_name text, result_cast_maximum_cardinality int4, result_cast_dtd_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.schemata(catalog_name text, schema_name text, schema_owner text, default_character_set_catalog text, default_character_set_schema text, default_character_set_name text, sql_path text);
-CREATE OR REPLACE TABLE memory.pg_information.sequences(sequence_catalog text, sequence_schema text, sequence_name text, data_type text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, start_value text, minimum_value text, maximum_value text, increment text, cycle_option text);
-CREATE OR REPLACE TABLE memory.pg_information.sql_features(feature_id text, feature_name text, sub_feature_id text, sub_feature_name text, is_supported text, is_verified_by text, comments text);
-CREATE OR REPLACE TABLE memory.pg_information.sql_implementation_info(implementation_info_id text, implementation_info_name text, integer_value int4, character_value text, comments text);
-CREATE OR REPLACE TABLE memory.pg_information.sql_parts(feature_id text, feature_name text, is_supported text, is_verified_by text, comments text);
-CREATE OR REPLACE TABLE memory.pg_information.sql_sizing(sizing_id int4, sizing_name text, supported_value int4, comments text);
-CREATE OR REPLACE TABLE memory.pg_information.table_constraints(constraint_catalog text, constraint_schema text, constraint_name text, table_catalog text, table_schema text, table_name text, constraint_type text, is_deferrable text, initially_deferred text, enforced text, nulls_distinct text);
-CREATE OR REPLACE TABLE memory.pg_information.table_privileges(grantor text, grantee text, table_catalog text, table_schema text, table_name text, privilege_type text, is_grantable text, with_hierarchy text);
-CREATE OR REPLACE TABLE memory.pg_information.tables(table_catalog text, table_schema text, table_name text, table_type text, self_referencing_column_name text, reference_generation text, user_defined_type_catalog text, user_defined_type_schema text, user_defined_type_name text, is_insertable_into text, is_typed text, commit_action text);
-CREATE OR REPLACE TABLE memory.pg_information.transforms(udt_catalog text, udt_schema text, udt_name text, specific_catalog text, specific_schema text, specific_name text, group_name text, transform_type text);
-CREATE OR REPLACE TABLE memory.pg_information.triggered_update_columns(trigger_catalog text, trigger_schema text, trigger_name text, event_object_catalog text, event_object_schema text, event_object_table text, event_object_column text);
-CREATE OR REPLACE TABLE memory.pg_information.triggers(trigger_catalog text, trigger_schema text, trigger_name text, event_manipulation text, event_object_catalog text, event_object_schema text, event_object_table text, action_order int4, action_condition text, action_statement text, action_orientation text, action_timing text, action_reference_old_table text, action_reference_new_table text, action_reference_old_row text, action_reference_new_row text, created timestamptz);
-CREATE OR REPLACE TABLE memory.pg_information.udt_privileges(grantor text, grantee text, udt_catalog text, udt_schema text, udt_name text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.usage_privileges(grantor text, grantee text, object_catalog text, object_schema text, object_name text, object_type text, privilege_type text, is_grantable text);
-CREATE OR REPLACE TABLE memory.pg_information.user_defined_types(user_defined_type_catalog text, user_defined_type_schema text, user_defined_type_name text, user_defined_type_category text, is_instantiable text, is_final text, ordering_form text, ordering_category text, ordering_routine_catalog text, ordering_routine_schema text, ordering_routine_name text, reference_type text, data_type text, character_maximum_length int4, character_octet_length int4, character_set_catalog text, character_set_schema text, character_set_name text, collation_catalog text, collation_schema text, collation_name text, numeric_precision int4, numeric_precision_radix int4, numeric_scale int4, datetime_precision int4, interval_type text, interval_precision int4, source_dtd_identifier text, ref_dtd_identifier text);
-CREATE OR REPLACE TABLE memory.pg_information.user_mapping_options(authorization_identifier text, foreign_server_catalog text, foreign_server_name text, option_name text, option_value text);
-CREATE OR REPLACE TABLE memory.pg_information.user_mappings(authorization_identifier text, foreign_server_catalog text, foreign_server_name text);
-CREATE OR REPLACE TABLE memory.pg_information.view_column_usage(view_catalog text, view_schema text, view_name text, table_catalog text, table_schema text, table_name text, column_name text);
-CREATE OR REPLACE TABLE memory.pg_information.view_routine_usage(table_catalog text, table_schema text, table_name text, specific_catalog text, specific_schema text, specific_name text);
-CREATE OR REPLACE TABLE memory.pg_information.view_table_usage(view_catalog text, view_schema text, view_name text, table_catalog text, table_schema text, table_name text);
-CREATE OR REPLACE TABLE memory.pg_information.views(table_catalog text, table_schema text, table_name text, view_definition text, check_option text, is_updatable text, is_insertable_into text, is_trigger_updatable text, is_trigger_deletable text, is_trigger_insertable_into text);
 INSERT INTO memory.pg.pg_type VALUES
-  ('16','bool','11','10','1','true','b','B','true','true',',','0','-','0','1000','boolin','boolout','boolrecv','boolsend','-','-','-','c','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('17','bytea','11','10','-1','false','b','U','false','true',',','0','-','0','1001','byteain','byteaout','bytearecv','byteasend','-','-','-','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('18','char','11','10','1','true','b','Z','false','true',',','0','-','0','1002','charin','charout','charrecv','charsend','-','-','-','c','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('19','name','11','10','64','false','b','S','false','true',',','0','raw_array_subscript_handler','18','1003','namein','nameout','namerecv','namesend','-','-','-','c','p','false','0','-1','0','950',NULL,NULL,NULL),
-  ('20','int8','11','10','8','true','b','N','false','true',',','0','-','0','1016','int8in','int8out','int8recv','int8send','-','-','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('21','int2','11','10','2','true','b','N','false','true',',','0','-','0','1005','int2in','int2out','int2recv','int2send','-','-','-','s','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('23','int4','11','10','4','true','b','N','false','true',',','0','-','0','1007','int4in','int4out','int4recv','int4send','-','-','-','i','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('25','text','11','10','-1','false','b','S','true','true',',','0','-','0','1009','textin','textout','textrecv','textsend','-','-','-','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('26','oid','11','10','4','true','b','N','true','true',',','0','-','0','1028','oidin','oidout','oidrecv','oidsend','-','-','-','i','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('114','json','11','10','-1','false','b','U','false','true',',','0','-','0','199','json_in','json_out','json_recv','json_send','-','-','-','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('199','_json','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','114','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('700','float4','11','10','4','true','b','N','false','true',',','0','-','0','1021','float4in','float4out','float4recv','float4send','-','-','-','i','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('701','float8','11','10','8','true','b','N','true','true',',','0','-','0','1022','float8in','float8out','float8recv','float8send','-','-','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1000','_bool','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','16','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1001','_bytea','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','17','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1002','_char','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','18','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1003','_name','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','19','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','950',NULL,NULL,NULL),
-  ('1005','_int2','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','21','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1007','_int4','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','23','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1009','_text','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','25','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('1014','_bpchar','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1042','0','array_in','array_out','array_recv','array_send','bpchartypmodin','bpchartypmodout','array_typanalyze','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('1015','_varchar','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1043','0','array_in','array_out','array_recv','array_send','varchartypmodin','varchartypmodout','array_typanalyze','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('1016','_int8','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','20','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1021','_float4','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','700','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1022','_float8','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','701','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1028','_oid','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','26','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1042','bpchar','11','10','-1','false','b','S','false','true',',','0','-','0','1014','bpcharin','bpcharout','bpcharrecv','bpcharsend','bpchartypmodin','bpchartypmodout','-','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('1043','varchar','11','10','-1','false','b','S','false','true',',','0','-','0','1015','varcharin','varcharout','varcharrecv','varcharsend','varchartypmodin','varchartypmodout','-','i','x','false','0','-1','0','100',NULL,NULL,NULL),
-  ('1082','date','11','10','4','true','b','D','false','true',',','0','-','0','1182','date_in','date_out','date_recv','date_send','-','-','-','i','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1083','time','11','10','8','true','b','D','false','true',',','0','-','0','1183','time_in','time_out','time_recv','time_send','timetypmodin','timetypmodout','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1114','timestamp','11','10','8','true','b','D','false','true',',','0','-','0','1115','timestamp_in','timestamp_out','timestamp_recv','timestamp_send','timestamptypmodin','timestamptypmodout','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1115','_timestamp','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1114','0','array_in','array_out','array_recv','array_send','timestamptypmodin','timestamptypmodout','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1182','_date','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1082','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1183','_time','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1083','0','array_in','array_out','array_recv','array_send','timetypmodin','timetypmodout','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1184','timestamptz','11','10','8','true','b','D','true','true',',','0','-','0','1185','timestamptz_in','timestamptz_out','timestamptz_recv','timestamptz_send','timestamptztypmodin','timestamptztypmodout','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1185','_timestamptz','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1184','0','array_in','array_out','array_recv','array_send','timestamptztypmodin','timestamptztypmodout','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1186','interval','11','10','16','false','b','T','true','true',',','0','-','0','1187','interval_in','interval_out','interval_recv','interval_send','intervaltypmodin','intervaltypmodout','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1187','_interval','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1186','0','array_in','array_out','array_recv','array_send','intervaltypmodin','intervaltypmodout','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1231','_numeric','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1700','0','array_in','array_out','array_recv','array_send','numerictypmodin','numerictypmodout','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1266','timetz','11','10','12','false','b','D','false','true',',','0','-','0','1270','timetz_in','timetz_out','timetz_recv','timetz_send','timetztypmodin','timetztypmodout','-','d','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1270','_timetz','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','1266','0','array_in','array_out','array_recv','array_send','timetztypmodin','timetztypmodout','array_typanalyze','d','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('1700','numeric','11','10','-1','false','b','N','false','true',',','0','-','0','1231','numeric_in','numeric_out','numeric_recv','numeric_send','numerictypmodin','numerictypmodout','-','i','m','false','0','-1','0','0',NULL,NULL,NULL),
-  ('2950','uuid','11','10','16','false','b','U','false','true',',','0','-','0','2951','uuid_in','uuid_out','uuid_recv','uuid_send','-','-','-','c','p','false','0','-1','0','0',NULL,NULL,NULL),
-  ('2951','_uuid','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','2950','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('3802','jsonb','11','10','-1','false','b','U','false','true',',','0','jsonb_subscript_handler','0','3807','jsonb_in','jsonb_out','jsonb_recv','jsonb_send','-','-','-','i','x','false','0','-1','0','0',NULL,NULL,NULL),
-  ('3807','_jsonb','11','10','-1','false','b','A','false','true',',','0','array_subscript_handler','3802','0','array_in','array_out','array_recv','array_send','-','-','array_typanalyze','i','x','false','0','-1','0','0',NULL,NULL,NULL);
-SET VARIABLE pg_type_names = MAP {16: 'boolean', 17: 'bytea', 18: '"char"', 19: 'name', 20: 'bigint', 21: 'smallint', 23: 'integer', 25: 'text', 26: 'oid', 114: 'json', 199: 'json[]', 700: 'real', 701: 'double precision', 1000: 'boolean[]', 1001: 'bytea[]', 1002: '"char"[]', 1003: 'name[]', 1005: 'smallint[]', 1007: 'integer[]', 1009: 'text[]', 1014: 'character[]', 1015: 'character varying[]', 1016: 'bigint[]', 1021: 'real[]', 1022: 'double precision[]', 1028: 'oid[]', 1042: 'character', 1043: 'character varying', 1082: 'date', 1083: 'time without time zone', 1114: 'timestamp without time zone', 1115: 'timestamp without time zone[]', 1182: 'date[]', 1183: 'time without time zone[]', 1184: 'timestamp with time zone', 1185: 'timestamp with time zone[]', 1186: 'interval', 1187: 'interval[]', 1231: 'numeric[]', 1266: 'time with time zone', 1270: 'time with time zone[]', 1700: 'numeric', 2950: 'uuid', 2951: 'uuid[]', 3802: 'jsonb', 3807: 'jsonb[]'};
+  ('16','bool','11','10','1','true','b','B','true','true',',','0','0','0','1000','1242','1243','2436','2437','0','0','0','c','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('17','bytea','11','10','-1','false','b','U','false','true',',','0','0','0','1001','1244','31','2412','2413','0','0','0','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('18','char','11','10','1','true','b','Z','false','true',',','0','0','0','1002','1245','33','2434','2435','0','0','0','c','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('19','name','11','10','64','false','b','S','false','true',',','0','6180','18','1003','34','35','2422','2423','0','0','0','c','p','false','0','-1','0','950',NULL,NULL,NULL),
+  ('20','int8','11','10','8','true','b','N','false','true',',','0','0','0','1016','460','461','2408','2409','0','0','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('21','int2','11','10','2','true','b','N','false','true',',','0','0','0','1005','38','39','2404','2405','0','0','0','s','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('22','int2vector','11','10','-1','false','b','A','false','true',',','0','6179','21','1006','40','41','2410','2411','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('23','int4','11','10','4','true','b','N','false','true',',','0','0','0','1007','42','43','2406','2407','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('24','regproc','11','10','4','true','b','N','false','true',',','0','0','0','1008','44','45','2444','2445','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('25','text','11','10','-1','false','b','S','true','true',',','0','0','0','1009','46','47','2414','2415','0','0','0','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('26','oid','11','10','4','true','b','N','true','true',',','0','0','0','1028','1798','1799','2418','2419','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('30','oidvector','11','10','-1','false','b','A','false','true',',','0','6179','26','1013','54','55','2420','2421','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('114','json','11','10','-1','false','b','U','false','true',',','0','0','0','199','321','322','323','324','0','0','0','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('199','_json','11','10','-1','false','b','A','false','true',',','0','6179','114','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('700','float4','11','10','4','true','b','N','false','true',',','0','0','0','1021','200','201','2424','2425','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('701','float8','11','10','8','true','b','N','true','true',',','0','0','0','1022','214','215','2426','2427','0','0','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1000','_bool','11','10','-1','false','b','A','false','true',',','0','6179','16','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1001','_bytea','11','10','-1','false','b','A','false','true',',','0','6179','17','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1002','_char','11','10','-1','false','b','A','false','true',',','0','6179','18','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1003','_name','11','10','-1','false','b','A','false','true',',','0','6179','19','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','950',NULL,NULL,NULL),
+  ('1005','_int2','11','10','-1','false','b','A','false','true',',','0','6179','21','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1006','_int2vector','11','10','-1','false','b','A','false','true',',','0','6179','22','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1007','_int4','11','10','-1','false','b','A','false','true',',','0','6179','23','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1008','_regproc','11','10','-1','false','b','A','false','true',',','0','6179','24','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1009','_text','11','10','-1','false','b','A','false','true',',','0','6179','25','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('1013','_oidvector','11','10','-1','false','b','A','false','true',',','0','6179','30','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1014','_bpchar','11','10','-1','false','b','A','false','true',',','0','6179','1042','0','750','751','2400','2401','2913','2914','3816','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('1015','_varchar','11','10','-1','false','b','A','false','true',',','0','6179','1043','0','750','751','2400','2401','2915','2916','3816','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('1016','_int8','11','10','-1','false','b','A','false','true',',','0','6179','20','0','750','751','2400','2401','0','0','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1021','_float4','11','10','-1','false','b','A','false','true',',','0','6179','700','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1022','_float8','11','10','-1','false','b','A','false','true',',','0','6179','701','0','750','751','2400','2401','0','0','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1028','_oid','11','10','-1','false','b','A','false','true',',','0','6179','26','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1042','bpchar','11','10','-1','false','b','S','false','true',',','0','0','0','1014','1044','1045','2430','2431','2913','2914','0','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('1043','varchar','11','10','-1','false','b','S','false','true',',','0','0','0','1015','1046','1047','2432','2433','2915','2916','0','i','x','false','0','-1','0','100',NULL,NULL,NULL),
+  ('1082','date','11','10','4','true','b','D','false','true',',','0','0','0','1182','1084','1085','2468','2469','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1083','time','11','10','8','true','b','D','false','true',',','0','0','0','1183','1143','1144','2470','2471','2909','2910','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1114','timestamp','11','10','8','true','b','D','false','true',',','0','0','0','1115','1312','1313','2474','2475','2905','2906','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1115','_timestamp','11','10','-1','false','b','A','false','true',',','0','6179','1114','0','750','751','2400','2401','2905','2906','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1182','_date','11','10','-1','false','b','A','false','true',',','0','6179','1082','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1183','_time','11','10','-1','false','b','A','false','true',',','0','6179','1083','0','750','751','2400','2401','2909','2910','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1184','timestamptz','11','10','8','true','b','D','true','true',',','0','0','0','1185','1150','1151','2476','2477','2907','2908','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1185','_timestamptz','11','10','-1','false','b','A','false','true',',','0','6179','1184','0','750','751','2400','2401','2907','2908','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1186','interval','11','10','16','false','b','T','true','true',',','0','0','0','1187','1160','1161','2478','2479','2903','2904','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1187','_interval','11','10','-1','false','b','A','false','true',',','0','6179','1186','0','750','751','2400','2401','2903','2904','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1231','_numeric','11','10','-1','false','b','A','false','true',',','0','6179','1700','0','750','751','2400','2401','2917','2918','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1266','timetz','11','10','12','false','b','D','false','true',',','0','0','0','1270','1350','1351','2472','2473','2911','2912','0','d','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1270','_timetz','11','10','-1','false','b','A','false','true',',','0','6179','1266','0','750','751','2400','2401','2911','2912','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('1700','numeric','11','10','-1','false','b','N','false','true',',','0','0','0','1231','1701','1702','2460','2461','2917','2918','0','i','m','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2205','regclass','11','10','4','true','b','N','false','true',',','0','0','0','2210','2218','2219','2452','2453','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2206','regtype','11','10','4','true','b','N','false','true',',','0','0','0','2211','2220','2221','2454','2455','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2210','_regclass','11','10','-1','false','b','A','false','true',',','0','6179','2205','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2211','_regtype','11','10','-1','false','b','A','false','true',',','0','6179','2206','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2249','record','11','10','-1','false','p','P','false','true',',','0','0','0','2287','2290','2291','2402','2403','0','0','0','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2278','void','11','10','4','true','p','P','false','true',',','0','0','0','0','2298','2299','3120','3121','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2287','_record','11','10','-1','false','p','P','false','true',',','0','6179','2249','0','750','751','2400','2401','0','0','3816','d','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2950','uuid','11','10','16','false','b','U','false','true',',','0','0','0','2951','2952','2953','2961','2962','0','0','0','c','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('2951','_uuid','11','10','-1','false','b','A','false','true',',','0','6179','2950','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('3802','jsonb','11','10','-1','false','b','U','false','true',',','0','6098','0','3807','3806','3804','3805','3803','0','0','0','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('3807','_jsonb','11','10','-1','false','b','A','false','true',',','0','6179','3802','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL),
+  ('4089','regnamespace','11','10','4','true','b','N','false','true',',','0','0','0','4090','4084','4085','4087','4088','0','0','0','i','p','false','0','-1','0','0',NULL,NULL,NULL),
+  ('4090','_regnamespace','11','10','-1','false','b','A','false','true',',','0','6179','4089','0','750','751','2400','2401','0','0','3816','i','x','false','0','-1','0','0',NULL,NULL,NULL);
+SET VARIABLE pg_type_names = MAP {16: 'boolean', 17: 'bytea', 18: '"char"', 19: 'name', 20: 'bigint', 21: 'smallint', 22: 'int2vector', 23: 'integer', 24: 'regproc', 25: 'text', 26: 'oid', 30: 'oidvector', 114: 'json', 199: 'json[]', 700: 'real', 701: 'double precision', 1000: 'boolean[]', 1001: 'bytea[]', 1002: '"char"[]', 1003: 'name[]', 1005: 'smallint[]', 1006: 'int2vector[]', 1007: 'integer[]', 1008: 'regproc[]', 1009: 'text[]', 1013: 'oidvector[]', 1014: 'character[]', 1015: 'character varying[]', 1016: 'bigint[]', 1021: 'real[]', 1022: 'double precision[]', 1028: 'oid[]', 1042: 'character', 1043: 'character varying', 1082: 'date', 1083: 'time without time zone', 1114: 'timestamp without time zone', 1115: 'timestamp without time zone[]', 1182: 'date[]', 1183: 'time without time zone[]', 1184: 'timestamp with time zone', 1185: 'timestamp with time zone[]', 1186: 'interval', 1187: 'interval[]', 1231: 'numeric[]', 1266: 'time with time zone', 1270: 'time with time zone[]', 1700: 'numeric', 2205: 'regclass', 2206: 'regtype', 2210: 'regclass[]', 2211: 'regtype[]', 2249: 'record', 2278: 'void', 2287: 'record[]', 2950: 'uuid', 2951: 'uuid[]', 3802: 'jsonb', 3807: 'jsonb[]', 4089: 'regnamespace', 4090: 'regnamespace[]'};
+INSERT INTO memory.pg.pg_proc (oid, proname, pronamespace, proowner, prokind, prorettype, pronargs, proargtypes) VALUES
+  (31,'byteaout',11,10,'f',2275,1,[17]),
+  (33,'charout',11,10,'f',2275,1,[18]),
+  (34,'namein',11,10,'f',19,1,[2275]),
+  (35,'nameout',11,10,'f',2275,1,[19]),
+  (38,'int2in',11,10,'f',21,1,[2275]),
+  (39,'int2out',11,10,'f',2275,1,[21]),
+  (40,'int2vectorin',11,10,'f',22,1,[2275]),
+  (41,'int2vectorout',11,10,'f',2275,1,[22]),
+  (42,'int4in',11,10,'f',23,1,[2275]),
+  (43,'int4out',11,10,'f',2275,1,[23]),
+  (44,'regprocin',11,10,'f',24,1,[2275]),
+  (45,'regprocout',11,10,'f',2275,1,[24]),
+  (46,'textin',11,10,'f',25,1,[2275]),
+  (47,'textout',11,10,'f',2275,1,[25]),
+  (54,'oidvectorin',11,10,'f',30,1,[2275]),
+  (55,'oidvectorout',11,10,'f',2275,1,[30]),
+  (200,'float4in',11,10,'f',700,1,[2275]),
+  (201,'float4out',11,10,'f',2275,1,[700]),
+  (214,'float8in',11,10,'f',701,1,[2275]),
+  (215,'float8out',11,10,'f',2275,1,[701]),
+  (321,'json_in',11,10,'f',114,1,[2275]),
+  (322,'json_out',11,10,'f',2275,1,[114]),
+  (323,'json_recv',11,10,'f',114,1,[2281]),
+  (324,'json_send',11,10,'f',17,1,[114]),
+  (460,'int8in',11,10,'f',20,1,[2275]),
+  (461,'int8out',11,10,'f',2275,1,[20]),
+  (750,'array_in',11,10,'f',2277,3,[2275,26,23]),
+  (751,'array_out',11,10,'f',2275,1,[2277]),
+  (1044,'bpcharin',11,10,'f',1042,3,[2275,26,23]),
+  (1045,'bpcharout',11,10,'f',2275,1,[1042]),
+  (1046,'varcharin',11,10,'f',1043,3,[2275,26,23]),
+  (1047,'varcharout',11,10,'f',2275,1,[1043]),
+  (1084,'date_in',11,10,'f',1082,1,[2275]),
+  (1085,'date_out',11,10,'f',2275,1,[1082]),
+  (1143,'time_in',11,10,'f',1083,3,[2275,26,23]),
+  (1144,'time_out',11,10,'f',2275,1,[1083]),
+  (1150,'timestamptz_in',11,10,'f',1184,3,[2275,26,23]),
+  (1151,'timestamptz_out',11,10,'f',2275,1,[1184]),
+  (1160,'interval_in',11,10,'f',1186,3,[2275,26,23]),
+  (1161,'interval_out',11,10,'f',2275,1,[1186]),
+  (1242,'boolin',11,10,'f',16,1,[2275]),
+  (1243,'boolout',11,10,'f',2275,1,[16]),
+  (1244,'byteain',11,10,'f',17,1,[2275]),
+  (1245,'charin',11,10,'f',18,1,[2275]),
+  (1312,'timestamp_in',11,10,'f',1114,3,[2275,26,23]),
+  (1313,'timestamp_out',11,10,'f',2275,1,[1114]),
+  (1350,'timetz_in',11,10,'f',1266,3,[2275,26,23]),
+  (1351,'timetz_out',11,10,'f',2275,1,[1266]),
+  (1701,'numeric_in',11,10,'f',1700,3,[2275,26,23]),
+  (1702,'numeric_out',11,10,'f',2275,1,[1700]),
+  (1798,'oidin',11,10,'f',26,1,[2275]),
+  (1799,'oidout',11,10,'f',2275,1,[26]),
+  (2218,'regclassin',11,10,'f',2205,1,[2275]),
+  (2219,'regclassout',11,10,'f',2275,1,[2205]),
+  (2220,'regtypein',11,10,'f',2206,1,[2275]),
+  (2221,'regtypeout',11,10,'f',2275,1,[2206]),
+  (2290,'record_in',11,10,'f',2249,3,[2275,26,23]),
+  (2291,'record_out',11,10,'f',2275,1,[2249]),
+  (2298,'void_in',11,10,'f',2278,1,[2275]),
+  (2299,'void_out',11,10,'f',2275,1,[2278]),
+  (2400,'array_recv',11,10,'f',2277,3,[2281,26,23]),
+  (2401,'array_send',11,10,'f',17,1,[2277]),
+  (2402,'record_recv',11,10,'f',2249,3,[2281,26,23]),
+  (2403,'record_send',11,10,'f',17,1,[2249]),
+  (2404,'int2recv',11,10,'f',21,1,[2281]),
+  (2405,'int2send',11,10,'f',17,1,[21]),
+  (2406,'int4recv',11,10,'f',23,1,[2281]),
+  (2407,'int4send',11,10,'f',17,1,[23]),
+  (2408,'int8recv',11,10,'f',20,1,[2281]),
+  (2409,'int8send',11,10,'f',17,1,[20]),
+  (2410,'int2vectorrecv',11,10,'f',22,1,[2281]),
+  (2411,'int2vectorsend',11,10,'f',17,1,[22]),
+  (2412,'bytearecv',11,10,'f',17,1,[2281]),
+  (2413,'byteasend',11,10,'f',17,1,[17]),
+  (2414,'textrecv',11,10,'f',25,1,[2281]),
+  (2415,'textsend',11,10,'f',17,1,[25]),
+  (2418,'oidrecv',11,10,'f',26,1,[2281]),
+  (2419,'oidsend',11,10,'f',17,1,[26]),
+  (2420,'oidvectorrecv',11,10,'f',30,1,[2281]),
+  (2421,'oidvectorsend',11,10,'f',17,1,[30]),
+  (2422,'namerecv',11,10,'f',19,1,[2281]),
+  (2423,'namesend',11,10,'f',17,1,[19]),
+  (2424,'float4recv',11,10,'f',700,1,[2281]),
+  (2425,'float4send',11,10,'f',17,1,[700]),
+  (2426,'float8recv',11,10,'f',701,1,[2281]),
+  (2427,'float8send',11,10,'f',17,1,[701]),
+  (2430,'bpcharrecv',11,10,'f',1042,3,[2281,26,23]),
+  (2431,'bpcharsend',11,10,'f',17,1,[1042]),
+  (2432,'varcharrecv',11,10,'f',1043,3,[2281,26,23]),
+  (2433,'varcharsend',11,10,'f',17,1,[1043]),
+  (2434,'charrecv',11,10,'f',18,1,[2281]),
+  (2435,'charsend',11,10,'f',17,1,[18]),
+  (2436,'boolrecv',11,10,'f',16,1,[2281]),
+  (2437,'boolsend',11,10,'f',17,1,[16]),
+  (2444,'regprocrecv',11,10,'f',24,1,[2281]),
+  (2445,'regprocsend',11,10,'f',17,1,[24]),
+  (2452,'regclassrecv',11,10,'f',2205,1,[2281]),
+  (2453,'regclasssend',11,10,'f',17,1,[2205]),
+  (2454,'regtyperecv',11,10,'f',2206,1,[2281]),
+  (2455,'regtypesend',11,10,'f',17,1,[2206]),
+  (2460,'numeric_recv',11,10,'f',1700,3,[2281,26,23]),
+  (2461,'numeric_send',11,10,'f',17,1,[1700]),
+  (2468,'date_recv',11,10,'f',1082,1,[2281]),
+  (2469,'date_send',11,10,'f',17,1,[1082]),
+  (2470,'time_recv',11,10,'f',1083,3,[2281,26,23]),
+  (2471,'time_send',11,10,'f',17,1,[1083]),
+  (2472,'timetz_recv',11,10,'f',1266,3,[2281,26,23]),
+  (2473,'timetz_send',11,10,'f',17,1,[1266]),
+  (2474,'timestamp_recv',11,10,'f',1114,3,[2281,26,23]),
+  (2475,'timestamp_send',11,10,'f',17,1,[1114]),
+  (2476,'timestamptz_recv',11,10,'f',1184,3,[2281,26,23]),
+  (2477,'timestamptz_send',11,10,'f',17,1,[1184]),
+  (2478,'interval_recv',11,10,'f',1186,3,[2281,26,23]),
+  (2479,'interval_send',11,10,'f',17,1,[1186]),
+  (2903,'intervaltypmodin',11,10,'f',23,1,[1263]),
+  (2904,'intervaltypmodout',11,10,'f',2275,1,[23]),
+  (2905,'timestamptypmodin',11,10,'f',23,1,[1263]),
+  (2906,'timestamptypmodout',11,10,'f',2275,1,[23]),
+  (2907,'timestamptztypmodin',11,10,'f',23,1,[1263]),
+  (2908,'timestamptztypmodout',11,10,'f',2275,1,[23]),
+  (2909,'timetypmodin',11,10,'f',23,1,[1263]),
+  (2910,'timetypmodout',11,10,'f',2275,1,[23]),
+  (2911,'timetztypmodin',11,10,'f',23,1,[1263]),
+  (2912,'timetztypmodout',11,10,'f',2275,1,[23]),
+  (2913,'bpchartypmodin',11,10,'f',23,1,[1263]),
+  (2914,'bpchartypmodout',11,10,'f',2275,1,[23]),
+  (2915,'varchartypmodin',11,10,'f',23,1,[1263]),
+  (2916,'varchartypmodout',11,10,'f',2275,1,[23]),
+  (2917,'numerictypmodin',11,10,'f',23,1,[1263]),
+  (2918,'numerictypmodout',11,10,'f',2275,1,[23]),
+  (2952,'uuid_in',11,10,'f',2950,1,[2275]),
+  (2953,'uuid_out',11,10,'f',2275,1,[2950]),
+  (2961,'uuid_recv',11,10,'f',2950,1,[2281]),
+  (2962,'uuid_send',11,10,'f',17,1,[2950]),
+  (3120,'void_recv',11,10,'f',2278,1,[2281]),
+  (3121,'void_send',11,10,'f',17,1,[2278]),
+  (3803,'jsonb_send',11,10,'f',17,1,[3802]),
+  (3804,'jsonb_out',11,10,'f',2275,1,[3802]),
+  (3805,'jsonb_recv',11,10,'f',3802,1,[2281]),
+  (3806,'jsonb_in',11,10,'f',3802,1,[2275]),
+  (3816,'array_typanalyze',11,10,'f',16,1,[2281]),
+  (4084,'regnamespacein',11,10,'f',4089,1,[2275]),
+  (4085,'regnamespaceout',11,10,'f',2275,1,[4089]),
+  (4087,'regnamespacerecv',11,10,'f',4089,1,[2281]),
+  (4088,'regnamespacesend',11,10,'f',17,1,[4089]),
+  (6098,'jsonb_subscript_handler',11,10,'f',2281,1,[2281]),
+  (6179,'array_subscript_handler',11,10,'f',2281,1,[2281]),
+  (6180,'raw_array_subscript_handler',11,10,'f',2281,1,[2281]);
 SET VARIABLE pg_catalog_names = MAP {826: 'pg_default_acl', 1213: 'pg_tablespace', 1214: 'pg_shdepend', 1247: 'pg_type', 1249: 'pg_attribute', 1255: 'pg_proc', 1259: 'pg_class', 1260: 'pg_authid', 1261: 'pg_auth_members', 1262: 'pg_database', 1417: 'pg_foreign_server', 1418: 'pg_user_mapping', 2224: 'pg_sequence', 2328: 'pg_foreign_data_wrapper', 2396: 'pg_shdescription', 2600: 'pg_aggregate', 2601: 'pg_am', 2602: 'pg_amop', 2603: 'pg_amproc', 2604: 'pg_attrdef', 2605: 'pg_cast', 2606: 'pg_constraint', 2607: 'pg_conversion', 2608: 'pg_depend', 2609: 'pg_description', 2610: 'pg_index', 2611: 'pg_inherits', 2612: 'pg_language', 2613: 'pg_largeobject', 2615: 'pg_namespace', 2616: 'pg_opclass', 2617: 'pg_operator', 2618: 'pg_rewrite', 2619: 'pg_statistic', 2620: 'pg_trigger', 2753: 'pg_opfamily', 2964: 'pg_db_role_setting', 2995: 'pg_largeobject_metadata', 3079: 'pg_extension', 3118: 'pg_foreign_table', 3256: 'pg_policy', 3350: 'pg_partitioned_table', 3381: 'pg_statistic_ext', 3394: 'pg_init_privs', 3429: 'pg_statistic_ext_data', 3456: 'pg_collation', 3466: 'pg_event_trigger', 3501: 'pg_enum', 3541: 'pg_range', 3576: 'pg_transform', 3592: 'pg_shseclabel', 3596: 'pg_seclabel', 3600: 'pg_ts_dict', 3601: 'pg_ts_parser', 3602: 'pg_ts_config', 3603: 'pg_ts_config_map', 3764: 'pg_ts_template', 6000: 'pg_replication_origin', 6100: 'pg_subscription', 6102: 'pg_subscription_rel', 6104: 'pg_publication', 6106: 'pg_publication_rel', 6237: 'pg_publication_namespace', 6243: 'pg_parameter_acl'};
