@@ -3,9 +3,10 @@ package gateway
 // The statements that need no engine: transactions, settings, and those that are rejected.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/sqlstate"
@@ -15,9 +16,9 @@ import (
 var (
 	writeKeywords = strings.Fields("insert update delete merge truncate create alter drop grant revoke comment vacuum analyze " +
 		"reindex cluster refresh lock import checkpoint")
-	unsupportedKeywords = strings.Fields("copy explain declare fetch move prepare execute listen notify do call attach detach " +
-		"install load pragma use export")
-	sessionKeywords = strings.Fields("begin start commit end rollback abort savepoint release set reset discard deallocate close unlisten")
+	unsupportedKeywords = strings.Fields("explain prepare execute listen notify do call attach detach install load pragma use export")
+	sessionKeywords     = strings.Fields("begin start commit end rollback abort savepoint release set reset show discard deallocate " +
+		"copy declare fetch move close unlisten")
 )
 
 // classify reports whether a statement is a query, or returns why it is rejected.
@@ -28,165 +29,262 @@ func classify(s dialect.Statement) (isQuery bool, _ error) {
 	keyword := s[0].Value()
 	switch {
 	case slices.Contains(writeKeywords, keyword):
-		return false, sqlstate.Errorf(sqlstate.ReadOnlyTransaction,
-			//nyala:noremedy it lists the ways to write, and no row is wrong or missing
-			"cannot execute %s, because the gateway is read-only: write through Kafka, a client or nyala load", strings.ToUpper(keyword))
+		return false, errReadOnly(strings.ToUpper(keyword))
 	case slices.Contains(unsupportedKeywords, keyword):
 		return false, sqlstate.Errorf(sqlstate.FeatureNotSupported, "%s is not supported: the gateway runs only queries",
 			strings.ToUpper(keyword))
 	}
-	return !slices.Contains(sessionKeywords, keyword), nil
+	return !slices.Contains(sessionKeywords, keyword) && settingCallsIn(s) == nil, nil
 }
 
-// wordsOf returns the values of some tokens, separated by spaces.
-func wordsOf(s dialect.Statement) string {
-	words := make([]string, len(s))
-	for i, t := range s {
-		words[i] = t.Value()
+func errReadOnly(what string) error {
+	return sqlstate.Errorf(sqlstate.ReadOnlyTransaction,
+		//nyala:noremedy it lists the ways to write, and no row is wrong or missing
+		"cannot execute %s, because the gateway is read-only: write through Kafka, a client or nyala load", what)
+}
+
+// reply is the result of a command. Its values are text, whose binary format is the same.
+type reply struct {
+	rows [][]string // that have not been sent yet
+	tag  string
+}
+
+// describedColumns returns the columns that a client is told for a statement, or nil. A query must have been described.
+func (c *session) describedColumns(s *statement) ([]column, error) {
+	if s.wrapping.hidesColumns() {
+		return nil, nil
 	}
-	return strings.Join(words, " ")
-}
-
-var settingAliases = strings.NewReplacer("time zone", "timezone", "transaction isolation level", "transaction_isolation",
-	"session authorization", "session_authorization")
-
-func settingName(s dialect.Statement) string {
-	return settingAliases.Replace(strings.ToLower(wordsOf(s)))
-}
-
-// showQuery returns the SELECT for a SHOW.
-func (c *session) showQuery(s dialect.Statement) (string, error) {
-	name := settingName(s[1:])
-	switch value, ok := c.settings.current[name]; {
-	case ok:
-		return fmt.Sprintf("SELECT %s AS %s", dialect.Quote(value), dialect.QuoteName(name)), nil
-	case name == "all":
-		return "SELECT name, setting FROM pg_catalog.pg_settings ORDER BY name", nil
-	case name == "tables":
-		return "SELECT table_name AS name FROM information_schema.tables WHERE table_schema = 'main' ORDER BY name", nil
+	if s.isQuery {
+		return s.columns, nil
 	}
-	return "", unknownSetting(name)
+	tokens, err := tokensOf(s.text)
+	switch keyword := tokens.At(0); {
+	case keyword.Is("show"):
+		columns, _, err := c.show(tokens)
+		return columns, err
+	case keyword.Is("select"):
+		return settingCallsIn(tokens).columns(), nil
+	case keyword.Is("fetch"):
+		f, err := parseFetch(tokens)
+		if err != nil || c.portals[f.cursor] == nil { // a client may prepare the FETCH first
+			return nil, err
+		}
+		p, err := c.fetchedPortal(f)
+		if err != nil {
+			return nil, err
+		}
+		return p.columns, nil
+	}
+	return nil, err
 }
 
-// runCommand runs a statement that starts with one of sessionKeywords, and returns its tag.
-func (c *session) runCommand(s dialect.Statement) (tag string, _ error) {
-	keyword, rest := s[0].Value(), s[1:]
-	tag = strings.ToUpper(keyword)
+// executeCommand runs the portal of a statement that is not a query. A later call sends the rows that exceed the limit.
+func (c *session) executeCommand(p *portal, limit int) error {
+	tokens, err := tokensOf(p.statement.text)
+	switch keyword := tokens.At(0); {
+	case err != nil, p.reply != nil, p.fetch != nil:
+	case len(tokens) == 0:
+		c.send(&pgproto3.EmptyQueryResponse{})
+		return nil
+	case keyword.Is("fetch"), keyword.Is("move"):
+		p.fetch, err = parseFetch(tokens)
+	default:
+		p.reply, err = c.replyTo(tokens, p.values)
+	}
+	if err != nil {
+		return err
+	}
+	if p.fetch != nil {
+		return c.runFetch(p, limit)
+	}
+
+	for sent := 0; limit == 0 || sent < limit; sent++ {
+		if len(p.reply.rows) == 0 {
+			c.complete(p.reply.tag)
+			return nil
+		}
+		var row pgproto3.DataRow
+		for _, value := range p.reply.rows[0] {
+			row.Values = append(row.Values, []byte(value))
+		}
+		c.send(&row)
+		p.reply.rows = p.reply.rows[1:]
+	}
+	c.send(&pgproto3.PortalSuspended{})
+	return nil
+}
+
+func (c *session) complete(tag string) { c.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)}) }
+
+// replyTo runs a command. values are those of its parameters.
+func (c *session) replyTo(s dialect.Statement, values []string) (_ *reply, err error) {
+	out := &reply{}
+	switch {
+	case s[0].Is("show"):
+		out.tag = "SHOW"
+		_, out.rows, err = c.show(s)
+	case s[0].Is("select"):
+		out.tag, out.rows = "SELECT 1", make([][]string, 1)
+		out.rows[0], err = c.callSettings(settingCallsIn(s), values)
+	default:
+		out.tag, err = c.runCommand(s[0].Value(), &reader{rest: s[1:]})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// runCommand runs a command that returns no rows, and returns its tag.
+func (c *session) runCommand(keyword string, r *reader) (tag string, _ error) {
 	switch keyword {
-	case "begin", "start":
-		if err := checkTransactionModes(rest); err != nil {
-			return "", err
-		}
-		c.settings.begin()
-		return "BEGIN", nil
+	case "begin":
+		return "BEGIN", c.begin(r)
+	case "start":
+		return "START TRANSACTION", c.begin(r)
 	case "commit", "end":
-		return "COMMIT", c.endTransaction(rest, true)
+		return "COMMIT", c.commitOrRollBack(r, true)
 	case "rollback", "abort":
-		if rest.At(0).Is("to") { // a savepoint has no writes to undo
-			return tag, nil
-		}
-		return "ROLLBACK", c.endTransaction(rest, false)
+		return "ROLLBACK", c.commitOrRollBack(r, false)
+	case "savepoint":
+		return "SAVEPOINT", c.addSavepoint(r)
+	case "release":
+		return "RELEASE", c.returnToSavepoint(r, false)
 	case "set":
-		return tag, c.set(rest)
+		return "SET", c.set(r)
 	case "reset":
-		return tag, c.reset(settingName(rest))
+		return "RESET", c.reset(r)
 	case "deallocate":
-		return c.deallocate(rest)
+		return c.deallocate(r)
 	case "close":
-		return "CLOSE CURSOR", c.closeNamed(rest)
+		return c.closeNamed(r)
 	case "discard":
-		if wordsOf(rest) == "all" {
-			c.closePortals()
-			c.closeStatements()
-			c.settings.resetAll()
-			return "DISCARD ALL", nil
-		}
+		return c.discard(r)
 	}
-	return tag, nil // the session has no savepoints, plans, temporary tables or channels
-}
-
-func syntaxError(at dialect.Token) error {
-	return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at or near %.100q", at.Text)
-}
-
-var transactionWords = strings.Fields("work transaction isolation level read committed uncommitted only write not deferrable ,")
-
-func checkTransactionModes(modes dialect.Statement) error {
-	for _, t := range modes {
-		if t.Is("serializable") || t.Is("repeatable") || t.Is("snapshot") {
-			return sqlstate.Errorf(sqlstate.FeatureNotSupported, "each statement sees the newest rows, so the isolation level must be "+
-				`read committed: to read one instant repeatedly, name it, as in "events@2026-11-20T10:00:00Z"`)
-		}
-		if !slices.Contains(transactionWords, t.Value()) {
-			return syntaxError(t)
-		}
-	}
-	return nil
-}
-
-func (c *session) endTransaction(rest dialect.Statement, commits bool) error {
-	if !slices.Contains([]string{"", "work", "transaction"}, wordsOf(rest)) {
-		return syntaxError(rest[0])
-	}
-	c.settings.end(commits)
-	c.closePortals()
-	return nil
+	return "UNLISTEN", nil // the session has no channels
 }
 
 // set runs what follows SET.
-func (c *session) set(s dialect.Statement) error {
-	isLocal := s.At(0).Is("local")
-	if isLocal || s.At(0).Is("session") {
-		s = s[1:]
+func (c *session) set(r *reader) error {
+	if r.accept("session", "characteristics", "as", "transaction") {
+		return c.setModes(r, defaultIsolation)
 	}
-	var name string
-	switch first, second := s.At(0), s.At(1); {
-	case first.Is("transaction"):
-		return checkTransactionModes(s)
-	case first.Is("characteristics") && second.Is("as"):
-		return checkTransactionModes(s[2:])
-	case first.Is("time") && second.Is("zone"):
-		name, s = "timezone", s[2:]
-	case first.Is("names"):
-		name, s = "client_encoding", s[1:]
-	case first.Is("schema"):
-		name, s = "search_path", s[1:]
-	case second.Is("=") || second.Is("to"):
-		name, s = settingName(s[:1]), s[2:]
-	default:
-		return sqlstate.Errorf(sqlstate.SyntaxError, "SET %.100s is not supported: write SET name = value", s)
+	isLocal := r.accept("local")
+	if !isLocal && !r.rest.At(1).Is("authorization") {
+		r.accept("session")
 	}
-	if len(s) == 1 && (s[0].Is("default") || s[0].Is("local")) {
-		return c.settings.set(name, c.settings.initial[name], isLocal)
+	if r.accept("transaction") {
+		c.warnWithoutBlock("SET TRANSACTION")
+		return c.setModes(r, isolation)
 	}
-	return c.settings.set(name, strings.ReplaceAll(wordsOf(s), " ,", ","), isLocal)
+
+	name := r.assignedName()
+	value := c.settings.initial[name]
+	if !r.accept("default") && (name != "timezone" || !r.accept("local")) {
+		value = r.settingValue()
+	}
+	if err := r.end(); err != nil {
+		return err
+	}
+	if isLocal {
+		c.warnWithoutBlock("SET LOCAL")
+	}
+	return c.change(name, value, isLocal)
 }
 
-func (c *session) reset(name string) error {
+func (c *session) warnWithoutBlock(what string) {
+	if !c.hasBlock() {
+		c.sendWarning(errNoBlock(what))
+	}
+}
+
+// assignedName consumes a SET up to its value. Some settings have a syntax of their own, without = or TO.
+func (r *reader) assignedName() string {
+	switch {
+	case r.accept("names"):
+		return "client_encoding"
+	case r.accept("schema"):
+		return "search_path"
+	}
+	hasOwnSyntax := r.peek().Is("time") || r.peek().Is("session") || r.peek().Is("role")
+	name := r.settingName()
+	if !r.acceptAny("=", "to") && !hasOwnSyntax {
+		r.fail(syntaxError(r.peek()))
+	}
+	return name
+}
+
+// settingValue consumes a list of values, or the interval that is the offset of a time zone.
+func (r *reader) settingValue() string {
+	if r.accept("interval") {
+		offset := r.text()
+		r.accept("hour", "to", "minute")
+		return "interval " + offset
+	}
+	values := []string{r.value()}
+	for r.accept(",") {
+		values = append(values, r.value())
+	}
+	return strings.Join(values, ", ")
+}
+
+func (c *session) reset(r *reader) error {
+	name := r.settingName()
+	if err := r.end(); err != nil {
+		return err
+	}
 	if name == "all" {
 		c.settings.resetAll()
 		return nil
 	}
-	return c.settings.set(name, c.settings.initial[name], false)
+	return c.change(name, c.settings.initial[name], false)
 }
 
-func (c *session) deallocate(s dialect.Statement) (tag string, _ error) {
-	last := s.At(len(s) - 1)
-	if last.Is("all") {
+func (c *session) deallocate(r *reader) (tag string, _ error) {
+	if len(r.rest) > 1 {
+		r.expect("prepare")
+	}
+	if r.accept("all") {
 		c.closeStatements()
 		return "DEALLOCATE ALL", nil
 	}
-	_, err := c.statementNamed(last.Value())
-	c.closeStatement(last.Value())
+	name := r.name()
+	if err := r.end(); err != nil {
+		return "", err
+	}
+	_, err := c.statementNamed(name)
+	c.closeStatement(name)
 	return "DEALLOCATE", err
 }
 
-func (c *session) closeNamed(s dialect.Statement) error {
-	if s.At(0).Is("all") {
+func (c *session) closeNamed(r *reader) (tag string, _ error) {
+	if len(r.rest) == 1 && r.accept("all") {
 		c.closePortals()
-		return nil
+		return "CLOSE CURSOR ALL", nil
 	}
-	_, err := c.portalNamed(wordsOf(s))
-	c.closePortal(wordsOf(s))
-	return err
+	name := r.name()
+	if err := r.end(); err != nil {
+		return "", err
+	}
+	if c.portals[name] == nil {
+		return "", errNoCursor(name)
+	}
+	c.closePortal(name)
+	return "CLOSE CURSOR", nil
+}
+
+func (c *session) discard(r *reader) (tag string, _ error) {
+	switch {
+	case r.accept("all"):
+		c.closePortals()
+		c.closeStatements()
+		c.settings.resetAll()
+		return "DISCARD ALL", r.end()
+	case r.acceptAny("temp", "temporary"): // the session has none of these
+		return "DISCARD TEMP", r.end()
+	case r.accept("plans"):
+		return "DISCARD PLANS", r.end()
+	}
+	r.expect("sequences")
+	return "DISCARD SEQUENCES", r.end()
 }

@@ -66,26 +66,40 @@ func (c *session) handleQuery(text string) error {
 	if len(statements) == 0 {
 		c.send(&pgproto3.EmptyQueryResponse{})
 	}
-	defer c.closePortal("")
+	c.hasManyStatements = len(statements) > 1
+	defer func() {
+		c.hasManyStatements = false
+		c.closePortal("")
+	}()
 	for _, tokens := range statements {
-		if n := tokens.Parameters(); n > 0 {
-			return sqlstate.Errorf(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
-		}
-		s, err := newStatement(tokens, nil)
-		if err == nil {
-			err = c.addPortal("", &portal{statement: s})
-		}
-		if err == nil && s.isQuery {
-			err = c.describePortal("")
-		}
-		if err == nil {
-			err = c.execute("", 0)
-		}
-		if err != nil {
+		if err := c.runSimple(tokens); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (c *session) runSimple(tokens dialect.Statement) error {
+	if n := tokens.Parameters(); n > 0 {
+		return sqlstate.Errorf(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
+	}
+	s, err := prepare(tokens, nil)
+	if err != nil {
+		return err
+	}
+	p := &portal{statement: s, wrapping: s.wrapping, formats: c.declaredFormats(tokens)}
+	if err := c.addPortal("", p); err != nil {
+		return err
+	}
+
+	columns, err := c.columnsOf(p)
+	if err != nil {
+		return err
+	}
+	if columns != nil {
+		c.sendColumns(columns, p.formats)
+	}
+	return c.execute("", 0)
 }
 
 func (c *session) handleParse(m *pgproto3.Parse) error {
@@ -103,7 +117,7 @@ func (c *session) handleParse(m *pgproto3.Parse) error {
 	if tokens.Parameters() > math.MaxUint16 {
 		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "a statement can have at most %d parameters", math.MaxUint16)
 	}
-	s, err := newStatement(tokens, m.ParameterOIDs)
+	s, err := prepare(tokens, m.ParameterOIDs)
 	if err != nil {
 		return err
 	}
@@ -125,8 +139,13 @@ func (c *session) handleBind(m *pgproto3.Bind) error {
 	if err := formats(m.ParameterFormatCodes).check(len(m.Parameters)); err != nil {
 		return err
 	}
-	p := &portal{statement: s, formats: slices.Clone(m.ResultFormatCodes)}
-	if p.arguments, err = c.literals(s, m.ParameterFormatCodes, m.Parameters); err != nil {
+	p := &portal{statement: s, wrapping: s.wrapping, formats: slices.Clone(m.ResultFormatCodes)}
+	if s.isQuery {
+		p.arguments, err = c.literals(s, m.ParameterFormatCodes, m.Parameters)
+	} else {
+		p.values, err = settingValues(m.Parameters)
+	}
+	if err != nil {
 		return err
 	}
 	if err := c.addPortal(m.DestinationPortal, p); err != nil {

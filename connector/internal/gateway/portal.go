@@ -3,6 +3,7 @@ package gateway
 // Portals, which are statements with their arguments, and the sending of their rows.
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -24,13 +25,28 @@ type portal struct {
 	statement *statement
 	arguments []string
 	formats   formats
+	wrapping  wrapping // the statement's, except in the portal that a DECLARE has created
+	number    int      // the session's portalsAdded after it was added
+	isHeld    bool     // it outlives its transaction
 
 	cursor  *cursor  // nil before the query starts, and after it has ended
 	columns []column // as the client decodes them; set when the query starts
 	outcome error    // once the query has ended, io.EOF or its error
+	passed  int      // rows that have been sent or skipped
+
+	// These are set while rows are sent, and tell frameRow what to do with them.
+	copier   *copier
+	isMoving bool
+
+	// The portal of a command has the values of its parameters, and from its first execution, one of the other two.
+	values []string
+	reply  *reply
+	fetch  *fetch
 }
 
-func (p *portal) size() int { return p.statement.size() + sizeOfTexts(p.arguments) + 2*len(p.formats) }
+func (p *portal) size() int {
+	return p.statement.size() + sizeOfTexts(p.arguments) + sizeOfTexts(p.values) + 2*len(p.formats)
+}
 
 // finish ends the portal's query. outcome is io.EOF if the client has all the rows that it wants.
 func (p *portal) finish(outcome error) {
@@ -62,6 +78,8 @@ func (c *session) addPortal(name string, p *portal) error {
 			return err
 		}
 	}
+	c.portalsAdded++
+	p.number = c.portalsAdded
 	c.portals[name] = p
 	return nil
 }
@@ -95,18 +113,26 @@ func (c *session) describePortal(name string) error {
 	if err != nil {
 		return err
 	}
-	if p.statement.isQuery {
-		if err := c.open(p); err != nil {
-			return err
-		}
+	columns, err := c.columnsOf(p)
+	if err == nil {
+		c.sendColumns(columns, p.formats)
 	}
-	c.sendColumns(p.columns, p.formats)
-	return nil
+	return err
+}
+
+// columnsOf returns nil for a portal that sends no rows, or that sends them with COPY.
+func (c *session) columnsOf(p *portal) ([]column, error) {
+	if !p.statement.isQuery || p.wrapping.hidesColumns() {
+		return c.describedColumns(p.statement)
+	}
+	err := c.open(p)
+	return p.columns, err
 }
 
 // open starts a portal's query, unless that has been done. It returns the error of a query that has failed.
 func (c *session) open(p *portal) error {
 	if p.cursor == nil && p.outcome == nil {
+		c.transaction.hasQueried = true
 		p.cursor = c.newCursor(p.statement)
 		if err := c.start(p); err != nil {
 			p.finish(err)
@@ -174,43 +200,45 @@ func (c *session) execute(name string, limit int) error {
 	if err != nil {
 		return err
 	}
-	if !p.statement.isQuery {
-		return c.executeCommand(p.statement)
+	switch {
+	case !p.statement.isQuery:
+		return c.executeCommand(p, limit)
+	case p.wrapping.copy != nil:
+		return c.copyOut(p)
+	case p.wrapping.declaration != nil:
+		return c.declare(p)
 	}
 	if err := c.open(p); err != nil {
 		return err
 	}
-	sent := 0
-	if p.cursor != nil {
-		sent, err = c.sendRows(p, limit)
-		if err == nil {
-			p.cursor.awaitClient()
-			c.send(&pgproto3.PortalSuspended{})
-			return nil
-		}
-		p.finish(err)
+	sent, err := c.advance(p, cmp.Or(limit, allRows))
+	switch {
+	case err != nil:
+		return err
+	case p.cursor != nil:
+		c.send(&pgproto3.PortalSuspended{})
+	default:
+		c.complete(fmt.Sprint("SELECT ", sent))
 	}
-	if p.outcome != io.EOF {
-		return p.outcome
-	}
-	c.send(&pgproto3.CommandComplete{CommandTag: fmt.Appendf(nil, "SELECT %d", sent)})
 	return nil
 }
 
-func (c *session) executeCommand(s *statement) error {
-	tokens, err := tokensOf(s.text)
-	if err != nil {
-		return err
+// advance sends rows of an open portal, up to a count. It ends the query after its last row, or at an error.
+func (c *session) advance(p *portal, count int) (sent int, err error) {
+	if p.cursor == nil || count == 0 {
+		return 0, nil
 	}
-	if len(tokens) == 0 {
-		c.send(&pgproto3.EmptyQueryResponse{})
-		return nil
-	}
-	tag, err := c.runCommand(tokens)
+	sent, err = c.sendRows(p, count)
+	p.passed += sent
 	if err == nil {
-		c.send(&pgproto3.CommandComplete{CommandTag: []byte(tag)})
+		p.cursor.awaitClient()
+		return sent, nil
 	}
-	return err
+	p.finish(err)
+	if err == io.EOF {
+		return sent, nil
+	}
+	return sent, err
 }
 
 // sendRows returns nil at the limit, and io.EOF after the last row.
@@ -258,6 +286,6 @@ func (c *session) sendRow(p *portal, row [][]byte) (err error) {
 	}
 	cur.rows++
 	cur.bytes += size
-	c.send(&pgproto3.DataRow{Values: row})
+	c.frameRow(p, row)
 	return nil
 }

@@ -21,12 +21,6 @@ func (c *session) queryTokens(text string, arguments []string) (dialect.Statemen
 	if err != nil {
 		return nil, err
 	}
-	if tokens.At(0).Is("show") {
-		if text, err = c.showQuery(tokens); err != nil {
-			return nil, err
-		}
-		return tokensOf(text)
-	}
 	if !slices.ContainsFunc(queryStarts, tokens.At(0).Is) { // DESCRIBE would take any other word for a table
 		return nil, syntaxError(tokens.At(0))
 	}

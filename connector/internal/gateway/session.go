@@ -49,6 +49,12 @@ type session struct {
 
 	statements map[string]*statement
 	portals    map[string]*portal
+
+	transaction       transaction
+	portalsAdded      int  // since the login, by which a transaction knows its own
+	hasManyStatements bool // the current message has, which makes them a transaction block
+
+	dataRow pgproto3.DataRow // reused, so that a row allocates nothing
 }
 
 func (s *Server) newSession(ctx context.Context, conn net.Conn) *session {
@@ -148,6 +154,9 @@ func (c *session) respond(message pgproto3.FrontendMessage) bool {
 		return false // run reports the cause
 	}
 	if err != nil {
+		if !c.transaction.isBlock {
+			c.endTransaction(false)
+		}
 		c.sendError("ERROR", err)
 		c.flush()
 	}
@@ -158,12 +167,12 @@ func (c *session) respond(message pgproto3.FrontendMessage) bool {
 	return err == nil
 }
 
-// reportReady ends a request. Outside a transaction, that also ends its portals.
+// reportReady ends a request. Without BEGIN, that also commits its transaction.
 func (c *session) reportReady() {
 	status := byte('T')
-	if !c.settings.inTransaction() {
+	if !c.transaction.isBlock {
 		status = 'I'
-		c.closePortals()
+		c.endTransaction(true)
 	}
 	if hasCursors := c.parkCursors(); !hasCursors {
 		c.input.interrupt = c.server.stopping
@@ -221,8 +230,14 @@ func (c *session) sendError(severity string, err error) {
 }
 
 func (c *session) sendWarning(err error) {
+	code := sqlstate.Of(err)
+	if code == sqlstate.InternalError {
+		code = sqlstate.Warning
+	} else if c.settings.current["client_min_messages"] == "error" { // which never hides that results are stale
+		return
+	}
 	c.send(&pgproto3.NoticeResponse{
-		Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: string(sqlstate.Warning), Message: fieldText(err.Error()),
+		Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: string(code), Message: fieldText(err.Error()),
 	})
 }
 

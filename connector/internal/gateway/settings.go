@@ -16,24 +16,35 @@ import (
 
 const settingBytesMax = 256
 
-// settings has values by their names in lower case.
-type settings struct {
-	options  *Options
-	current  map[string]string
-	initial  map[string]string // after the login; RESET returns to them
-	reported map[string]string // what the client has been told
+// The settings of the current transaction's isolation level, and of the next one's.
+const isolation, defaultIsolation = "transaction_isolation", "default_transaction_isolation"
 
-	// The values after the current transaction. Both are nil outside a transaction.
-	afterCommit, afterRollback map[string]string
+// settings has values by their names in lower case. A change replaces the maps of values, so a transaction or a savepoint
+// keeps them without a copy.
+type settings struct {
+	settingsState
+	options       *Options
+	afterRollback map[string]string
+	initial       map[string]string // after the login; RESET returns to them
+	reported      map[string]string // what the client has been told
+}
+
+// settingsState is what a savepoint restores.
+type settingsState struct {
+	current     map[string]string
+	afterCommit map[string]string // current without the local changes
 }
 
 // newSettings applies the parameters of a startup message.
 func newSettings(o *Options, user string, parameters map[string]string) (settings, error) {
-	s := settings{options: o, current: map[string]string{}, reported: map[string]string{}}
+	s := settings{options: o, reported: map[string]string{}}
+	s.current = map[string]string{}
 	for name, rule := range settingRules {
 		s.current[name] = rule.initial
 	}
 	s.current["session_authorization"], s.current["statement_timeout"] = user, formatTimeout(o.Timeout)
+	s.afterCommit = s.current
+
 	for _, option := range strings.Fields(strings.ReplaceAll(parameters["options"], `\ `, "\x00")) {
 		option = strings.TrimPrefix(strings.TrimPrefix(option, "-c"), "--")
 		if option == "" {
@@ -52,7 +63,8 @@ func newSettings(o *Options, user string, parameters map[string]string) (setting
 			return s, err
 		}
 	}
-	s.initial = maps.Clone(s.current)
+	s.end(true)
+	s.initial = s.current
 	return s, nil
 }
 
@@ -63,8 +75,6 @@ func (s *settings) set(name, value string, isLocal bool) error {
 	switch {
 	case !ok:
 		return unknownSetting(name)
-	case isLocal && !s.inTransaction():
-		return sqlstate.Errorf(sqlstate.NoActiveTransaction, "SET LOCAL can only be used in a transaction: send BEGIN first")
 	case len(value) > settingBytesMax:
 		return sqlstate.Errorf(sqlstate.InvalidParameterValue, "%s: got %d bytes, want at most %d", name, len(value), settingBytesMax)
 	case rule.parse == nil && value != s.current[name]:
@@ -72,46 +82,54 @@ func (s *settings) set(name, value string, isLocal bool) error {
 	case rule.parse == nil:
 		return nil
 	}
-	parsed, err := rule.parse(s.options, fieldText(value))
+	parsed, err := rule.parse(s, fieldText(value))
 	if err != nil {
 		return sqlstate.Errorf(sqlstate.InvalidParameterValue, "%s: got %q, %v", name, value, err)
 	}
-	s.current[name] = strings.Clone(parsed) // it may be a part of a long statement
-	if s.inTransaction() && !isLocal {
-		s.afterCommit[name] = s.current[name]
+
+	parsed = strings.Clone(parsed) // it may be a part of a long statement
+	s.current = withValue(s.current, name, parsed)
+	if !isLocal {
+		s.afterCommit = withValue(s.afterCommit, name, parsed)
 	}
 	return nil
 }
 
+func withValue(values map[string]string, name, value string) map[string]string {
+	if values[name] == value {
+		return values
+	}
+	values = maps.Clone(values)
+	values[name] = value
+	return values
+}
+
+func (s *settings) get(name string) (string, error) {
+	value, ok := s.current[name]
+	if !ok {
+		return "", unknownSetting(name)
+	}
+	return value, nil
+}
+
 func unknownSetting(name string) error {
-	return sqlstate.Errorf(sqlstate.UndefinedObject,
-		"the gateway has no setting %.100q: it applies TimeZone, statement_timeout and search_path", name)
+	return sqlstate.Errorf(sqlstate.UndefinedObject, "the gateway has no setting %.100q: SHOW ALL lists its settings", name)
 }
 
+// resetAll leaves the isolation level of the transaction as it is.
 func (s *settings) resetAll() {
-	s.current = maps.Clone(s.initial)
-	if s.inTransaction() {
-		s.afterCommit = maps.Clone(s.initial)
-	}
+	s.current = withValue(s.initial, isolation, s.current[isolation])
+	s.afterCommit = s.initial
 }
 
-func (s *settings) inTransaction() bool { return s.afterCommit != nil }
-
-func (s *settings) begin() {
-	if !s.inTransaction() {
-		s.afterCommit, s.afterRollback = maps.Clone(s.current), maps.Clone(s.current)
-	}
-}
-
+// end ends a transaction, and begins the next one.
 func (s *settings) end(commits bool) {
-	if !s.inTransaction() {
-		return
-	}
-	s.current = s.afterRollback
+	values := s.afterRollback
 	if commits {
-		s.current = s.afterCommit
+		values = s.afterCommit
 	}
-	s.afterCommit, s.afterRollback = nil, nil
+	values = withValue(values, isolation, values[defaultIsolation])
+	s.current, s.afterCommit, s.afterRollback = values, values, values
 }
 
 // takeChanges returns the messages that bring the client's view of the settings up to date.

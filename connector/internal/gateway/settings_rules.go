@@ -14,7 +14,7 @@ import (
 )
 
 // settingParser returns a value as SHOW prints it. Its error completes "got VALUE, ".
-type settingParser func(o *Options, value string) (string, error)
+type settingParser func(s *settings, value string) (string, error)
 
 type settingRule struct {
 	initial string
@@ -38,6 +38,7 @@ var settingRules = map[string]settingRule{
 	"default_transaction_isolation": fixed("read committed", "read uncommitted"),
 	"transaction_read_only":         fixed("on", "true", "off", "false"),
 	"default_transaction_read_only": fixed("on", "true", "off", "false"),
+	"jit":                           fixed("off", "false"),
 
 	// These have nothing to act on, because the gateway takes no locks and sends only warnings.
 	"client_min_messages":                 {"notice", anyValue},
@@ -60,11 +61,21 @@ var reportedSettings = []string{
 	"standard_conforming_strings", "application_name", "is_superuser", "session_authorization", "default_transaction_read_only",
 }
 
-func anyValue(_ *Options, value string) (string, error) { return value, nil }
+// spellingOf returns the name of a setting as PostgreSQL prints it.
+func spellingOf(name string) string {
+	for _, spelling := range reportedSettings {
+		if strings.EqualFold(spelling, name) {
+			return spelling
+		}
+	}
+	return name
+}
+
+func anyValue(_ *settings, value string) (string, error) { return value, nil }
 
 // fixed returns the rule of a setting that keeps its value, but also accepts some others.
 func fixed(initial string, others ...string) settingRule {
-	return settingRule{initial, func(_ *Options, value string) (string, error) {
+	return settingRule{initial, func(_ *settings, value string) (string, error) {
 		if !strings.EqualFold(value, initial) && !slices.Contains(others, strings.ToLower(value)) {
 			return "", fmt.Errorf("want %q, which is all that the gateway supports", initial)
 		}
@@ -76,8 +87,8 @@ func fixed(initial string, others ...string) settingRule {
 var posixZone = regexp.MustCompile(`^(?:gmt|utc)([-+])0?(\d{1,2})(?::00)?$`)
 
 // parseZone accepts the zones that both DuckDB and the gateway know, because one computes and the other formats.
-func parseZone(o *Options, value string) (string, error) {
-	name, ok := o.Program.Zones[posixZone.ReplaceAllString(strings.ToLower(value), "etc/gmt$1$2")]
+func parseZone(s *settings, value string) (string, error) {
+	name, ok := s.options.Program.Zones[posixZone.ReplaceAllString(strings.ToLower(value), "etc/gmt$1$2")]
 	if _, err := decode.LoadZone(name); !ok || err != nil {
 		return "", errors.New("want a name such as UTC or Europe/Berlin")
 	}
@@ -87,7 +98,7 @@ func parseZone(o *Options, value string) (string, error) {
 var timeoutUnits = strings.NewReplacer("min", "m", " ", "")
 
 // parseTimeout takes 0 for the gateway's own limit.
-func parseTimeout(o *Options, value string) (string, error) {
+func parseTimeout(s *settings, value string) (string, error) {
 	timeout, err := time.ParseDuration(timeoutUnits.Replace(value))
 	if err != nil {
 		timeout, err = time.ParseDuration(value + "ms")
@@ -95,10 +106,10 @@ func parseTimeout(o *Options, value string) (string, error) {
 	switch {
 	case err != nil || timeout < 0:
 		return "", errors.New("want milliseconds, or a time such as 30s or 2min")
-	case timeout > o.Timeout:
-		return "", fmt.Errorf("want at most %s, which is the gateway's --timeout", formatTimeout(o.Timeout))
+	case timeout > s.options.Timeout:
+		return "", fmt.Errorf("want at most %s, which is the gateway's --timeout", formatTimeout(s.options.Timeout))
 	case timeout == 0:
-		timeout = o.Timeout
+		timeout = s.options.Timeout
 	}
 	return formatTimeout(timeout), nil
 }
@@ -111,7 +122,7 @@ func formatTimeout(timeout time.Duration) string {
 }
 
 // parseSearchPath takes PostgreSQL's default schemas for main.
-func parseSearchPath(_ *Options, value string) (string, error) {
+func parseSearchPath(_ *settings, value string) (string, error) {
 	var schemas []string
 	for name := range strings.SplitSeq(strings.ToLower(value), ",") {
 		name = strings.Trim(name, ` "`)

@@ -24,6 +24,7 @@ type statement struct {
 	text       string // its tokens would take many times the memory
 	isQuery    bool
 	parameters []parameter
+	wrapping   wrapping
 
 	// A driver describes a statement once, and decodes all later results by those columns. So each execution is compared
 	// with them. The first description sets these fields.
@@ -48,7 +49,7 @@ func tokensOf(text string) (dialect.Statement, error) {
 }
 
 func (s *statement) size() int {
-	size := overheadBytes + len(s.text) + 8*len(s.parameters) + sizeOfTexts(s.describedWith)
+	size := overheadBytes + len(s.text) + 8*len(s.parameters) + sizeOfTexts(s.describedWith) + s.wrapping.size()
 	for _, c := range s.columns {
 		size += overheadBytes + len(c.name)
 	}
@@ -119,12 +120,16 @@ func (c *session) describeStatement(name string) error {
 			return err
 		}
 	}
+	columns, err := c.describedColumns(s)
+	if err != nil {
+		return err
+	}
 	types := make([]uint32, len(s.parameters))
 	for i, p := range s.parameters {
 		types[i] = p.oid
 	}
 	c.send(&pgproto3.ParameterDescription{ParameterOIDs: types})
-	c.sendColumns(s.columns, nil)
+	c.sendColumns(columns, nil)
 	return nil
 }
 

@@ -1,0 +1,214 @@
+package gateway
+
+// Reading the statements that the session itself interprets.
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"nyala/connector/internal/gateway/dialect"
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+// reader consumes a statement from its start. After its first error, it behaves as if the statement had ended, so that a
+// parser needs to check for an error only once.
+type reader struct {
+	rest dialect.Statement
+	err  error
+}
+
+func syntaxError(at dialect.Token) error {
+	if at.Text == "" {
+		return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at end of input")
+	}
+	return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at or near %.100q", at.Text)
+}
+
+func (r *reader) peek() dialect.Token { return r.rest.At(0) }
+
+func (r *reader) isDone() bool { return len(r.rest) == 0 }
+
+func (r *reader) fail(err error) {
+	if r.err == nil {
+		r.rest, r.err = nil, err
+	}
+}
+
+// end returns the first error, or one for the tokens that are left.
+func (r *reader) end() error {
+	if !r.isDone() {
+		r.fail(syntaxError(r.peek()))
+	}
+	return r.err
+}
+
+// accept consumes a sequence of keywords or symbols if it comes next, and reports whether it did.
+func (r *reader) accept(words ...string) bool {
+	for i, word := range words {
+		if !r.rest.At(i).Is(word) {
+			return false
+		}
+	}
+	r.rest = r.rest[len(words):]
+	return true
+}
+
+// acceptAny is accept for one of several keywords.
+func (r *reader) acceptAny(words ...string) bool {
+	for _, word := range words {
+		if r.accept(word) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *reader) expect(word string) {
+	if !r.accept(word) {
+		r.fail(syntaxError(r.peek()))
+	}
+}
+
+// take consumes a token of one of some kinds.
+func (r *reader) take(kinds ...dialect.Kind) dialect.Token {
+	next := r.peek()
+	for _, kind := range kinds {
+		if next.Kind == kind {
+			r.rest = r.rest[1:]
+			return next
+		}
+	}
+	r.fail(syntaxError(next))
+	return dialect.Token{}
+}
+
+// name consumes a name. Like all strings that a reader returns, it shares no memory with the statement.
+func (r *reader) name() string {
+	return strings.Clone(r.take(dialect.Word, dialect.QuotedName).Value())
+}
+
+// names consumes names with a separator between them.
+func (r *reader) names(separator string) []string {
+	names := []string{r.name()}
+	for r.accept(separator) {
+		names = append(names, r.name())
+	}
+	return names
+}
+
+// text consumes a string literal.
+func (r *reader) text() string {
+	t := r.take(dialect.String)
+	if t.Text == "" || !strings.EqualFold(t.Text[:1], "e") {
+		return strings.Clone(t.Value())
+	}
+	text := unescape(t.Text[2 : len(t.Text)-1])
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
+		r.fail(sqlstate.Errorf(sqlstate.CharacterNotInEncoding, "the string %.100s has a zero byte, or is not valid UTF-8", t.Text))
+	}
+	return text
+}
+
+// number consumes a number and its sign.
+func (r *reader) number() string {
+	if r.accept("-") {
+		return "-" + r.take(dialect.Number).Text
+	}
+	r.accept("+")
+	return strings.Clone(r.take(dialect.Number).Text)
+}
+
+func (r *reader) hasNumber() bool {
+	return r.peek().Kind == dialect.Number || r.peek().Is("-") || r.peek().Is("+")
+}
+
+// value consumes the value of an option or a setting, which is a string, a number or a name.
+func (r *reader) value() string {
+	switch {
+	case r.peek().Kind == dialect.String:
+		return r.text()
+	case r.hasNumber():
+		return r.number()
+	}
+	return r.name()
+}
+
+// enclosed consumes the tokens up to the parenthesis that closes the one before them.
+func (r *reader) enclosed() dialect.Statement {
+	depth := 1
+	for i, t := range r.rest {
+		if t.Is("(") {
+			depth++
+		} else if t.Is(")") {
+			depth--
+		}
+		if depth == 0 {
+			inside := r.rest[:i:i]
+			r.rest = r.rest[i+1:]
+			return inside
+		}
+	}
+	r.fail(syntaxError(dialect.Token{}))
+	return nil
+}
+
+// unescape interprets what is between the quotes of E'...'.
+func unescape(text string) string {
+	var out []byte
+	for text != "" {
+		if text[0] == '\'' { // the first of two
+			text = text[1:]
+		}
+		if text[0] != '\\' {
+			out, text = append(out, text[0]), text[1:]
+			continue
+		}
+
+		// The tokenizer has checked that a character follows each backslash.
+		letter, length := text[1], 2
+		octal, octalDigits := leadingNumber(text[1:], 8, 3)
+		hex, hexDigits := leadingNumber(text[2:], 16, escapeDigits[letter])
+		switch control := strings.IndexByte(controlLetters, letter); {
+		case octalDigits > 0:
+			out, length = append(out, byte(octal)), 1+octalDigits
+		case hexDigits > 0 && letter == 'x':
+			out, length = append(out, byte(hex)), 2+hexDigits
+		case hexDigits > 0:
+			out, length = utf8.AppendRune(out, rune(hex)), 2+hexDigits
+		case control >= 0 && letter != 'v':
+			out = append(out, controlBytes[control])
+		default:
+			out = append(out, letter)
+		}
+		text = text[length:]
+	}
+	return string(out)
+}
+
+// A backslash and one of these letters stand for a control character. Only COPY has \v.
+const controlLetters, controlBytes = "bfnrtv", "\b\f\n\r\t\v"
+
+// escapeDigits is how many hexadecimal digits can follow a backslash and a letter.
+var escapeDigits = map[byte]int{'x': 2, 'u': 4, 'U': 8}
+
+// leadingNumber parses as many digits as it can, up to a limit.
+func leadingNumber(text string, base, limit int) (value uint64, digits int) {
+	for digits = min(limit, len(text)); digits > 0; digits-- {
+		if value, err := strconv.ParseUint(text[:digits], base, 32); err == nil {
+			return value, digits
+		}
+	}
+	return 0, 0
+}
+
+// parseBool accepts what PostgreSQL accepts for a setting.
+func parseBool(text string) (value, ok bool) {
+	switch strings.ToLower(text) {
+	case "on", "true", "t", "yes", "y", "1":
+		return true, true
+	case "off", "false", "f", "no", "n", "0":
+		return false, true
+	}
+	return false, false
+}

@@ -1,0 +1,58 @@
+package gateway
+
+// Statements that wrap a query.
+
+import (
+	"nyala/connector/internal/gateway/dialect"
+)
+
+// wrapping is what COPY or DECLARE does with the query inside it. Such a statement is prepared, bound and run as that
+// query, so it has the query's parameters, checks and limits. The zero value is a statement that wraps nothing.
+type wrapping struct {
+	copy        *copyFormat
+	declaration *declaration
+}
+
+// hidesColumns reports whether the statement is described as one without a result.
+func (w wrapping) hidesColumns() bool { return w.copy != nil || w.declaration != nil }
+
+func (w wrapping) size() int {
+	switch {
+	case w.copy != nil:
+		return overheadBytes + len(w.copy.null) + sizeOfTexts(w.copy.forcedNames)
+	case w.declaration != nil:
+		return overheadBytes + len(w.declaration.name)
+	}
+	return 0
+}
+
+const showTables = "SELECT table_name AS name FROM information_schema.tables WHERE table_schema = 'main' ORDER BY name"
+
+// prepare returns the statement for any tokens. The client has named the types of some parameters.
+func prepare(tokens dialect.Statement, types []uint32) (*statement, error) {
+	var w wrapping
+	r := &reader{rest: tokens}
+	switch {
+	case r.accept("copy"):
+		tokens, w.copy = r.copy()
+	case r.accept("declare"):
+		tokens, w.declaration = r.declare()
+	case len(tokens) == 2 && r.accept("show", "tables"):
+		tokens, r.err = tokensOf(showTables)
+	default:
+		types = settingCallsIn(tokens).parameterTypes(types)
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+
+	s, err := newStatement(tokens, types)
+	if err != nil {
+		return nil, err
+	}
+	if w.hidesColumns() && !s.isQuery {
+		return nil, syntaxError(tokens.At(0))
+	}
+	s.wrapping = w
+	return s, nil
+}
