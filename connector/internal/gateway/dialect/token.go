@@ -1,10 +1,13 @@
 package dialect
 
-// The tokenizer, which follows the lexical rules that PostgreSQL and DuckDB share.
+// The tokenizer, which follows the lexical rules of PostgreSQL 15. Like DuckDB 1.5, it also accepts
+// underscores in numbers, and Unicode's spaces.
 
 import (
 	"errors"
+	"fmt"
 	"strings"
+	"unicode/utf8"
 )
 
 // Kind is the class of a token.
@@ -14,7 +17,7 @@ type Kind uint8
 const (
 	Word       Kind = iota + 1 // a keyword, or a name without quotes
 	QuotedName                 // "Name"
-	String                     // 'text', E'text' or $tag$text$tag$
+	String                     // 'text', $tag$text$tag$, or the bits B'10' and X'1f'
 	Number
 	Parameter // $1
 	Symbol    // an operator or a punctuation mark
@@ -23,9 +26,10 @@ const (
 // Token is a word, literal or symbol of a statement.
 type Token struct {
 	Kind Kind
-	Text string // as the client wrote it
-	// Space stands for the white space and comments before the token. It is "", " " or "\n", because a line
-	// break joins two strings.
+	// Text is what the client wrote, except that escapes and continued strings are resolved: E'a\x62' and
+	// U&'a\0062' both become 'ab'. DuckDB implements only some of those forms.
+	Text string
+	// Space stands for the white space and comments before the token. It is "", " " or "\n".
 	Space string
 }
 
@@ -34,8 +38,10 @@ func (t Token) Is(text string) bool {
 	return (t.Kind == Word || t.Kind == Symbol) && strings.EqualFold(t.Text, text)
 }
 
-// Value returns a word in lower case, and a name or string without its quotes. It does not interpret
-// backslashes.
+// IsBits reports whether the token is a string of bits. DuckDB takes B'10' for the text b10.
+func (t Token) IsBits() bool { return t.Kind == String && t.Text[0] != '\'' && t.Text[0] != '$' }
+
+// Value returns a word in lower case, and a name or string without its quotes.
 func (t Token) Value() string {
 	switch {
 	case t.Kind == Word:
@@ -44,7 +50,7 @@ func (t Token) Value() string {
 		tag := dollarTag(t.Text)
 		return t.Text[len(tag) : len(t.Text)-len(tag)]
 	case t.Kind == String || t.Kind == QuotedName:
-		text := strings.TrimLeft(t.Text, "eE")
+		text := strings.TrimLeft(t.Text, "bBxX")
 		return strings.ReplaceAll(text[1:len(text)-1], text[:1]+text[:1], text[:1])
 	}
 	return t.Text
@@ -56,17 +62,28 @@ func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''"
 // QuoteName returns a quoted name.
 func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
+// ErrUnterminated means that a text ends inside a string, a quoted name or a comment.
+var ErrUnterminated = errors.New("unterminated")
+
+var errOpenQuote = fmt.Errorf("%w quoted string or name", ErrUnterminated)
+
 func tokenize(text string) (tokens []Token, _ error) {
 	for {
 		space, rest, err := skipSpace(text)
 		if err != nil || rest == "" {
 			return tokens, err
 		}
-		kind, length := firstToken(rest)
-		if length < 0 {
-			return nil, errors.New("unterminated quoted string or name")
+		token, length, err := firstToken(rest)
+		if err != nil {
+			return nil, err
 		}
-		tokens, text = append(tokens, Token{kind, rest[:length], space}), rest[length:]
+
+		// A token that has lost its prefix must not merge with the one before it, or continue it.
+		token.Space = space
+		if token.Text[0] != rest[0] {
+			token.Space = " "
+		}
+		tokens, text = append(tokens, token), rest[length:]
 	}
 }
 
@@ -81,15 +98,13 @@ func skipSpace(text string) (space, rest string, _ error) {
 			length = lengthOfRun(text, func(c byte) bool { return c != '\n' && c != '\r' })
 		case strings.HasPrefix(text, "/*"):
 			length = lengthOfComment(text)
-		case strings.HasPrefix(text, byteOrderMark):
-			length = len(byteOrderMark)
-		case strings.HasPrefix(text, noBreakSpace):
-			length = len(noBreakSpace)
+		case lengthOfUnicodeSpace(text) > 0:
+			length = lengthOfUnicodeSpace(text)
 		case !strings.ContainsRune(" \t\f\v", rune(text[0])):
 			return space, text, nil
 		}
 		if length < 0 {
-			return "", "", errors.New("unterminated /* comment")
+			return "", "", fmt.Errorf("%w /* comment", ErrUnterminated)
 		}
 		if space == "" {
 			space = " "
@@ -99,8 +114,18 @@ func skipSpace(text string) (space, rest string, _ error) {
 	return space, "", nil
 }
 
-// Editors and web pages put these into SQL, and DuckDB takes them for spaces.
-const byteOrderMark, noBreakSpace = "\uFEFF", "\u00A0"
+// lengthOfUnicodeSpace returns 0 unless a text starts with one of the characters beyond ASCII that DuckDB
+// takes for spaces. Editors and web pages put them into SQL.
+func lengthOfUnicodeSpace(text string) int {
+	if text[0] < utf8.RuneSelf {
+		return 0
+	}
+	r, length := utf8.DecodeRuneInString(text)
+	if ('\u2000' <= r && r <= '\u200B') || strings.ContainsRune("\u00A0\u202F\u205F\u2060\u3000\uFEFF", r) {
+		return length
+	}
+	return 0
+}
 
 // lengthOfComment returns -1 if a block comment does not end. Such comments nest.
 func lengthOfComment(text string) int {
@@ -120,44 +145,32 @@ func lengthOfComment(text string) int {
 	return -1
 }
 
-// firstToken returns a length of -1 if a closing quote is missing.
-func firstToken(text string) (_ Kind, length int) {
-	first := text[0]
+// firstToken returns the token at the start of a text, and its length there.
+func firstToken(text string) (_ Token, length int, _ error) {
+	if prefix, ok := quotePrefix(text); ok {
+		return firstQuoted(text, prefix)
+	}
+
+	kind, first := Symbol, text[0]
 	beforeDigit := len(text) > 1 && isDigit(text[1])
 	switch {
-	case first == '\'':
-		return String, endOfQuoted(text, 0, false)
-	case strings.HasPrefix(text, "e'"), strings.HasPrefix(text, "E'"):
-		return String, endOfQuoted(text, 1, true)
-	case first == '"':
-		return QuotedName, endOfQuoted(text, 0, false)
 	case first == '$' && beforeDigit:
-		return Parameter, 1 + lengthOfRun(text[1:], isDigit)
+		kind, length = Parameter, 1+lengthOfRun(text[1:], isDigit)
 	case first == '$' && dollarTag(text) != "":
-		return String, lengthOfDollarQuoted(text)
+		kind, length = String, lengthOfDollarQuoted(text)
 	case isDigit(first), first == '.' && beforeDigit:
-		return Number, lengthOfNumber(text)
+		kind, length = Number, lengthOfNumber(text)
 	case isLetter(first):
-		return Word, lengthOfWord(text)
-	case strings.HasPrefix(text, "::"), strings.HasPrefix(text, ":="):
-		return Symbol, 2
-	case strings.HasPrefix(text, "->-"), strings.HasPrefix(text, "->>-"): // before a negative index
-		return Symbol, 1 + strings.IndexByte(text[1:], '-')
+		kind, length = Word, lengthOfWord(text)
+	case strings.HasPrefix(text, "::"), strings.HasPrefix(text, ":="), strings.HasPrefix(text, ".."):
+		length = 2
+	default:
+		length = max(1, lengthOfOperator(text))
 	}
-	return Symbol, max(1, lengthOfOperator(text))
-}
-
-func endOfQuoted(text string, start int, hasEscapes bool) int {
-	quote := text[start]
-	for i := start + 1; i < len(text); i++ {
-		isDoubled := text[i] == quote && i+1 < len(text) && text[i+1] == quote
-		if isDoubled || hasEscapes && text[i] == '\\' {
-			i++
-		} else if text[i] == quote {
-			return i + 1
-		}
+	if length < 0 {
+		return Token{}, 0, errOpenQuote
 	}
-	return -1
+	return Token{Kind: kind, Text: text[:length]}, length, nil
 }
 
 // dollarTag returns the $$ or $tag$ at the start of a text, or "".
@@ -179,16 +192,28 @@ func lengthOfDollarQuoted(text string) int {
 }
 
 func lengthOfNumber(text string) int {
-	length := lengthOfRun(text, func(c byte) bool { return isDigit(c) || c == '.' || c == '_' })
-	if length == len(text) || text[length] != 'e' && text[length] != 'E' {
+	length := lengthOfDigits(text)
+	if strings.HasPrefix(text[length:], ".") && !strings.HasPrefix(text[length:], "..") {
+		length += 1 + lengthOfDigits(text[length+1:])
+	}
+	if length == len(text) || (text[length] != 'e' && text[length] != 'E') {
 		return length
 	}
 	exponent := length + 1
 	if exponent < len(text) && (text[exponent] == '+' || text[exponent] == '-') {
 		exponent++
 	}
-	if digits := lengthOfRun(text[exponent:], isDigit); digits > 0 {
+	if digits := lengthOfDigits(text[exponent:]); digits > 0 {
 		return exponent + digits
+	}
+	return length
+}
+
+// lengthOfDigits includes the underscores that stand between two digits.
+func lengthOfDigits(text string) int {
+	length := lengthOfRun(text, isDigit)
+	for length > 0 && length+1 < len(text) && text[length] == '_' && isDigit(text[length+1]) {
+		length += 1 + lengthOfRun(text[length+1:], isDigit)
 	}
 	return length
 }
@@ -196,21 +221,35 @@ func lengthOfNumber(text string) int {
 func lengthOfWord(text string) int {
 	for i := range len(text) {
 		continues := isLetter(text[i]) || isDigit(text[i]) || text[i] == '$'
-		if !continues || strings.HasPrefix(text[i:], noBreakSpace) {
+		if !continues || lengthOfUnicodeSpace(text[i:]) > 0 {
 			return i
 		}
 	}
 	return len(text)
 }
 
-func lengthOfOperator(text string) int {
-	for i := range len(text) {
-		startsComment := strings.HasPrefix(text[i:], "--") || strings.HasPrefix(text[i:], "/*")
-		if startsComment || strings.IndexByte("+-*/<>=~!@#%^&|`", text[i]) < 0 {
-			return i
+const (
+	standardOperators = "+-*/<>="    // the characters of the SQL standard's operators
+	otherOperators    = "~!@#%^&|`?" // the other characters of operators
+
+	// operatorBytesMax is PostgreSQL's limit. It also keeps the time linear for a long run of signs.
+	operatorBytesMax = 63
+)
+
+func lengthOfOperator(text string) (length int) {
+	for length < min(len(text), operatorBytesMax) {
+		startsComment := strings.HasPrefix(text[length:], "--") || strings.HasPrefix(text[length:], "/*")
+		if startsComment || strings.IndexByte(standardOperators+otherOperators, text[length]) < 0 {
+			break
 		}
+		length++
 	}
-	return len(text)
+
+	// After a standard operator, a sign belongs to the operand, as in a<-1.
+	if strings.ContainsAny(text[:length], otherOperators) {
+		return length
+	}
+	return len(strings.TrimRight(text[:length], "+-"))
 }
 
 func lengthOfRun(text string, belongs func(byte) bool) (length int) {
