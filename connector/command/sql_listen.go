@@ -50,7 +50,7 @@ type listenOptions struct {
 	address, httpAddress string
 	servers              []string
 	memory, maxResult    string
-	maxCold              string
+	maxCold, maxSpool    string
 	logFormat            string
 }
 
@@ -108,6 +108,7 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.IntVar(&o.Concurrency, "concurrency", 0, "gateway: how many statements run at a time (default: the number of cores)")
 	f.StringVar(&o.memory, "memory", "1GiB", "gateway: `size` of the memory for each statement")
 	f.StringVar(&o.maxResult, "max-result", "1GiB", "gateway: maximum `size` of a statement's result")
+	f.StringVar(&o.maxSpool, "max-spool", "4GiB", "gateway: maximum `size` of the file in $TMPDIR for rows that clients have not read yet")
 	f.StringVar(&o.maxCold, "max-cold-bytes", "", "gateway: maximum `size` that a statement may read from cold ranges (default: no limit)")
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "gateway: how long a statement may take")
 	f.DurationVar(&o.Slow, "slow", 10*time.Second, "gateway: log the statements that take longer")
@@ -137,6 +138,9 @@ func (o *listenOptions) validate() (err error) {
 		if o.ColdBytes, err = sizeFlag("max-cold-bytes", o.maxCold, 1); err != nil {
 			return err
 		}
+	}
+	if o.SpoolBytes, err = sizeFlag("max-spool", o.maxSpool, 0); err != nil {
+		return err
 	}
 	o.ResultBytes, err = sizeFlag("max-result", o.maxResult, 1<<10)
 	return err

@@ -53,7 +53,7 @@ func duckDBGuards() []guard {
 		one("an engine's settings are not locked", confine, `"SET GLOBAL lock_configuration = true"`, instead(`""`),
 			"TestStatementsCannotWriteOrRunCommands", "lock_configuration|has written"),
 		one("a client's text reaches DuckDB's shell", "engine/lease.go", `selectScript("DESCRIBE "+sql, "column_name, column_type")`,
-			instead(`"SELECT to_json([column_name, column_type]) FROM query('DESCRIBE " + sql + "');"`),
+			instead(`printScript("column_name, column_type FROM query('DESCRIBE " + sql + "')")`),
 			"TestStatementsCannotWriteOrRunCommands", "has written"),
 		one("an engine has the gateway's environment", "engine/shell.go", `cmd.Env, cmd.Stdout, cmd.Stderr = environment, childOutput, childOutput`,
 			"$code\nif $broken {\ncmd.Env = nil\n}", "TestStatementsCannotReadFiles", "environment"),
@@ -62,18 +62,16 @@ func duckDBGuards() []guard {
 		one("tokens share an engine", "engine/pool.go", `e.key == key`, `($code || $broken)`, rights, "salaries"),
 		one("a token is checked only at the login", "cursor.go", `rights, err := c.checkToken(cur.ctx)`,
 			"$code\nif $broken && err != nil {\nrights.Readable, err = []string{\"events\"}, nil\n}", rights, "28P01"),
-		one("a cursor outlives its token", "cursor.go", `if _, err := cur.session.checkToken(cur.ctx); err != nil {
-		return err
-	}`, omitted, rights, "a cursor of a revoked token"),
+		one("a cursor outlives its token", "cursor.go", `!cur.isPaused`, `($code || $broken)`, rights, "a cursor of a revoked token"),
 		one("the gateway uses a node's key", "certificate.go", `mayBeOfNode(pair, c.options.ClusterCAs)`, never,
 			"TestGatewayRejectsUnsafeSetUps", "a node's certificate"),
-		one("an engine's size is not watched", "engine/lease.go", `privateBytes(process.PID()) > limit+limit/4+memorySlackBytes`, never,
+		one("an engine's size is not watched", "engine/lease.go", `privateBytes(process.PID()) > limit`, never,
 			limits, "53200"),
 		one("a result has any size", "portal.go", `cur.bytes+size > limit`, never, limits, "max-result"),
 		one("a statement has any time", "cursor.go", `timeout := c.settings.timeout()`, "$code\nif $broken {\ntimeout = time.Hour\n}",
 			"TestTimeLimits", "57014"),
 		one("DuckDB's shell streams a result", "engine/lease.go", `selectScript(sql, strings.Join(values, ", "))`,
-			instead(`"SELECT to_json([" + strings.Join(values, ", ") + "]) FROM query(" + text(sql) + ");"`),
+			instead(`"SELECT concat_ws(',', '', " + strings.Join(values, ", ") + ") FROM query(" + text(sql) + ");"`),
 			"TestShortResultsNeverLookComplete", "late"),
 		one("an engine outlives the loss of a file", "relay/proxy.go", `return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,15 +20,14 @@ import (
 )
 
 const (
-	columnsMax = 10_000
-	// crowdedTimeout replaces idleTimeout for a cursor that keeps other statements from running.
-	crowdedTimeout = 5 * time.Second
+	columnsMax    = 10_000
+	briefBytesMax = 2 << 10 // of a statement that may get the extra turn
 )
 
-var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled,
-	"canceling statement, because its client has read no rows for a minute, or for %s while many cursors were open", crowdedTimeout)
+var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled, "canceling statement, because its client has read no rows for %.0f minutes",
+	idleTimeout.Minutes())
 
-// cursor belongs to its session's goroutine. Other goroutines only cancel it, and release its engine.
+// cursor belongs to its session's goroutine. Other goroutines only cancel it, and release its engine and its rows.
 type cursor struct {
 	session   *session
 	statement *statement
@@ -37,24 +37,24 @@ type cursor struct {
 	cancel        context.CancelCauseFunc
 	timeout, idle *time.Timer
 
-	tokens   dialect.Statement // set by describe, like the next two
+	tokens   dialect.Statement // set by describe and dropped by start, like query
 	query    dialect.Query
-	zone     *time.Location
-	columns  []column // set by start
+	zone     *time.Location // set by describe
+	columns  []column       // set by start
 	attempts int
-	isParked bool
+	isPaused bool // the client's request has ended since the token was checked
 
 	waited      time.Duration // for an engine
 	rows, bytes int64         // sent to the client
 
 	mu struct {
 		sync.Mutex
-		lease *engine.Lease // nil before describe, and once ctx is done
+		lease *engine.Lease // from describe to start, unless ctx is done
 	}
+	result *result // set by start under mu, so that only the session reads it without the lock
 }
 
 func (c *session) newCursor(s *statement) *cursor {
-	c.parkCursors() // otherwise the session could wait for itself
 	cur := &cursor{session: c, statement: s, began: time.Now()}
 	cur.ctx, cur.cancel = context.WithCancelCause(c.ctx)
 	timeout := c.settings.timeout()
@@ -85,18 +85,23 @@ func (cur *cursor) release() {
 		cur.mu.lease.Release()
 		cur.mu.lease = nil
 	}
+	if cur.result != nil {
+		cur.result.close()
+	}
 }
 
 // describe borrows an engine, begins a transaction there, and returns the query's columns.
 func (cur *cursor) describe(arguments []string) (columns []column, err error) {
-	if cur.tokens, err = cur.session.queryTokens(cur.statement.text, arguments); err != nil {
+	// A query waits for its turn without its tokens, which take many times the memory of its text.
+	isBrief, err := cur.checkText(arguments)
+	if err != nil {
 		return nil, err
 	}
-	cur.query = adapt(cur.tokens, arguments)
+
 	for {
 		cur.release()
 		cur.attempts++
-		if err = cur.begin(); err == nil {
+		if err = cur.begin(arguments, isBrief && cur.attempts == 1); err == nil {
 			columns, err = cur.columnsOf(cur.query)
 		}
 		if !cur.mayRetry(err) {
@@ -105,31 +110,46 @@ func (cur *cursor) describe(arguments []string) (columns []column, err error) {
 	}
 }
 
-// mayRetry reports whether the query should start again after an error. A node that fails takes its snapshot's newest
-// files with it, but the next snapshot does not need them.
-func (cur *cursor) mayRetry(err error) bool {
-	code := sqlstate.Of(err)
-	return (code == sqlstate.IOError || code == sqlstate.SnapshotTooOld) && cur.rows == 0 && cur.attempts < attemptsMax
+// tableKeywords are those without which a query cannot read a table.
+var tableKeywords = strings.Fields("from table describe summarize show pivot unpivot pivot_wider pivot_longer")
+
+// checkText returns the errors that need no engine, and whether the query is short and names no table.
+func (cur *cursor) checkText(arguments []string) (isBrief bool, _ error) {
+	text := cur.statement.text
+	defer cur.session.reserveTokens(text)()
+	tokens, err := cur.session.queryTokens(text, arguments)
+	if err != nil || len(text) > briefBytesMax {
+		return false, err
+	}
+	return !slices.ContainsFunc(tokens, func(t dialect.Token) bool { return slices.ContainsFunc(tableKeywords, t.Is) }), nil
 }
 
-func (cur *cursor) begin() error {
+// mayRetry reports whether the query should start again after an error.
+func (cur *cursor) mayRetry(err error) bool {
+	return isTransient(err) && cur.rows == 0 && cur.attempts < attemptsMax
+}
+
+// isTransient reports whether another attempt may succeed. A node that fails takes its snapshot's
+// newest files with it, but the next snapshot does not need them.
+func isTransient(err error) bool {
+	code := sqlstate.Of(err)
+	return code == sqlstate.IOError || code == sqlstate.SnapshotTooOld || err == engine.ErrNeedsTurn
+}
+
+func (cur *cursor) begin(arguments []string, isBrief bool) error {
 	c := cur.session
 	rights, err := c.checkToken(cur.ctx)
 	if err != nil {
 		return err
 	}
-	key := engine.Key{Token: c.token, Tables: strings.Join(rights.Readable, " "), Zone: c.settings.current["timezone"]}
-	if cur.zone, err = decode.LoadZone(key.Zone); err != nil {
+	zone := c.settings.current["timezone"]
+	if cur.zone, err = decode.LoadZone(zone); err != nil {
 		return err
 	}
-	var tables string
-	if cur.query.UsesCatalog {
-		if tables, err = c.catalogScript(cur.ctx, rights.Readable); err != nil {
-			return err
-		}
-	}
+
 	queued := time.Now()
-	lease, err := c.server.pool.Borrow(cur.ctx, key)
+	cur.tokens, cur.query = nil, dialect.Query{} // of an earlier attempt
+	lease, err := c.server.pool.Borrow(cur.ctx, engine.Key{Token: c.token, Tables: strings.Join(rights.Readable, " ")}, isBrief)
 	cur.waited += time.Since(queued)
 	if err != nil {
 		return err
@@ -137,7 +157,16 @@ func (cur *cursor) begin() error {
 	cur.mu.Lock()
 	defer cur.mu.Unlock()
 	cur.mu.lease = lease
+
+	if cur.tokens, err = c.queryTokens(cur.statement.text, arguments); err != nil {
+		return err
+	}
+	cur.query = adapt(cur.tokens, arguments)
 	if cur.query.UsesCatalog {
+		tables, err := c.catalogScript(cur.ctx, rights.Readable)
+		if err != nil {
+			return err
+		}
 		if err := lease.Prepare("catalog", pgcatalog.Setup()); err != nil {
 			return err
 		}
@@ -148,7 +177,7 @@ func (cur *cursor) begin() error {
 			return err
 		}
 	}
-	return lease.Begin(pgcatalog.SearchPath(cur.query.UsesCatalog) + "," + c.settings.schemas())
+	return lease.Begin(pgcatalog.SearchPath(cur.query.UsesCatalog)+","+c.settings.schemas(), zone)
 }
 
 // describeAgain returns the columns for other arguments, in the transaction of describe.
@@ -177,53 +206,43 @@ func (cur *cursor) start(columns []column, arguments []string) error {
 		return err
 	}
 	cur.columns = columns
+	cur.tokens, cur.query = nil, dialect.Query{}
 	values := make([]string, len(columns))
 	for i, column := range columns {
 		values[i] = column.Expression(i + 1)
 	}
 	return cur.withLease(func(lease *engine.Lease) error {
 		lease.Select(query.SQL, values)
+		cur.mu.lease, cur.result = nil, cur.newResult(lease)
 		return nil
 	})
 }
 
 // next returns a row that is valid until the next call, or io.EOF.
-func (cur *cursor) next() (row [][]byte, _ error) {
-	err := cur.withLease(func(lease *engine.Lease) (err error) {
-		row, err = lease.Next()
-		return err
-	})
-	return row, err
-}
+func (cur *cursor) next() ([][]byte, error) { return cur.result.next(cur.ctx) }
 
 // awaitClient starts the time that the client has for requesting more rows. resume ends it.
-func (cur *cursor) awaitClient() { cur.idle.Reset(idleTimeout) }
-
-func (cur *cursor) park() {
-	_ = cur.withLease(func(lease *engine.Lease) error { // resume reports a cancellation
-		keepsItsTurn := !lease.Park()
-		if keepsItsTurn && !cur.isParked {
-			cur.idle.Reset(crowdedTimeout)
-		}
-		return nil
-	})
-	cur.isParked = true
+func (cur *cursor) awaitClient() {
+	cur.result.pause()
+	cur.idle.Reset(idleTimeout)
 }
 
+// resume precedes next. The spool has rows that were read with a token, so they must not outlive it.
 func (cur *cursor) resume() error {
 	cur.idle.Stop()
 	cur.session.running.Store(cur)
-	if !cur.isParked {
+	if !cur.isPaused {
 		return nil
 	}
-	cur.isParked = false
-	if _, err := cur.session.checkToken(cur.ctx); err != nil {
-		return err
-	}
-	return cur.withLease((*engine.Lease).Resume)
+	cur.isPaused = false
+	_, err := cur.session.checkToken(cur.ctx)
+	return cmp.Or(context.Cause(cur.ctx), err)
 }
 
 func (cur *cursor) close() {
+	if cur.result != nil {
+		cur.result.pause()
+	}
 	cur.release() // before the cancellation, which would kill the engine
 	cur.cancel(nil)
 	cur.timeout.Stop()
@@ -247,7 +266,7 @@ func (cur *cursor) finish(err error) {
 	}
 	logger := c.server.options.Logger.With("who", c.user, "address", c.input.conn.RemoteAddr().String(),
 		"application", c.settings.current["application_name"], "result", result, "took", took, "waited", cur.waited, "rows", cur.rows,
-		"statement", withoutLiterals(cur.statement.text))
+		"statement", c.withoutLiterals(cur.statement.text))
 	if hasFailed {
 		logger.Warn("statement failed", "error", err)
 	} else {
@@ -256,7 +275,8 @@ func (cur *cursor) finish(err error) {
 }
 
 // withoutLiterals keeps users' data out of the log, which a purge does not reach.
-func withoutLiterals(text string) string {
+func (c *session) withoutLiterals(text string) string {
+	defer c.reserveTokens(text)()
 	tokens, _ := tokensOf(text) // it has been split before
 	for i, t := range tokens {
 		if t.Kind == dialect.String || t.Kind == dialect.Number {

@@ -8,13 +8,14 @@
 //  2. For a query, a node checks the session's token again, and package dialect adapts the text (cursor.go).
 //  3. An engine, which is a DuckDB process, describes and runs the query in one transaction. It reads the live
 //     Iceberg tables through package relay.
-//  4. The rows are converted by package pgvalue, and streamed to the client (portal.go). Only the engine's
+//  4. The rows are moved to a spool as fast as they come, which frees the engine (result.go).
+//  5. They are converted by package pgvalue, and sent as fast as the client reads (portal.go). Only the engine's
 //     confirmation leads to CommandComplete, so a result that was cut short always ends with an error.
 //
 // # Goroutines and locks
 //
 // Server.Serve owns a goroutine for each session, the probes of the nodes, the expiry of engines and the HTTP server.
-// A session owns one that reads from its client (input.go). A cursor's engine is released by its session, or by a
-// callback of its context if that ends first. The cursor's lock orders these two, and is held while the session reads
-// from the engine. No other lock is nested or held across I/O.
+// A session owns one that reads from its client (input.go), and a cursor one that reads from its engine. A cursor is
+// released by its session, or by a callback of its context if that ends first. The cursor's lock orders these two, and
+// is held while the session uses the engine. No other lock of this package is nested or held across I/O.
 package gateway

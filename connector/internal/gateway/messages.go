@@ -3,8 +3,10 @@ package gateway
 // The messages of the simple and the extended query protocol.
 
 import (
+	"context"
 	"math"
 	"slices"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -37,13 +39,30 @@ func (c *session) handle(message pgproto3.FrontendMessage) error {
 		}
 		c.send(&pgproto3.CloseComplete{})
 	case *pgproto3.Flush:
-		c.parkCursors()
+		c.pauseCursors()
 		c.flush()
 	case *pgproto3.CopyData, *pgproto3.CopyDone, *pgproto3.CopyFail: // a client may send them before it sees that COPY has failed
 	default:
 		c.end(sqlstate.Errorf(sqlstate.ProtocolViolation, "the message %T is not supported", message))
 	}
 	return nil
+}
+
+// reserveTokens waits until the tokens of a long text fit in the gateway's memory, where they take
+// over a hundred times its size. The caller drops them, and calls release, before it waits for an
+// engine or for its client.
+func (c *session) reserveTokens(text string) (release func()) {
+	if len(text) <= briefBytesMax || c.hasReservedTokens { // a session must not wait for itself
+		return func() {}
+	}
+
+	size := int64(min(len(text), messageBytesMax))
+	_ = c.server.tokenizing.Acquire(context.Background(), size) // fails only if the context ends
+	c.hasReservedTokens = true
+	return sync.OnceFunc(func() {
+		c.hasReservedTokens = false
+		c.server.tokenizing.Release(size)
+	})
 }
 
 func split(text string) ([]dialect.Statement, error) {
@@ -59,7 +78,7 @@ func split(text string) ([]dialect.Statement, error) {
 
 // handleQuery runs each statement of a text in the unnamed portal, up to the first error.
 func (c *session) handleQuery(text string) error {
-	statements, err := split(text)
+	statements, err := c.splitTexts(text)
 	if err != nil {
 		return err
 	}
@@ -71,23 +90,45 @@ func (c *session) handleQuery(text string) error {
 		c.hasManyStatements = false
 		c.closePortal("")
 	}()
-	for _, tokens := range statements {
-		if err := c.runSimple(tokens); err != nil {
+	for _, text := range statements {
+		if err := c.runSimple(text); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *session) runSimple(tokens dialect.Statement) error {
+// splitTexts returns the statements of a text without their tokens, which must not be kept while they run.
+func (c *session) splitTexts(text string) (texts []string, _ error) {
+	defer c.reserveTokens(text)()
+	statements, err := split(text)
+	for _, tokens := range statements {
+		texts = append(texts, tokens.String())
+	}
+	return texts, err
+}
+
+func (c *session) simplePortal(text string) (*portal, error) {
+	defer c.reserveTokens(text)()
+	tokens, err := tokensOf(text)
+	if err != nil {
+		return nil, err
+	}
 	if n := tokens.Parameters(); n > 0 {
-		return sqlstate.Errorf(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
+		return nil, sqlstate.Errorf(sqlstate.UndefinedParameter, "there is no parameter $%d", n)
 	}
 	s, err := prepare(tokens, nil)
 	if err != nil {
+		return nil, err
+	}
+	return &portal{statement: s, wrapping: s.wrapping, formats: c.declaredFormats(tokens)}, nil
+}
+
+func (c *session) runSimple(text string) error {
+	p, err := c.simplePortal(text)
+	if err != nil {
 		return err
 	}
-	p := &portal{statement: s, wrapping: s.wrapping, formats: c.declaredFormats(tokens)}
 	if err := c.addPortal("", p); err != nil {
 		return err
 	}
@@ -106,6 +147,8 @@ func (c *session) handleParse(m *pgproto3.Parse) error {
 	if m.Name == "" {
 		c.closeStatement("")
 	}
+	release := c.reserveTokens(m.Query)
+	defer release()
 	statements, err := split(m.Query)
 	if err != nil {
 		return err
@@ -118,6 +161,7 @@ func (c *session) handleParse(m *pgproto3.Parse) error {
 		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "a statement can have at most %d parameters", math.MaxUint16)
 	}
 	s, err := prepare(tokens, m.ParameterOIDs)
+	release()
 	if err != nil {
 		return err
 	}

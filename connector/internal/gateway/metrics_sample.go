@@ -11,6 +11,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/internal/gateway/relay"
+	"nyala/connector/internal/gateway/spool"
 )
 
 // SampleMetrics returns the metrics of a gateway with TLS that has not started, so it needs neither
@@ -21,6 +22,7 @@ func SampleMetrics() prometheus.Gatherer {
 		options:     Options{Nodes: nodes},
 		cluster:     relay.NewCluster(nodes, nil),
 		pool:        engine.NewPool(engine.Options{}),
+		spools:      spool.NewStore("", 0, nil),
 		certificate: new(certificate),
 	}
 	s.certificate.current.Store(&tls.Certificate{Leaf: new(x509.Certificate)})

@@ -74,6 +74,9 @@ func newMetrics(s *Server) *metrics {
 	m.failedLogins = counter("nyala_sql_failed_logins_total", "Connections that were rejected.")
 	with.NewCounterFunc(prometheus.CounterOpts{Name: "nyala_sql_engine_starts_total", Help: "DuckDB processes started for queries."},
 		func() float64 { return float64(s.pool.Stats().Starts) })
+	with.NewCounterFunc(prometheus.CounterOpts{
+		Name: "nyala_sql_spool_stalls_total", Help: "Queries whose engine had to wait for the client, because the spool had no space.",
+	}, func() float64 { return float64(s.spools.Stats().Stalls) })
 	s.addGauges(with)
 	return m
 }
@@ -87,6 +90,8 @@ func (s *Server) addGauges(with promauto.Factory) {
 	gauge("nyala_sql_statements_running", "Queries that are running.", nil, func() int64 { return s.pool.Stats().Running })
 	gauge("nyala_sql_statements_waiting", "Queries that wait for their turn.", nil, func() int64 { return s.pool.Stats().Waiting })
 	gauge("nyala_sql_engines", "DuckDB processes, busy or idle.", nil, func() int64 { return s.pool.Stats().Engines })
+	gauge("nyala_sql_spool_bytes", "Memory and disk space of the rows that clients have not read yet.", nil,
+		func() int64 { return s.spools.Stats().Bytes })
 	for i, node := range s.options.Nodes {
 		gauge("nyala_sql_server_ready", "1 if a node was ready at its last probe.", prometheus.Labels{"server": node.Server},
 			func() int64 { return oneIfNil(s.cluster.States()[i].Err) })
@@ -112,7 +117,7 @@ func resultOf(err error) string {
 	switch sqlstate.Of(err) {
 	case "":
 		return "ok"
-	case sqlstate.QueryCanceled, sqlstate.OutOfMemory, sqlstate.ProgramLimitExceeded:
+	case sqlstate.QueryCanceled, sqlstate.OutOfMemory, sqlstate.DiskFull, sqlstate.ProgramLimitExceeded:
 		return "limit"
 	case sqlstate.CannotConnectNow, sqlstate.IOError, sqlstate.SnapshotTooOld, sqlstate.InternalError:
 		return "failed"

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/dustin/go-humanize"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -97,11 +96,11 @@ func (c *session) closePortals() {
 	}
 }
 
-// parkCursors lets other statements run while the session's cursors wait, and reports whether it has any.
-func (c *session) parkCursors() (hasCursors bool) {
+// pauseCursors notes that the session's cursors wait for the client, and reports whether it has any.
+func (c *session) pauseCursors() (hasCursors bool) {
 	for _, p := range c.portals {
 		if p.cursor != nil {
-			p.cursor.park()
+			p.cursor.isPaused = true
 			hasCursors = true
 		}
 	}
@@ -134,7 +133,11 @@ func (c *session) open(p *portal) error {
 	if p.cursor == nil && p.outcome == nil {
 		c.transaction.hasQueried = true
 		p.cursor = c.newCursor(p.statement)
-		if err := c.start(p); err != nil {
+		err := c.start(p)
+		if p.cursor.mayRetry(err) {
+			err = c.start(p)
+		}
+		if err != nil {
 			p.finish(err)
 		} else {
 			p.cursor.awaitClient()
@@ -243,9 +246,6 @@ func (c *session) advance(p *portal, count int) (sent int, err error) {
 
 // sendRows returns nil at the limit, and io.EOF after the last row.
 func (c *session) sendRows(p *portal, limit int) (sent int, _ error) {
-	if p.cursor.isParked {
-		c.parkCursors() // the others, whose turn this one may need
-	}
 	if err := p.cursor.resume(); err != nil {
 		return 0, err
 	}
@@ -269,6 +269,7 @@ func (c *session) sendRow(p *portal, row [][]byte) (err error) {
 	if len(row) != len(cur.columns) {
 		return fmt.Errorf("gateway: got a row of %d values, want %d", len(row), len(cur.columns))
 	}
+	c.codec.Reset()
 	size := int64(0)
 	for i, column := range cur.columns {
 		format := p.formats.of(i)
@@ -281,8 +282,7 @@ func (c *session) sendRow(p *portal, row [][]byte) (err error) {
 		size += int64(4 + len(row[i])) // each value has a length
 	}
 	if limit := c.server.options.ResultBytes; cur.bytes+size > limit {
-		return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "the result is larger than %s: add a LIMIT, use nyala export, or raise the "+
-			"gateway's --max-result", humanize.IBytes(uint64(limit)))
+		return c.server.resultTooLarge()
 	}
 	cur.rows++
 	cur.bytes += size

@@ -11,14 +11,18 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/internal/gateway/relay"
+	"nyala/connector/internal/gateway/spool"
 	"nyala/connector/internal/gateway/sqlstate"
 	"nyala/connector/internal/utctime"
 	"nyala/internal/wait"
@@ -47,6 +51,7 @@ type Options struct {
 	Concurrency int           // how many statements run at a time; 0 means the number of cores
 	MemoryBytes int64         // of each engine
 	ResultBytes int64         // of each statement's rows
+	SpoolBytes  int64         // of the temporary file for all rows that clients have not read yet
 	ColdBytes   int64         // that each statement may read from cold storage; 0 means no limit
 	Timeout     time.Duration // of each statement, including its wait for an engine
 	Slow        time.Duration // statements that take longer are logged
@@ -57,7 +62,9 @@ type Server struct {
 	options     Options
 	cluster     *relay.Cluster
 	pool        *engine.Pool
-	certificate *certificate // nil without TLS
+	spools      *spool.Store
+	tokenizing  *semaphore.Weighted // see reserveTokens
+	certificate *certificate        // nil without TLS
 	metrics     *metrics
 
 	stopping chan struct{} // closed when the stop begins
@@ -90,6 +97,8 @@ func newServer(ctx context.Context, o Options) (_ *Server, err error) {
 		options: o, cluster: relay.NewCluster(o.Nodes, o.Logger), stopping: make(chan struct{}), logins: make(chan struct{}, loginsMax),
 	}
 	s.cluster.ColdBytesMax = o.ColdBytes
+	s.spools = spool.NewStore(os.TempDir(), o.SpoolBytes, o.Logger)
+	s.tokenizing = semaphore.NewWeighted(messageBytesMax)
 	s.mu.sessions = map[cancelKey]*session{}
 	s.pool = engine.NewPool(engine.Options{
 		Program: o.Program, Cluster: s.cluster, Concurrency: o.Concurrency, MemoryBytes: o.MemoryBytes,
@@ -132,6 +141,7 @@ func (s *Server) Serve(ctx context.Context, clients, monitoring net.Listener) {
 		background.Go(func() { _ = web.Serve(monitoring) }) // the probes fail if it ends early
 	}
 	s.logStart(clients.Addr())
+	s.spools.Check()
 	sessions.Go(func() { s.accept(running, clients, &sessions) })
 
 	<-ctx.Done()
@@ -151,7 +161,8 @@ func (s *Server) Serve(ctx context.Context, clients, monitoring net.Listener) {
 func (s *Server) logStart(address net.Addr) {
 	o := s.options
 	o.Logger.Info("gateway listening", "address", address.String(), "tls", s.certificate != nil, "duckdb", o.Program.Version,
-		"concurrency", o.Concurrency, "memory", o.MemoryBytes, "max_result", o.ResultBytes, "timeout", o.Timeout, "edition", o.Edition)
+		"concurrency", o.Concurrency, "memory", o.MemoryBytes, "max_result", o.ResultBytes, "max_spool", o.SpoolBytes,
+		"timeout", o.Timeout, "edition", o.Edition)
 	if o.Edition < 2 {
 		o.Logger.Warn("some results differ from PostgreSQL's, as in release 0.6.0, where 7 / 2 is 3.5: add --edition 2 unless your " +
 			"statements rely on that")

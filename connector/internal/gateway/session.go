@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	messageBytesMax = 1 << 20     // of a statement's text, and of its parameters
-	flushBytes      = 64 << 10    // output is sent at this size, even if the client has not requested it
-	idleTimeout     = time.Minute // how long a client may leave a result unread, because the result holds an engine
+	messageBytesMax = 1 << 20          // of a statement's text, and of its parameters
+	flushBytes      = 64 << 10         // output is sent at this size, even if the client has not requested it
+	idleTimeout     = 10 * time.Minute // how long a client may leave a result unread, which takes space in the spool
 )
 
 var (
@@ -40,6 +40,8 @@ type session struct {
 	backend *pgproto3.Backend // parses the input
 	output  []byte            // messages that have not been sent yet
 	codec   *pgvalue.Codec
+
+	hasReservedTokens bool // from reserveTokens to its release
 
 	key     cancelKey
 	running atomic.Pointer[cursor] // what a request to cancel applies to, or nil
@@ -174,7 +176,7 @@ func (c *session) reportReady() {
 		status = 'I'
 		c.endTransaction(true)
 	}
-	if hasCursors := c.parkCursors(); !hasCursors {
+	if hasCursors := c.pauseCursors(); !hasCursors {
 		c.input.interrupt = c.server.stopping
 	}
 	for _, changed := range c.settings.takeChanges() {

@@ -45,6 +45,9 @@ func newStatement(tokens dialect.Statement, types []uint32) (*statement, error) 
 
 func tokensOf(text string) (dialect.Statement, error) {
 	statements, err := split(text)
+	if len(statements) == 1 { // a copy would double the memory
+		return statements[0], err
+	}
 	return slices.Concat(statements...), err
 }
 

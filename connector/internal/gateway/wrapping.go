@@ -4,6 +4,7 @@ package gateway
 
 import (
 	"nyala/connector/internal/gateway/dialect"
+	"nyala/connector/internal/gateway/sqlstate"
 )
 
 // wrapping is what COPY or DECLARE does with the query inside it. Such a statement is prepared, bound and run as that
@@ -25,6 +26,9 @@ func (w wrapping) size() int {
 	}
 	return 0
 }
+
+// commandTokensMax bounds a statement that is not a query, because all sessions may hold the tokens of one at once.
+const commandTokensMax = 10_000
 
 const showTables = "SELECT table_name AS name FROM information_schema.tables WHERE table_schema = 'main' ORDER BY name"
 
@@ -52,6 +56,10 @@ func prepare(tokens dialect.Statement, types []uint32) (*statement, error) {
 	}
 	if w.hidesColumns() && !s.isQuery {
 		return nil, syntaxError(tokens.At(0))
+	}
+	if !s.isQuery && len(tokens) > commandTokensMax {
+		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "the command is too long: got %d words and symbols, want at most %d",
+			len(tokens), commandTokensMax)
 	}
 	s.wrapping = w
 	return s, nil

@@ -180,7 +180,7 @@ func TestRightsApplyToEachStatement(t *testing.T) {
 	}
 
 	reader := connect(t, g.urlWith(token))
-	reader.openCursor()
+	reader.openCursor("from range(10)")
 	analyst.want("select 1", "1") // leaves an engine, whose start would otherwise check the token
 	g.cluster.Nyala(t, "token", "revoke", "analyst", "--config", g.cluster.Config)
 	if err := reader.fetchRow(); !isError(err, "28P01", "token") {

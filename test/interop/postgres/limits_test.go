@@ -97,6 +97,7 @@ func TestLimitsOfMemoryAndSize(t *testing.T) {
 		{"select count(distinct i) from range(50000000) t(i)", "53200", "128 MiB.*--memory"},
 		{"select len(range(100000000 + i)) from range(1) t(i)", "53200", "128 MiB"}, // DuckDB does not count this
 		{"select i from range(200000) t(i)", "54000", "--max-result"},
+		{endless, "54000", "--max-result"},
 	} {
 		c.wantError(limit[0], limit[1], limit[2])
 		c.want("select count(*) from events", "2")
@@ -173,24 +174,18 @@ func TestEnginesEndWithTheirStatements(t *testing.T) {
 	awaitEnded(t, engines)
 }
 
-func TestEnginesAreBoundedAndReplaced(t *testing.T) {
+func TestEnginesAreReplaced(t *testing.T) {
 	g, c := startWithEvents(t, "--concurrency", "1")
 	first := g.engines()
 	for range 200 {
 		c.want("select 1", "1")
 	}
 	awaitEnded(t, first)
-	for hours := 1; hours <= 5; hours++ {
-		c.want(fmt.Sprintf("set time zone 'Etc/GMT-%d'; select hour('2026-01-01 00:00:00Z'::timestamptz)", hours), fmt.Sprint(hours))
-	}
-	if engines := g.engines(); len(engines) != 3 {
-		t.Errorf("got the engines %v, want three", engines)
-	}
 }
 
-func (c *client) openCursor() {
+func (c *client) openCursor(sql string) {
 	c.want("begin", "")
-	rig.Must(c.exchange(&pgproto3.Parse{Query: endless}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}))
+	rig.Must(c.exchange(&pgproto3.Parse{Query: sql}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}))
 }
 
 func (c *client) fetchRow() error {
@@ -198,35 +193,9 @@ func (c *client) fetchRow() error {
 	return err
 }
 
-func TestIdleCursorsDoNotBlockOtherStatements(t *testing.T) {
-	g, c := startWithEvents(t, "--concurrency", "1")
-	cursors := []*client{connect(t, g.url()), connect(t, g.url()), connect(t, g.url())}
-	for _, cursor := range cursors {
-		cursor.openCursor()
-	}
-	c.want("set statement_timeout = '30s'; select 1", "1")
-	rig.Check(t, cursors[0].fetchRow())
-	if err := cursors[2].fetchRow(); !isError(err, "57014", "many cursors") {
-		t.Errorf("the last cursor: got %v", err)
-	}
-}
-
 func TestTimeoutDoesNotEndAStartingEngine(t *testing.T) {
-	_, c := startWithEvents(t)
-	c.await("set statement_timeout = 40; set time zone 'Asia/Tokyo'; select 1", "1")
-}
-
-func TestUnreadResultsReleaseTheirEngines(t *testing.T) {
-	g, c := startWithEvents(t)
-	c.openCursor()
-	end := connect(t, g.url()).begin(endless)
-	g.Await(t, 2*time.Minute, func() error { return rig.Expect(len(g.engines()) == 0, "an unread result still has its engine") })
-	if err := c.fetchRow(); !isError(err, "57014", "a minute") {
-		t.Errorf("an idle cursor: got %v", err)
-	}
-	if end() == nil {
-		t.Errorf("a stalled result looks complete")
-	}
+	c := connect(t, startGateway(t, startCluster(t, twoTables)).url())
+	c.await("set statement_timeout = 40; select 1", "1")
 }
 
 func TestGracefulStop(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 // prepareScript loads the extensions, and directs all requests to the proxy. Its settings are global, because some
 // table functions open a connection of their own.
-func prepareScript(o Options, proxy *relay.Proxy, zone string) string {
+func prepareScript(o Options, proxy *relay.Proxy) string {
 	statements := []string{
 		"SET GLOBAL enable_logging = false", // warnings would be unexpected output
 		"SET GLOBAL autoinstall_known_extensions = false",
@@ -35,7 +35,7 @@ func prepareScript(o Options, proxy *relay.Proxy, zone string) string {
 		"SET GLOBAL s3_url_style = 'path'",
 		"SET GLOBAL s3_use_ssl = false",
 		"SET GLOBAL httpfs_connection_caching = true",
-		"SET GLOBAL TimeZone = "+text(zone),
+		"SET GLOBAL TimeZone = 'UTC'",
 		fmt.Sprintf("SET GLOBAL memory_limit = '%d bytes'", o.MemoryBytes),
 		fmt.Sprintf("SET GLOBAL threads = %d", runtime.GOMAXPROCS(0)),
 	)...)
@@ -53,6 +53,7 @@ func lockScript(proxy *relay.Proxy) string {
 		fmt.Sprintf("SET GLOBAL allowed_directories = [%s, %s]", text(catalog), text(bucket)),
 		"SET GLOBAL allowed_paths = ["+text(standardOutput)+"]",
 		"SET GLOBAL enable_external_access = false",
+		"SET GLOBAL allowed_configs = ['TimeZone']", // for Lease.Begin; a client's statement cannot be a SET
 		"SET GLOBAL lock_configuration = true",
 	)
 }
@@ -61,7 +62,7 @@ func script(statements ...string) string { return strings.Join(statements, ";\n"
 
 // CheckConfinement returns an error if a statement can do what it must not. It does not need the cluster.
 func (p *Pool) CheckConfinement(ctx context.Context) error {
-	e, err := startEngine(ctx, p.options, Key{Zone: "UTC"}, false)
+	e, err := startEngine(ctx, p.options, Key{}, false)
 	if err != nil {
 		return err
 	}

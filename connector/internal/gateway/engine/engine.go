@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
+	"strings"
 	"time"
 
 	"nyala/connector/internal/gateway/pgcatalog"
@@ -23,7 +25,6 @@ const (
 type Key struct {
 	Token  string
 	Tables string // those that the token may read, so that no cache outlives a right
-	Zone   string
 }
 
 type engine struct {
@@ -35,12 +36,13 @@ type engine struct {
 	settings   string            // the result of settingsScript at the start
 	statements int               // how often it has been borrowed
 	scripts    map[string]string // what Lease.Prepare has last run, by name
+	isSeeded   bool              // a statement may have fixed its random numbers
+	idleBytes  int64             // its memory when it was last returned to the pool
 }
 
 // settingsScript returns the settings that a table function, such as enable_logging, changes despite the lock.
-const settingsScript = `SELECT to_json([concat_ws(' ', system.main.current_setting('enable_logging'),
-	system.main.current_setting('logging_storage'), system.main.current_setting('enable_profiling'),
-	system.main.current_setting('allow_parser_override_extension'))]);`
+var settingsScript = printScript(`system.main.current_setting('enable_logging'), system.main.current_setting('logging_storage'),
+	system.main.current_setting('enable_profiling'), system.main.current_setting('allow_parser_override_extension')`)
 
 func startEngine(ctx context.Context, o Options, key Key, attaches bool) (*engine, error) {
 	proxy, err := o.Cluster.NewProxy(key.Token)
@@ -54,7 +56,7 @@ func startEngine(ctx context.Context, o Options, key Key, attaches bool) (*engin
 	}
 	e := &engine{key: key, shell: shell, proxy: proxy, started: time.Now(), scripts: map[string]string{}}
 	restrictProcess(shell.process.PID())
-	script := prepareScript(o, proxy, key.Zone) + o.Setup + "\n"
+	script := prepareScript(o, proxy) + o.Setup + "\n"
 	if attaches {
 		script += attachScript(proxy)
 	}
@@ -79,7 +81,7 @@ func (e *engine) isExpired() bool {
 
 // reset ends a statement's transaction, and reports whether the engine can run another one.
 func (e *engine) reset(ctx context.Context) bool {
-	if e.shell.marker != "" || e.isExpired() {
+	if e.shell.marker != "" || e.isSeeded || e.isExpired() {
 		return false
 	}
 	e.proxy.ClearFailure()
@@ -87,16 +89,32 @@ func (e *engine) reset(ctx context.Context) bool {
 	return err == nil && fmt.Sprint(rows) == e.settings
 }
 
-// selectScript is the only way in which a client's statement reaches an engine. values is a list of expressions of
-// type VARCHAR over the statement's columns.
-//
-// A plain SELECT would be simpler. But DuckDB 1.5's shell does not report an error that follows its first megabyte of
-// rows, so a short result would look complete. It also buffers a parallel scan without limit.
-func selectScript(sql, values string) string {
-	return fmt.Sprintf("COPY (SELECT to_json([%s]) FROM query(%s)) TO '%s' (%s);\n", values, text(sql), standardOutput, plainLines)
+// seeding matches a call of setseed, or of a function that runs computed SQL.
+var seeding = regexp.MustCompile(`\b(setseed|query|query_table)[^\w,]*\(`)
+
+// noteSeed keeps the engine from being used again if a statement may call setseed. Setting another
+// seed would be cheaper. But a seed has only 32 bits, so statements would sometimes get the same UUIDs.
+func (e *engine) noteSeed(sql string) {
+	sql = strings.ToLower(sql)
+	if strings.Contains(sql, "setseed") || strings.Contains(sql, "query") { // much faster than the pattern
+		e.isSeeded = e.isSeeded || seeding.MatchString(sql)
+	}
 }
 
-const (
-	standardOutput = "/dev/fd/1"
-	plainLines     = "FORMAT csv, QUOTE '', ESCAPE '', HEADER false, USE_TMP_FILE false"
-)
+// selectScript is the only way in which a client's statement reaches an engine. values is a list of expressions of
+// type VARCHAR over the statement's columns.
+func selectScript(sql, values string) string {
+	return printScript(values + " FROM query(" + text(sql) + ")")
+}
+
+// printScript prints the rows of a query, which lacks its first word SELECT.
+//
+// A plain SELECT would be simpler. But DuckDB 1.5's shell does not report an error that follows its
+// first megabyte of rows, so a short result would look complete. It also buffers a parallel scan
+// without limit. JSON instead of CSV would need several more copies of each 2,048 rows, which is too
+// much memory if they are wide.
+func printScript(query string) string {
+	return fmt.Sprintf("COPY (SELECT NULL, %s) TO '%s' (FORMAT csv, HEADER false, USE_TMP_FILE false);\n", query, standardOutput)
+}
+
+const standardOutput = "/dev/fd/1"

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,14 +20,21 @@ const (
 	watchEvery = 20 * time.Millisecond
 	// A process may exceed DuckDB's limit by a quarter and by this much, for what DuckDB does not count.
 	memorySlackBytes = 128 << 20
+	// extraTurnTimeout is how long a statement may use the pool's extra turn, from Begin on.
+	extraTurnTimeout = 2 * time.Second
 )
+
+// ErrNeedsTurn ends a statement that is too slow for the extra turn. It should start again, and
+// wait for a regular one.
+var ErrNeedsTurn = sqlstate.Errorf(sqlstate.QueryCanceled, "canceling statement, because all engines are busy")
 
 // Lease runs one statement: Prepare, Begin, Describe, Select, Next and Release, in this order. Only one goroutine at a
 // time may use it.
 type Lease struct {
 	pool   *Pool
 	engine *engine
-	slot   chan struct{} // the pool's running or parked
+	turn   chan struct{} // the pool's running or extra
+	expiry *time.Timer   // of the extra turn; set by Begin
 
 	ctx      context.Context
 	cancel   context.CancelCauseFunc // kills the engine
@@ -37,8 +45,8 @@ type Lease struct {
 // Column is a column of a statement's result, as DuckDB describes it.
 type Column struct{ Name, Type string }
 
-func newLease(ctx context.Context, p *Pool, e *engine) *Lease {
-	l := &Lease{pool: p, engine: e, slot: p.running, released: make(chan struct{})}
+func newLease(ctx context.Context, p *Pool, e *engine, turn chan struct{}) *Lease {
+	l := &Lease{pool: p, engine: e, turn: turn, released: make(chan struct{})}
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
 	l.watching.Go(l.watch)
 	return l
@@ -46,7 +54,7 @@ func newLease(ctx context.Context, p *Pool, e *engine) *Lease {
 
 // watch kills the engine when the statement is cancelled, has lost a file, or uses too much memory.
 func (l *Lease) watch() {
-	process, limit := l.engine.shell.process, l.pool.options.MemoryBytes
+	process, limit := l.engine.shell.process, l.pool.engineBytesMax()
 	poll := time.NewTicker(watchEvery)
 	defer poll.Stop()
 	for {
@@ -60,7 +68,7 @@ func (l *Lease) watch() {
 			if err := l.engine.proxy.FatalFailure(); err != nil {
 				l.cancel(err)
 			}
-			if privateBytes(process.PID()) > limit+limit/4+memorySlackBytes {
+			if privateBytes(process.PID()) > limit {
 				l.cancel(l.outOfMemory())
 			}
 		}
@@ -110,61 +118,65 @@ func (l *Lease) Run(script string) error {
 }
 
 // Begin starts the transaction in which Describe and Select see the same tables.
-func (l *Lease) Begin(searchPath string) error {
-	_, err := l.engine.shell.run(l.ctx, script("BEGIN", "SET search_path = "+text(searchPath)))
+func (l *Lease) Begin(searchPath, zone string) error {
+	if l.HasExtraTurn() {
+		l.expiry = time.AfterFunc(extraTurnTimeout, func() { l.cancel(ErrNeedsTurn) })
+	}
+	_, err := l.engine.shell.run(l.ctx, script("BEGIN", "SET search_path = "+text(searchPath), "SET GLOBAL TimeZone = "+text(zone)))
 	return l.explain(err)
 }
 
-// Describe returns the columns of a statement without running it.
+// Describe returns the columns of a statement without running it. The lease stays usable if the
+// statement is not valid.
 func (l *Lease) Describe(sql string) (columns []Column, _ error) {
+	l.engine.noteSeed(sql) // DuckDB evaluates the arguments of table functions
 	rows, err := l.engine.shell.run(l.ctx, selectScript("DESCRIBE "+sql, "column_name, column_type"))
+	if abortsTransaction(err) && l.engine.shell.marker == "" {
+		_, _ = l.engine.shell.run(l.ctx, script("ROLLBACK", "BEGIN")) // the next script fails too if this one does
+	}
 	for _, row := range rows {
 		columns = append(columns, Column{row[0], row[1]})
 	}
 	return columns, l.explain(err)
 }
 
+// abortsTransaction is false for the errors in a statement's syntax and names. It is true, for
+// example, for a constant that DuckDB cannot convert.
+func abortsTransaction(err error) bool {
+	harmless := []sqlstate.Code{
+		"", sqlstate.SyntaxError, sqlstate.SyntaxOrAccessRule,
+		sqlstate.UndefinedColumn, sqlstate.UndefinedFunction, sqlstate.UndefinedObject, sqlstate.UndefinedTable,
+	}
+	return !slices.Contains(harmless, sqlstate.Of(err))
+}
+
 // Select starts a statement. values are expressions of type VARCHAR, in which #1 is the statement's first column.
 func (l *Lease) Select(sql string, values []string) {
+	l.engine.noteSeed(sql)
 	l.engine.shell.send(selectScript(sql, strings.Join(values, ", ")))
 }
 
-// Next returns a row, which is valid until the next call. It returns io.EOF only if the result is complete.
-func (l *Lease) Next() ([][]byte, error) {
-	row, err := l.engine.shell.next()
-	return row, l.explain(err)
+// Next returns a block of rows for CutRow, which is valid until the next call. It returns io.EOF
+// only if the result is complete.
+func (l *Lease) Next() ([]byte, error) {
+	block, err := l.engine.shell.next()
+	return block, l.explain(err)
 }
 
-// Park lets another statement run while this one waits for its client. It returns false if too many are already waiting.
-func (l *Lease) Park() bool {
-	if l.slot == l.pool.parked {
-		return true
-	}
-	select {
-	case l.pool.parked <- struct{}{}:
-		<-l.slot
-		l.slot = l.pool.parked
-		return true
-	default:
-		return false
-	}
-}
+// HasExtraTurn reports whether the statement can end with ErrNeedsTurn. Any goroutine may call it.
+func (l *Lease) HasExtraTurn() bool { return l.turn == l.pool.extra }
 
-// Resume waits for the turn of a statement that is parked.
-func (l *Lease) Resume() error {
-	if l.slot == l.pool.running {
-		return nil
-	}
-	if err := l.pool.awaitTurn(l.ctx); err != nil {
-		return err
-	}
-	<-l.slot
-	l.slot = l.pool.running
-	return nil
-}
+// Context ends when the engine is killed or released.
+func (l *Lease) Context() context.Context { return l.ctx }
+
+// Abandon kills the engine, unless it has been released. Any goroutine may call it.
+func (l *Lease) Abandon() { l.cancel(nil) }
 
 // Release returns the engine to the pool, or ends it if its statement has not ended cleanly.
 func (l *Lease) Release() {
+	if l.expiry != nil {
+		l.expiry.Stop()
+	}
 	isClean := l.engine.reset(l.ctx)
 	close(l.released)
 	l.watching.Wait()
@@ -175,5 +187,6 @@ func (l *Lease) Release() {
 		l.pool.putBack(nil)
 	}
 	l.cancel(nil)
-	<-l.slot
+	l.engine = nil // an open cursor keeps its lease
+	<-l.turn
 }

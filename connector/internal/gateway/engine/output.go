@@ -12,41 +12,106 @@ import (
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
-// parseRow appends the values of a JSON array of strings and nulls that has no white space. Null is nil. Unlike
-// encoding/json, it does not copy a value that has no escapes.
-func parseRow(row [][]byte, line []byte) (_ [][]byte, ok bool) {
-	for separator := byte('['); len(line) > 0 && line[0] == separator; separator = ',' {
-		var value []byte
-		value, line, ok = parseValue(line[1:])
-		if !ok {
-			return row, false
+// blockBytes bounds a block of several rows. A larger row is a block of its own.
+const blockBytes = 64 << 10
+
+// splitOutput is a bufio.SplitFunc. A token is either a block of complete rows with their line
+// breaks, or other output without its last line break. It omits the unfinished line of a process
+// that was killed.
+func splitOutput(data []byte, _ bool) (advance int, token []byte, _ error) {
+	for {
+		length, isRow := measure(data[advance:])
+		if advance > 0 && (!isRow || advance+length > blockBytes) {
+			return advance, data[:advance], nil
 		}
-		row = append(row, value)
+		if length == 0 {
+			return 0, nil, nil
+		}
+		if !isRow {
+			return length, data[:length-1], nil
+		}
+		advance += length
 	}
-	return row, ok && string(line) == "]"
 }
 
-func parseValue(text []byte) (value, rest []byte, ok bool) {
-	if len(text) == 0 || text[0] != '"' {
-		rest, ok = bytes.CutPrefix(text, []byte("null"))
-		return nil, rest, ok
+// isBlock reports whether a token of splitOutput has rows.
+func isBlock(token []byte) bool { return len(token) > 0 && token[len(token)-1] == '\n' }
+
+// measure returns the length of the row or other line that starts some output, or 0 if that is not
+// complete. COPY does not end its last row's line before an error, but the error's quotes cannot be
+// those of a row.
+func measure(data []byte) (length int, isRow bool) {
+	isRow = len(data) > 0 && data[0] == ','
+	for at, end := 0, -1; ; {
+		if end < at {
+			next := bytes.IndexByte(data[at:], '\n')
+			if next < 0 {
+				return 0, false
+			}
+			end = at + next
+		}
+		opening := bytes.IndexByte(data[at:end], '"')
+		if opening < 0 || !isRow {
+			return end + 1, isRow
+		}
+
+		at += opening
+		if data[at-1] != ',' {
+			return end + 1, false
+		}
+		quoted := lengthOfQuoted(data[at:])
+		if quoted == 0 {
+			return 0, false
+		}
+		at += quoted
+		isRow = data[at] == ',' || data[at] == '\n'
 	}
-	end, hasEscapes := 1, false
-	for ; end < len(text) && text[end] != '"'; end++ {
-		if text[end] == '\\' {
-			hasEscapes = true
-			end++
+}
+
+// lengthOfQuoted returns the length of a value with its quotes, or 0 if no byte follows it yet.
+func lengthOfQuoted(data []byte) int {
+	for at := 1; ; at++ {
+		quote := bytes.IndexByte(data[at:], '"')
+		at += quote + 1
+		if quote < 0 || at == len(data) {
+			return 0
+		}
+		if data[at] != '"' {
+			return at
 		}
 	}
-	if end >= len(text) {
-		return nil, nil, false
+}
+
+// CutRow appends the values of the first row in a block from Lease.Next, and returns the other
+// rows. Null is nil. The values may share memory with the block.
+func CutRow(row [][]byte, block []byte) (_ [][]byte, rest []byte) {
+	at := 0
+	for block[at] == ',' {
+		at++
+		start := at
+		if block[at] == '"' {
+			at += lengthOfQuoted(block[at:])
+			row = append(row, unescape(block[start+1:at-1:at-1]))
+			continue
+		}
+
+		for block[at] != ',' && block[at] != '\n' {
+			at++
+		}
+		if at == start {
+			row = append(row, nil)
+		} else {
+			row = append(row, block[start:at:at])
+		}
 	}
-	if !hasEscapes {
-		return text[1:end:end], text[end+1:], true
+	return row, block[at+1:]
+}
+
+func unescape(value []byte) []byte {
+	if bytes.IndexByte(value, '"') < 0 {
+		return value
 	}
-	var unescaped string
-	err := json.Unmarshal(text[:end+1], &unescaped)
-	return []byte(unescaped), text[end+1:], err == nil
+	return bytes.ReplaceAll(value, []byte(`""`), []byte(`"`))
 }
 
 // exception is an error of DuckDB, as the setting errors_as_json prints it.
@@ -59,7 +124,7 @@ type exception struct {
 
 // parseError returns nil if a line is not an error. COPY does not end its last row's line before an error.
 func parseError(line []byte) error {
-	line = line[max(0, bytes.Index(line, []byte(`{"exception_type":`))):] // in a row, the quotes would be escaped
+	line = line[max(0, bytes.Index(line, []byte(`{"exception_type":`))):] // in a row, the quotes would be doubled
 	var e exception
 	if json.Unmarshal(line, &e) != nil || e.Type == "" {
 		return nil

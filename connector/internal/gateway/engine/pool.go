@@ -15,9 +15,9 @@ import (
 	"nyala/internal/wait"
 )
 
-// enginesPerSlot leaves engines for cursors and for other tokens. Without spare ones, two tokens would keep replacing
-// each other's.
-const enginesPerSlot = 3
+// enginesPerTurn is for how many engines of the largest size the pool has memory. Most are far
+// smaller, so many tokens can each keep an idle one.
+const enginesPerTurn = 3
 
 const startTimeout = 30 * time.Second
 
@@ -33,8 +33,9 @@ type Options struct {
 // Pool lends engines to statements. It is safe for concurrent use.
 type Pool struct {
 	options Options
-	// Each Lease holds one slot, in running or in parked. So their capacities bound the engines that are lent.
-	running, parked chan struct{}
+	// Each Lease holds one turn, so these capacities bound the engines that are lent. extra is for
+	// brief statements, such as a health check, while all regular turns are taken.
+	running, extra chan struct{}
 
 	waiting, starts atomic.Int64
 	mu              struct {
@@ -53,7 +54,12 @@ type Stats struct {
 
 // NewPool returns a pool without engines.
 func NewPool(o Options) *Pool {
-	return &Pool{options: o, running: make(chan struct{}, o.Concurrency), parked: make(chan struct{}, (enginesPerSlot-1)*o.Concurrency)}
+	return &Pool{options: o, running: make(chan struct{}, o.Concurrency), extra: make(chan struct{}, 1)}
+}
+
+// engineBytesMax returns the size at which an engine is killed.
+func (p *Pool) engineBytesMax() int64 {
+	return p.options.MemoryBytes + p.options.MemoryBytes/4 + memorySlackBytes
 }
 
 // Run ends the idle engines that have expired, and checks DuckDB after a failed start, until ctx is done.
@@ -103,29 +109,31 @@ func (p *Pool) closeIdle(matches func(*engine) bool) {
 func (p *Pool) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return Stats{int64(len(p.running)), p.waiting.Load(), int64(len(p.mu.idle) + p.mu.lent), p.starts.Load()}
+	return Stats{int64(len(p.running) + len(p.extra)), p.waiting.Load(), int64(len(p.mu.idle) + p.mu.lent), p.starts.Load()}
 }
 
 // Borrow waits for a statement's turn, and returns an engine. When ctx ends, the engine is killed.
-func (p *Pool) Borrow(ctx context.Context, key Key) (*Lease, error) {
-	if err := p.awaitTurn(ctx); err != nil {
+// A statement that is expected to be brief may get the extra turn.
+func (p *Pool) Borrow(ctx context.Context, key Key, isBrief bool) (*Lease, error) {
+	turn, err := p.awaitTurn(ctx, isBrief)
+	if err != nil {
 		return nil, err
 	}
+
 	e, evicted := p.take(key)
-	if evicted != nil {
-		evicted.close()
+	for _, old := range evicted {
+		old.close()
 	}
 	if e == nil {
-		var err error
 		e, err = p.start(ctx, key)
 		if err := cmp.Or(context.Cause(ctx), err); err != nil {
 			p.putBack(e)
-			<-p.running
+			<-turn
 			return nil, err
 		}
 	}
 	e.statements++
-	return newLease(ctx, p, e), nil
+	return newLease(ctx, p, e, turn), nil
 }
 
 // start continues if the statement is cancelled. Otherwise a timeout that is shorter than a start would never get an engine.
@@ -140,37 +148,63 @@ func (p *Pool) start(ctx context.Context, key Key) (*engine, error) {
 	return e, err
 }
 
-func (p *Pool) awaitTurn(ctx context.Context) error {
+func (p *Pool) awaitTurn(ctx context.Context, isBrief bool) (turn chan struct{}, _ error) {
+	// A regular turn is better, because it does not expire.
+	select {
+	case p.running <- struct{}{}:
+		return p.running, nil
+	default:
+	}
+
+	var extra chan struct{}
+	if isBrief {
+		extra = p.extra
+	}
 	p.waiting.Add(1)
 	defer p.waiting.Add(-1)
 	select {
 	case p.running <- struct{}{}:
-		return nil
+		return p.running, nil
+	case extra <- struct{}{}:
+		return extra, nil
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
 }
 
-// take returns an idle engine with a key. If there is none, it may return another one to close instead.
-func (p *Pool) take(key Key) (found, evicted *engine) {
+// take returns an idle engine with a key, or nil. The caller closes the evicted ones, whose memory
+// its statement may need.
+func (p *Pool) take(key Key) (found *engine, evicted []*engine) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.lent++
 	for i, e := range slices.Backward(p.mu.idle) {
 		if e.key == key && !e.isExpired() {
+			found = e
 			p.mu.idle = slices.Delete(p.mu.idle, i, i+1)
-			return e, nil
+			break
 		}
 	}
-	if len(p.mu.idle)+p.mu.lent > enginesPerSlot*p.options.Concurrency {
-		evicted = p.mu.idle[0]
-		p.mu.idle = slices.Delete(p.mu.idle, 0, 1)
+
+	// An engine that is lent may grow to the largest size. Floats cannot overflow with a huge limit.
+	free := float64(enginesPerTurn*p.options.Concurrency-p.mu.lent) * float64(p.engineBytesMax())
+	for i, e := range slices.Backward(p.mu.idle) {
+		free -= float64(e.idleBytes)
+		if free < 0 {
+			evicted = slices.Clone(p.mu.idle[:i+1])
+			p.mu.idle = slices.Delete(p.mu.idle, 0, i+1)
+			break
+		}
 	}
-	return nil, evicted
+	return found, evicted
 }
 
 // putBack undoes take. e is nil if the engine has ended.
 func (p *Pool) putBack(e *engine) {
+	if e != nil {
+		e.idleBytes = cmp.Or(privateBytes(e.shell.process.PID()), p.engineBytesMax())
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.lent--

@@ -16,6 +16,14 @@ func restrictProcess(pid int) {
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0)
 }
 
+// growPipe lets an engine and the gateway each work longer before it must wait for the other. The
+// default size works too.
+func growPipe(pipe *os.File) {
+	if conn, err := pipe.SyscallConn(); err == nil {
+		_ = conn.Control(func(fd uintptr) { _, _ = unix.FcntlInt(fd, unix.F_SETPIPE_SZ, pipeBytes) })
+	}
+}
+
 // privateBytes returns the resident memory of a process without its mapped files, or 0 if it has exited.
 func privateBytes(pid int) int64 {
 	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))

@@ -51,11 +51,10 @@ func Find(ctx context.Context) (Program, error) {
 	return p, err
 }
 
-const examineScript = `
-SELECT to_json(['zone', name]) FROM pg_timezone_names();
-SELECT to_json(['thread', file]) FROM glob('/proc/self/task/*/stat') LIMIT 1;
-SELECT to_json(['extension', if(install_path LIKE '/%', install_path, extension_name)]) FROM duckdb_extensions()
-	WHERE loaded ORDER BY extension_name = 'iceberg';`
+var examineScript = printScript("'zone', name FROM pg_timezone_names()") +
+	printScript("'thread', file FROM glob('/proc/self/task/*/stat') LIMIT 1") +
+	printScript("'extension', if(install_path LIKE '/%', install_path, extension_name) FROM duckdb_extensions() "+
+		"WHERE loaded ORDER BY extension_name = 'iceberg'")
 
 func (p *Program) examine(ctx context.Context) error {
 	s, err := startShell(p.Path, os.Environ())

@@ -18,19 +18,21 @@ import (
 	"nyala/tools/child"
 )
 
-// rowBytesMax bounds a line of output, which the gateway holds in memory.
-const rowBytesMax = 64 << 20
+const (
+	rowBytesMax = 64 << 20 // bounds a row of output, which the gateway holds in memory
+	pipeBytes   = 256 << 10
+)
 
 // shell is used by one goroutine at a time, but any may kill its process.
 type shell struct {
 	process *child.Process
 	input   io.Writer
 	output  *os.File
-	lines   *bufio.Scanner
+	buffer  []byte
 	writing sync.WaitGroup
 
-	marker string   // ends the output of the running script; "" between scripts
-	row    [][]byte // reused by next
+	marker string         // ends the output of the running script; "" between scripts
+	tokens *bufio.Scanner // of that output; nil between scripts, because a large row makes it grow
 }
 
 func startShell(program string, environment []string) (*shell, error) {
@@ -41,9 +43,8 @@ func startShell(program string, environment []string) (*shell, error) {
 	defer childOutput.Close()
 	cmd := exec.Command(program, "-no-init", "-batch", "-list", "-noheader", "-cmd", "SET errors_as_json = true")
 	cmd.Env, cmd.Stdout, cmd.Stderr = environment, childOutput, childOutput
-	s := &shell{output: output, lines: bufio.NewScanner(output)}
-	s.lines.Buffer(make([]byte, 64<<10), rowBytesMax)
-	s.lines.Split(completeLines)
+	growPipe(output)
+	s := &shell{output: output, buffer: make([]byte, pipeBytes)}
 	s.input, err = cmd.StdinPipe()
 	if err == nil {
 		s.process, err = child.Start(cmd)
@@ -54,9 +55,6 @@ func startShell(program string, environment []string) (*shell, error) {
 	}
 	return s, nil
 }
-
-// completeLines omits the unfinished line of a process that was killed.
-func completeLines(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) }
 
 func (s *shell) close() {
 	s.process.Kill()
@@ -69,36 +67,39 @@ func text(value string) string { return "decode(unhex('" + hex.EncodeToString([]
 
 // send starts a script. It writes in the background, because the shell stops reading while its output is full.
 func (s *shell) send(script string) {
+	s.tokens = bufio.NewScanner(s.output)
+	s.tokens.Buffer(s.buffer, rowBytesMax)
+	s.tokens.Split(splitOutput)
+
 	s.marker = rand.Text()
 	script += "\n.print " + s.marker + "\n"
 	s.writing.Go(func() { _, _ = io.WriteString(s.input, script) }) // next reports that the process has exited
 }
 
-// next returns a row, which is valid until the next call. After the last row it returns the script's first error,
-// or io.EOF.
-func (s *shell) next() ([][]byte, error) {
+// next returns a block of rows, which is valid until the next call. After the last row it returns
+// the script's first error, or io.EOF.
+func (s *shell) next() ([]byte, error) {
 	var failure error
-	for s.lines.Scan() {
-		line := s.lines.Bytes()
-		if len(line) == 0 {
+	for s.tokens.Scan() {
+		token := s.tokens.Bytes()
+		if len(token) == 0 {
 			continue
 		}
-		if string(line) == s.marker {
-			s.marker = ""
+		if string(token) == s.marker {
+			s.marker, s.tokens = "", nil
 			return nil, cmp.Or(failure, io.EOF)
 		}
-		var isRow bool
-		s.row, isRow = parseRow(s.row[:0], line)
+		isRow := isBlock(token)
 		if isRow && failure == nil {
-			return s.row, nil
+			return token, nil
 		}
-		if err := parseError(line); err != nil {
+		if err := parseError(token); err != nil {
 			failure = cmp.Or(failure, err)
 		} else if !isRow {
-			return nil, cmp.Or(failure, fmt.Errorf("engine: unexpected output of DuckDB: %.200q", line))
+			return nil, cmp.Or(failure, fmt.Errorf("engine: unexpected output of DuckDB: %.200q", token))
 		}
 	}
-	if s.lines.Err() == bufio.ErrTooLong {
+	if s.tokens.Err() == bufio.ErrTooLong {
 		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "a row of the result is larger than %d MiB: select less of it",
 			rowBytesMax>>20)
 	}
@@ -111,17 +112,21 @@ func (s *shell) run(ctx context.Context, script string) (rows [][]string, _ erro
 	defer context.AfterFunc(ctx, s.process.Kill)()
 	s.send(script)
 	for {
-		row, err := s.next()
+		block, err := s.next()
 		if err == io.EOF {
 			return rows, context.Cause(ctx)
 		}
 		if err != nil {
 			return nil, cmp.Or(context.Cause(ctx), err)
 		}
-		values := make([]string, len(row))
-		for i, value := range row {
-			values[i] = string(value)
+		for len(block) > 0 {
+			var row [][]byte
+			row, block = CutRow(nil, block)
+			values := make([]string, len(row))
+			for i, value := range row {
+				values[i] = string(value)
+			}
+			rows = append(rows, values)
 		}
-		rows = append(rows, values)
 	}
 }

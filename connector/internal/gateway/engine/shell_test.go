@@ -1,16 +1,12 @@
 package engine
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
@@ -32,10 +28,10 @@ func failsWith(exception string) string { return `echo '{"exception_type":"` + e
 
 func TestOnlyTheMarkerCompletesAResult(t *testing.T) {
 	for response, want := range map[string]sqlstate.Code{
-		`echo '["a"]' ;;`:                           "",
-		`echo '["a"]'; exit ;;`:                     sqlstate.InternalError,
-		`echo '["a"]'; echo 'a line of a log' ;;`:   sqlstate.InternalError,
-		`printf '["a"]';` + failsWith("Conversion"): sqlstate.InvalidText,
+		`echo ,a ;;`:                           "",
+		`echo ,a; exit ;;`:                     sqlstate.InternalError,
+		`echo ,a; echo 'a line of a log' ;;`:   sqlstate.InternalError,
+		`printf ,a;` + failsWith("Conversion"): sqlstate.InvalidText,
 	} {
 		s, err := startShell(fakeDuckDB(t, "*) "+response), []string{})
 		if err != nil {
@@ -65,7 +61,7 @@ func TestEngineIsReusedOnlyWithItsRightsAndWhileItIsYoung(t *testing.T) {
 	})
 	defer p.Close()
 	use := func(tables string) *engine {
-		lease, err := p.Borrow(t.Context(), Key{Tables: tables})
+		lease, err := p.Borrow(t.Context(), Key{Tables: tables}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,28 +89,4 @@ func TestFindNamesTheCommandThatInstalls(t *testing.T) {
 			t.Errorf("version %q: got %v, want %q", c.version, err, c.want)
 		}
 	}
-}
-
-func FuzzParseRow(f *testing.F) {
-	for _, line := range []string{`["a",null,""]`, `["\"\\\u0000"]`, `["a\`, `[null`, `["a"]{"exception_type":"IO"}`} {
-		f.Add([]byte(line))
-	}
-	f.Fuzz(func(t *testing.T, line []byte) {
-		parseError(line)
-		row, ok := parseRow(nil, line)
-		if !utf8.Valid(line) {
-			return
-		}
-		encoded, _ := json.Marshal([]any{string(line), nil})
-		if got, ok := parseRow(nil, encoded); !ok || !bytes.Equal(got[0], line) || got[0] == nil || got[1] != nil {
-			t.Errorf("%s: got %q", encoded, got)
-		}
-		var want []*string
-		isEqual := func(got []byte, want *string) bool {
-			return (got == nil) == (want == nil) && (want == nil || string(got) == *want)
-		}
-		if ok && json.Unmarshal(line, &want) == nil && !slices.EqualFunc(row, want, isEqual) {
-			t.Errorf("%s: got %q", line, row)
-		}
-	})
 }

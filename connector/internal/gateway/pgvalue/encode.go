@@ -14,13 +14,26 @@ import (
 )
 
 // Codec converts the values of one connection. It is not safe for concurrent use.
-type Codec struct{ types *pgtype.Map }
+type Codec struct {
+	types   *pgtype.Map
+	encoded []byte // the results of Encode since Reset, which saves an allocation for each
+}
 
 // NewCodec returns a Codec.
-func NewCodec() *Codec { return &Codec{pgtype.NewMap()} }
+func NewCodec() *Codec { return &Codec{types: pgtype.NewMap()} }
+
+// Reset lets Encode overwrite its earlier results.
+func (c *Codec) Reset() { c.encoded = c.encoded[:0] }
+
+// keep takes c.encoded with one more value, and returns that value.
+func (c *Codec) keep(encoded []byte) []byte {
+	start := len(c.encoded)
+	c.encoded = encoded
+	return encoded[start:len(encoded):len(encoded)]
+}
 
 // Encode converts a result of Type.Expression to the text or the binary format. Null is nil. The result may share
-// memory with value.
+// memory with value, and is valid until Reset.
 func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) ([]byte, error) {
 	if value == nil {
 		return nil, nil
@@ -32,6 +45,11 @@ func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) 
 		return quoteNonFinite(value), nil
 	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID:
 		return c.encodeTime(t.OID, format, zone, value)
+	}
+	if format == pgtype.BinaryFormatCode {
+		if encoded, ok := appendBinary(c.encoded, t.OID, value); ok {
+			return c.keep(encoded), nil
+		}
 	}
 	value, err := c.textOf(t.OID, value)
 	if err != nil || format == pgtype.TextFormatCode {
@@ -90,13 +108,19 @@ func (c *Codec) arrayText(oid uint32, value []byte) ([]byte, error) {
 
 // encodeTime converts days or microseconds since 1970, or an infinity.
 func (c *Codec) encodeTime(oid uint32, format int16, zone *time.Location, value []byte) ([]byte, error) {
-	if infinity, ok := infinities[string(value)]; ok {
+	count, ok := parseInteger(value)
+	if !ok {
+		infinity, ok := infinities[string(value)]
+		if !ok {
+			return nil, fmt.Errorf("got %.50q, want a time", value)
+		}
 		return c.types.Encode(oid, format, infiniteTime(oid, infinity), nil)
 	}
-	count, err := strconv.ParseInt(string(value), 10, 64)
-	if err != nil {
-		return nil, err
+	if format == pgtype.BinaryFormatCode {
+		encoded, err := appendBinaryTime(c.encoded, oid, count)
+		return c.keep(encoded), err
 	}
+
 	t := time.UnixMicro(count).UTC()
 	switch oid {
 	case pgtype.DateOID:
@@ -104,10 +128,7 @@ func (c *Codec) encodeTime(oid uint32, format int16, zone *time.Location, value 
 	case pgtype.TimestamptzOID:
 		t = t.In(zone)
 	}
-	if format == pgtype.TextFormatCode {
-		return timeText(oid, t), nil
-	}
-	return c.types.Encode(oid, format, t, nil)
+	return c.keep(appendTime(c.encoded, oid, t)), nil
 }
 
 var infinities = map[string]pgtype.InfinityModifier{"infinity": pgtype.Infinity, "-infinity": pgtype.NegativeInfinity}
@@ -122,13 +143,16 @@ func infiniteTime(oid uint32, infinity pgtype.InfinityModifier) any {
 	return pgtype.Timestamptz{InfinityModifier: infinity, Valid: true}
 }
 
-// timeText formats a time as PostgreSQL's ISO style does. pgtype would always write UTC.
-func timeText(oid uint32, t time.Time) []byte {
+// appendTime formats a time as PostgreSQL's ISO style does. pgtype would always write UTC.
+func appendTime(text []byte, oid uint32, t time.Time) []byte {
 	year, era := t.Year(), ""
 	if year <= 0 {
 		year, era = 1-year, " BC"
 	}
-	text := t.AppendFormat(fmt.Appendf(make([]byte, 0, 40), "%04d", year), "-01-02")
+	for least := 1000; year < least; least /= 10 {
+		text = append(text, '0')
+	}
+	text = t.AppendFormat(strconv.AppendInt(text, int64(year), 10), "-01-02")
 	if oid != pgtype.DateOID {
 		text = t.AppendFormat(text, " 15:04:05.999999")
 	}

@@ -40,6 +40,7 @@ const (
 	UndefinedParameter     Code = "42P02"
 	DuplicateCursor        Code = "42P03"
 	DuplicateStatement     Code = "42P05"
+	DiskFull               Code = "53100"
 	OutOfMemory            Code = "53200"
 	TooManyConnections     Code = "53300"
 	ProgramLimitExceeded   Code = "54000"
