@@ -173,6 +173,10 @@ func (c *session) set(r *reader) error {
 	if !isLocal && !r.rest.At(1).Is("authorization") {
 		r.accept("session")
 	}
+	if r.accept("transaction", "snapshot") {
+		return sqlstate.Errorf(sqlstate.FeatureNotSupported, "SET TRANSACTION SNAPSHOT is not supported: to read one instant in several "+
+			`connections, add it to the tables' names, as in "events@2026-11-20T10:00:00Z"`)
+	}
 	if r.accept("transaction") {
 		c.warnWithoutBlock("SET TRANSACTION")
 		return c.setModes(r, isolation)

@@ -17,6 +17,9 @@ import (
 // The binary format starts with a signature, no flags and no extension, and ends with a row of -1 values.
 const binaryHeader, binaryTrailer = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00", "\xff\xff"
 
+// In the text format, a backslash and one of these letters stand for a control character.
+const controlLetters, controlBytes = "bfnrtv", "\b\f\n\r\t\v"
+
 // copyFormat is the options of a COPY. With neither isBinary nor isCSV, it is PostgreSQL's text format.
 type copyFormat struct {
 	isBinary, isCSV bool
@@ -117,6 +120,9 @@ func formatsOf(isBinary bool) formats {
 
 // frameRow sends the encoded values of a row in the way that the portal's statement requires.
 func (c *session) frameRow(p *portal, row [][]byte) {
+	for _, i := range p.isoColumns {
+		row[i] = isoInterval(row[i])
+	}
 	switch {
 	case p.copier != nil:
 		p.copier.appendRow(row)

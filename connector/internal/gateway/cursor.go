@@ -15,6 +15,7 @@ import (
 	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/internal/gateway/pgcatalog"
 	"nyala/connector/internal/gateway/pgvalue"
+	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 	"nyala/ingest/decode"
 )
@@ -31,6 +32,7 @@ var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled, "canceling statement, beca
 type cursor struct {
 	session   *session
 	statement *statement
+	snapshot  *relay.Snapshot
 	began     time.Time
 
 	ctx           context.Context
@@ -55,7 +57,7 @@ type cursor struct {
 }
 
 func (c *session) newCursor(s *statement) *cursor {
-	cur := &cursor{session: c, statement: s, began: time.Now()}
+	cur := &cursor{session: c, statement: s, snapshot: c.nextSnapshot(), began: time.Now()}
 	cur.ctx, cur.cancel = context.WithCancelCause(c.ctx)
 	timeout := c.settings.timeout()
 	cur.timeout = time.AfterFunc(timeout, func() {
@@ -177,6 +179,7 @@ func (cur *cursor) begin(arguments []string, isBrief bool) error {
 			return err
 		}
 	}
+	lease.Pin(cur.snapshot)
 	return lease.Begin(pgcatalog.SearchPath(cur.query.UsesCatalog)+","+c.settings.schemas(), zone)
 }
 

@@ -145,10 +145,37 @@ func (c *session) fetchedPortal(f *fetch) (*portal, error) {
 	if !p.statement.isQuery || p.wrapping.hidesColumns() {
 		return nil, sqlstate.Errorf(sqlstate.FeatureNotSupported, "portal %.100q is not a query, so only Execute can run it", f.cursor)
 	}
-	if distance := f.distance(p); distance < 0 || (distance == 0 && !f.isMove && p.isOnRow()) {
+	distance := f.distance(p)
+	isBackward := distance < 0 || (distance == 0 && !f.isMove && p.isOnRow())
+	if isBackward && !c.mayRewind(f, p) {
 		return nil, errBackward
 	}
 	return p, c.open(p)
+}
+
+// mayRewind reports whether a statement returns a cursor to its start, and whether its query would then read the same rows again.
+// Older releases of postgres_fdw do that for the inner table of a join.
+func (c *session) mayRewind(f *fetch, p *portal) bool {
+	isToStart := f.count == -allRows || (f.isAbsolute && f.count == 0)
+	return f.isMove && isToStart && c.transaction.snapshot != nil && p.number > c.transaction.portalsBefore
+}
+
+// rewind starts a cursor's query again. Its tag counts the rows that PostgreSQL would pass on its way back.
+func (c *session) rewind(f *fetch, p *portal) error {
+	passed := p.passed
+	if p.isOnRow() {
+		passed--
+	}
+	if f.isAbsolute {
+		passed = 0
+	}
+	p.finish(io.EOF)
+	p.outcome, p.passed = nil, 0
+	if err := c.open(p); err != nil {
+		return err
+	}
+	c.complete(f.tag(passed))
+	return nil
 }
 
 // distance returns by how many rows the cursor moves. A FETCH of 0 would return the current row again.
@@ -184,6 +211,9 @@ func (c *session) runFetch(command *portal, limit int) error {
 	p, err := c.fetchedPortal(f)
 	if err != nil {
 		return err
+	}
+	if c.mayRewind(f, p) {
+		return c.rewind(f, p)
 	}
 	if err := command.formats.check(len(p.columns)); err != nil {
 		return err

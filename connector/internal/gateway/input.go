@@ -5,6 +5,7 @@ package gateway
 import (
 	"context"
 	"net"
+	"time"
 )
 
 // An input reads this far ahead of its session. A client that has sent more is noticed to have left only later.
@@ -16,9 +17,10 @@ const (
 // input reads from a client in the background, so that a closed connection cancels the running statement.
 type input struct {
 	conn      net.Conn
-	chunks    chan []byte     // nil until the login is complete; closed by readAhead
-	rest      []byte          // of the last chunk
-	interrupt <-chan struct{} // makes a Read that has to wait fail; the session sets it while it is idle
+	chunks    chan []byte      // nil until the login is complete; closed by readAhead
+	rest      []byte           // of the last chunk
+	interrupt <-chan struct{}  // makes a Read that has to wait fail; the session sets it while it is idle
+	idle      <-chan time.Time // does the same for a transaction that has been idle for too long
 }
 
 // Read implements io.Reader.
@@ -31,6 +33,8 @@ func (in *input) Read(p []byte) (int, error) {
 		case in.rest = <-in.chunks:
 		case <-in.interrupt:
 			return 0, errStopping
+		case <-in.idle:
+			return 0, errIdleInTransaction
 		}
 	}
 	if len(in.rest) == 0 {

@@ -3,11 +3,13 @@ package gateway
 // The start of a connection: TLS, the token and the first settings. A request to cancel also arrives this way.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/binary"
+	"io"
 	"maps"
 	"math"
 	"slices"
@@ -63,7 +65,7 @@ func (c *session) hasTLS() bool {
 // receiveStartup negotiates the encryption. A client may request GSSAPI and then TLS before it starts.
 func (c *session) receiveStartup() (*pgproto3.StartupMessage, error) {
 	for range 3 {
-		message, err := c.backend.ReceiveStartupMessage()
+		message, err := c.receivePacket()
 		if err != nil {
 			return nil, sqlstate.Errorf(sqlstate.ProtocolViolation, "this port speaks version 3 of PostgreSQL's protocol: %v", err)
 		}
@@ -85,6 +87,21 @@ func (c *session) receiveStartup() (*pgproto3.StartupMessage, error) {
 		}
 	}
 	return nil, sqlstate.Errorf(sqlstate.ProtocolViolation, "too many requests for encryption")
+}
+
+// receivePacket reads a message from before the login. It takes any later minor version of the protocol for 3.2, which is the only
+// one that pgproto3 accepts, and which negotiateVersion declines like all others.
+func (c *session) receivePacket() (pgproto3.FrontendMessage, error) {
+	var header [8]byte
+	if _, err := io.ReadFull(c.input, header[:]); err != nil {
+		return nil, err
+	}
+	length, version := binary.BigEndian.Uint32(header[:]), binary.BigEndian.Uint32(header[4:])
+	if version>>16 == 3 && version != pgproto3.ProtocolVersion30 {
+		binary.BigEndian.PutUint32(header[4:], pgproto3.ProtocolVersion32)
+	}
+	packet := io.MultiReader(bytes.NewReader(header[:]), io.LimitReader(c.input, int64(length)-int64(len(header))))
+	return pgproto3.NewBackend(packet, nil).ReceiveStartupMessage()
 }
 
 func (s *Server) cancel(key cancelKey) {

@@ -34,8 +34,9 @@ type portal struct {
 	passed  int      // rows that have been sent or skipped
 
 	// These are set while rows are sent, and tell frameRow what to do with them.
-	copier   *copier
-	isMoving bool
+	copier     *copier
+	isMoving   bool
+	isoColumns []int
 
 	// The portal of a command has the values of its parameters, and from its first execution, one of the other two.
 	values []string
@@ -131,7 +132,6 @@ func (c *session) columnsOf(p *portal) ([]column, error) {
 // open starts a portal's query, unless that has been done. It returns the error of a query that has failed.
 func (c *session) open(p *portal) error {
 	if p.cursor == nil && p.outcome == nil {
-		c.transaction.hasQueried = true
 		p.cursor = c.newCursor(p.statement)
 		err := c.start(p)
 		if p.cursor.mayRetry(err) {
@@ -231,6 +231,7 @@ func (c *session) advance(p *portal, count int) (sent int, err error) {
 	if p.cursor == nil || count == 0 {
 		return 0, nil
 	}
+	p.isoColumns = c.isoColumnsOf(p)
 	sent, err = c.sendRows(p, count)
 	p.passed += sent
 	if err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"nyala/connector/internal/gateway/pgvalue"
+	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
@@ -53,6 +54,7 @@ type session struct {
 	portals    map[string]*portal
 
 	transaction       transaction
+	timeline          relay.Timeline
 	portalsAdded      int  // since the login, by which a transaction knows its own
 	hasManyStatements bool // the current message has, which makes them a transaction block
 
@@ -121,7 +123,7 @@ func (c *session) run() error {
 		if err != nil {
 			return cmp.Or(context.Cause(c.ctx), receiveError(err))
 		}
-		c.input.interrupt = nil
+		c.input.interrupt, c.input.idle = nil, nil
 		switch message.(type) {
 		case *pgproto3.Terminate:
 			return nil
@@ -176,6 +178,7 @@ func (c *session) reportReady() {
 		status = 'I'
 		c.endTransaction(true)
 	}
+	c.input.idle = c.idleDeadline()
 	if hasCursors := c.pauseCursors(); !hasCursors {
 		c.input.interrupt = c.server.stopping
 	}

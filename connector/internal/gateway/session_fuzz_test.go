@@ -58,7 +58,8 @@ func FuzzStartup(f *testing.F) {
 }
 
 func FuzzMessages(f *testing.F) {
-	for _, query := range []string{"select $1, $2", "commit", "show time zone", ""} {
+	for _, query := range []string{"select $1, $2", "commit", "show time zone", "", "fetch 2 c", "copy (select $1, $2) to stdout",
+		"declare c cursor with hold for select $1, $2", "select set_config($2, $2, $1)"} {
 		f.Add(encode(
 			&pgproto3.Parse{Name: "s", Query: query, ParameterOIDs: []uint32{pgtype.Int4OID, 0}},
 			&pgproto3.Bind{PreparedStatement: "s", ParameterFormatCodes: []int16{1}, Parameters: [][]byte{{0, 0, 0, 1}, nil}},
@@ -75,5 +76,6 @@ func FuzzCommands(f *testing.F) {
 		f.Add(c[0])
 	}
 	s := serverWithoutDuckDB(f, &emptyNode{})
+	s.options.Edition = 2
 	f.Fuzz(func(t *testing.T, text string) { checkSession(t, s, encode(startup(), &pgproto3.Query{String: text})) })
 }

@@ -42,9 +42,12 @@ func (n *emptyNode) RoundTrip(*http.Request) (*http.Response, error) {
 
 func serverWithoutDuckDB(t testing.TB, node *emptyNode) *Server {
 	s, err := newServer(t.Context(), Options{
-		Program: engine.Program{Zones: map[string]string{"utc": "UTC", "asia/tokyo": "Asia/Tokyo", "etc/gmt-2": "Etc/GMT-2"}},
-		Nodes:   []*api.Client{{Server: "node:1", TLS: true, HTTP: &http.Client{Transport: node}}},
-		Logger:  slog.New(slog.DiscardHandler), Timeout: time.Minute, Slow: time.Minute,
+		Program: engine.Program{Zones: map[string]string{
+			"utc": "UTC", "asia/tokyo": "Asia/Tokyo", "etc/gmt-2": "Etc/GMT-2",
+			"asia/kolkata": "Asia/Kolkata",
+		}},
+		Nodes:  []*api.Client{{Server: "node:1", TLS: true, HTTP: &http.Client{Transport: node}}},
+		Logger: slog.New(slog.DiscardHandler), Timeout: time.Minute, Slow: time.Minute,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -93,6 +96,10 @@ func encode(messages ...pgproto3.FrontendMessage) (bytes []byte) {
 // exchange returns a word for each response, up to ReadyForQuery or the end of the connection.
 func (c *testClient) exchange(messages ...pgproto3.FrontendMessage) string {
 	go c.conn.Write(encode(messages...))
+	return c.responses()
+}
+
+func (c *testClient) responses() string {
 	var words []string
 	for {
 		message, _ := c.frontend.Receive()
@@ -139,15 +146,15 @@ var commands = [][2]string{
 	{"set search_path = sales", "22023 I"},
 	{"set client_encoding = latin1", "22023 I"},
 	{"set standard_conforming_strings = off", "22023 I"},
-	{"set statement_timeout = '1 min'; set statement_timeout = 60001", "SET 22023 I"},
+	{"set statement_timeout = '1 min'; set statement_timeout = 60001", "SET SET I"},
 	{"set statement_timeout = -1", "22023 I"},
 	{"set work_mem = '1GB'", "42704 I"},
 	{"set server_version = 16", "0A000 I"},
-	{"set role admin", "42704 I"},
+	{"set role admin", "22023 I"},
 	{"start transaction isolation level read committed, read only", "START TRANSACTION T"},
-	{"begin isolation level repeatable read", "22023 I"},
-	{"set session characteristics as transaction isolation level serializable", "22023 I"},
-	{"set default_transaction_isolation = serializable", "22023 I"},
+	{"begin isolation level repeatable read", "BEGIN T"},
+	{"set session characteristics as transaction isolation level serializable", "SET I"},
+	{"set default_transaction_isolation = serializable", "SET I"},
 	{"begin select 1", "42601 I"},
 	{"\uFEFFinsert into t values (1)", "25006 I"},
 	{"explain select 1", "0A000 I"},
@@ -156,6 +163,33 @@ var commands = [][2]string{
 	{"select '\xfc'", "22021 I"},
 	{"select $1", "42P02 I"},
 	{"deallocate a", "26000 I"},
+	{"set time zone 'Asia/Tokyo'; set work_mem = 1", "SET 42704 I"},
+	{"begin; set time zone 'Asia/Tokyo'; set work_mem = 1", "BEGIN SET 42704 Asia/Tokyo T"},
+	{"set time zone 'GMT-05:30'", "SET Asia/Kolkata I"},
+	{"set time zone 'GMT+05:30'", "22023 I"},
+	{"set time zone interval '+02:00' hour to minute", "SET Etc/GMT-2 I"},
+	{"set role none; set session authorization default; set jit = off", "SET SET SET I"},
+	{"set session authorization admin", "0A000 I"},
+	{"set datestyle = german", "22023 I"},
+	{"set intervalstyle = sql_standard", "22023 I"},
+	{"set transaction snapshot '1'", "0A000 I"},
+	{"begin; commit and chain", "BEGIN COMMIT T"},
+	{"show time zone", "RowDescription DataRow SHOW I"},
+	{"select current_setting('jit') as a, pg_catalog.set_config('timezone', 'Asia/Tokyo'::text, false)",
+		"RowDescription DataRow SELECT 1 Asia/Tokyo I"},
+	{"select set_config('search_path', '', false)", "RowDescription DataRow SELECT 1 I"},
+	{"copy t from stdin", "25006 I"},
+	{"copy (delete from t returning a) to stdout", "25006 I"},
+	{"copy t to '/tmp/t'", "42501 I"},
+	{"copy t (a, b) to program 'cat'", "42501 I"},
+	{"copy t to stdout (freeze)", "0A000 I"},
+	{"copy t to stdout (encoding 'latin1')", "0A000 I"},
+	{"copy (copy t to stdout) to stdout", "42601 I"},
+	{"declare c binary no scroll cursor without hold for select 1", "25P01 I"},
+	{"declare c scroll cursor with hold for select 1", "0A000 I"},
+	{"declare c cursor with hold for select set_config('jit', 'on', false)", "42601 I"},
+	{"fetch absolute -1 from c", "34000 I"},
+	{"move forward all in c", "34000 I"},
 }
 
 func TestCommands(t *testing.T) {

@@ -19,6 +19,8 @@ const settingBytesMax = 256
 // The settings of the current transaction's isolation level, and of the next one's.
 const isolation, defaultIsolation = "transaction_isolation", "default_transaction_isolation"
 
+const idleInTransaction = "idle_in_transaction_session_timeout"
+
 // settings has values by their names in lower case. A change replaces the maps of values, so a transaction or a savepoint
 // keeps them without a copy.
 type settings struct {
@@ -145,8 +147,12 @@ func (s *settings) takeChanges() (changes []pgproto3.ParameterStatus) {
 }
 
 func (s *settings) timeout() time.Duration {
-	timeout, _ := time.ParseDuration(s.current["statement_timeout"]) // formatTimeout wrote it
-	return cmp.Or(timeout, s.options.Timeout)
+	return cmp.Or(s.duration("statement_timeout"), s.options.Timeout)
+}
+
+func (s *settings) duration(name string) time.Duration {
+	duration, _ := time.ParseDuration(s.current[name]) // formatTimeout wrote it
+	return duration
 }
 
 // schemas returns the search path as DuckDB names it.

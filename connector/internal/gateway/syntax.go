@@ -3,9 +3,7 @@ package gateway
 // Reading the statements that the session itself interprets.
 
 import (
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/sqlstate"
@@ -99,15 +97,10 @@ func (r *reader) names(separator string) []string {
 
 // text consumes a string literal.
 func (r *reader) text() string {
-	t := r.take(dialect.String)
-	if t.Text == "" || !strings.EqualFold(t.Text[:1], "e") {
-		return strings.Clone(t.Value())
+	if r.peek().IsBits() {
+		r.fail(syntaxError(r.peek()))
 	}
-	text := unescape(t.Text[2 : len(t.Text)-1])
-	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
-		r.fail(sqlstate.Errorf(sqlstate.CharacterNotInEncoding, "the string %.100s has a zero byte, or is not valid UTF-8", t.Text))
-	}
-	return text
+	return strings.Clone(r.take(dialect.String).Value())
 }
 
 // number consumes a number and its sign.
@@ -151,55 +144,6 @@ func (r *reader) enclosed() dialect.Statement {
 	}
 	r.fail(syntaxError(dialect.Token{}))
 	return nil
-}
-
-// unescape interprets what is between the quotes of E'...'.
-func unescape(text string) string {
-	var out []byte
-	for text != "" {
-		if text[0] == '\'' { // the first of two
-			text = text[1:]
-		}
-		if text[0] != '\\' {
-			out, text = append(out, text[0]), text[1:]
-			continue
-		}
-
-		// The tokenizer has checked that a character follows each backslash.
-		letter, length := text[1], 2
-		octal, octalDigits := leadingNumber(text[1:], 8, 3)
-		hex, hexDigits := leadingNumber(text[2:], 16, escapeDigits[letter])
-		switch control := strings.IndexByte(controlLetters, letter); {
-		case octalDigits > 0:
-			out, length = append(out, byte(octal)), 1+octalDigits
-		case hexDigits > 0 && letter == 'x':
-			out, length = append(out, byte(hex)), 2+hexDigits
-		case hexDigits > 0:
-			out, length = utf8.AppendRune(out, rune(hex)), 2+hexDigits
-		case control >= 0 && letter != 'v':
-			out = append(out, controlBytes[control])
-		default:
-			out = append(out, letter)
-		}
-		text = text[length:]
-	}
-	return string(out)
-}
-
-// A backslash and one of these letters stand for a control character. Only COPY has \v.
-const controlLetters, controlBytes = "bfnrtv", "\b\f\n\r\t\v"
-
-// escapeDigits is how many hexadecimal digits can follow a backslash and a letter.
-var escapeDigits = map[byte]int{'x': 2, 'u': 4, 'U': 8}
-
-// leadingNumber parses as many digits as it can, up to a limit.
-func leadingNumber(text string, base, limit int) (value uint64, digits int) {
-	for digits = min(limit, len(text)); digits > 0; digits-- {
-		if value, err := strconv.ParseUint(text[:digits], base, 32); err == nil {
-			return value, digits
-		}
-	}
-	return 0, 0
 }
 
 // parseBool accepts what PostgreSQL accepts for a setting.

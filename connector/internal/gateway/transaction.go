@@ -4,7 +4,9 @@ package gateway
 
 import (
 	"slices"
+	"time"
 
+	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
@@ -18,8 +20,9 @@ const savepointsMax = 100
 // Unlike in PostgreSQL, an error does not abort a block. No write can be half done, release 0.6.0 has documented that, and
 // drivers learn the state from each ReadyForQuery.
 type transaction struct {
-	isBlock    bool // BEGIN has been sent
-	hasQueried bool // so the isolation level can no longer change
+	isBlock    bool            // BEGIN has been sent
+	hasQueried bool            // so the isolation level can no longer change
+	snapshot   *relay.Snapshot // of all its queries; nil before the first, and below REPEATABLE READ
 
 	portalsBefore int // the session's portalsAdded when the transaction began
 	savepoints    []savepoint
@@ -33,6 +36,30 @@ type savepoint struct {
 
 // hasBlock reports whether another statement can follow in the same transaction.
 func (c *session) hasBlock() bool { return c.transaction.isBlock || c.hasManyStatements }
+
+// nextSnapshot returns what a new query reads. A transaction that only reads one instant is also serializable.
+func (c *session) nextSnapshot() *relay.Snapshot {
+	t := &c.transaction
+	t.hasQueried = true
+	if level := c.settings.current[isolation]; level != "repeatable read" && level != "serializable" {
+		return c.timeline.NewSnapshot(false)
+	}
+	if t.snapshot == nil {
+		t.snapshot = c.timeline.NewSnapshot(true)
+	}
+	return t.snapshot
+}
+
+var errIdleInTransaction = sqlstate.Errorf(sqlstate.IdleInTransaction, "terminating connection due to idle-in-transaction timeout")
+
+// idleDeadline returns nil if the client may stay silent for any time.
+func (c *session) idleDeadline() <-chan time.Time {
+	timeout := c.settings.duration(idleInTransaction)
+	if !c.transaction.isBlock || timeout == 0 || c.server.options.Edition < 2 {
+		return nil
+	}
+	return time.After(timeout)
+}
 
 func errNoBlock(what string) error {
 	return sqlstate.Errorf(sqlstate.NoActiveTransaction, "%s can only be used in transaction blocks: send BEGIN first", what)
@@ -187,6 +214,9 @@ func (c *session) change(name, value string, isLocal bool) error {
 	if isSettled && c.settings.current[isolation] != before.current[isolation] {
 		c.settings.settingsState = before
 		return sqlstate.Errorf(sqlstate.ActiveTransaction, "SET TRANSACTION ISOLATION LEVEL must be called before any query or savepoint")
+	}
+	if name == idleInTransaction && c.settings.duration(name) > 0 && c.server.options.Edition < 2 {
+		c.sendWarning(sqlstate.Errorf(sqlstate.Warning, "%s has no effect, because the gateway runs without --edition 2", name))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
@@ -116,6 +117,9 @@ func (l *Lease) Run(script string) error {
 	}
 	return nil
 }
+
+// Pin makes the statement read all tables at the instant of a snapshot. It precedes Begin.
+func (l *Lease) Pin(s *relay.Snapshot) { l.engine.proxy.Pin(s) }
 
 // Begin starts the transaction in which Describe and Select see the same tables.
 func (l *Lease) Begin(searchPath, zone string) error {

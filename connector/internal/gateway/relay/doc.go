@@ -7,6 +7,8 @@
 // to the Cluster, and rejects everything else. A tunnel to a node would be simpler, but it could not change
 // nodes within a statement or reject a write, and the engine would need the token.
 //
+// A Snapshot makes the proxies of a statement or a transaction load all tables as of one instant (snapshot.go).
+//
 // # Goroutines and locks
 //
 // The caller owns Cluster.Run. A Proxy has the goroutines of an HTTP server, which Close ends. The locks are

@@ -39,6 +39,9 @@ type Proxy struct {
 		isFatal bool
 
 		coldBytes int64 // of the statement's responses; ClearFailure resets it
+
+		snapshot *Snapshot // of the statement; Pin sets it, and ClearFailure resets it
+		pinnedAt time.Time
 	}
 }
 
@@ -86,6 +89,7 @@ func (p *Proxy) ClearFailure() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.failure, p.mu.isFatal, p.mu.coldBytes = nil, false, 0
+	p.mu.snapshot = nil
 }
 
 func (p *Proxy) setFailure(err error, isFatal bool) {
@@ -105,7 +109,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	err := p.FatalFailure()
 	if err == nil { // otherwise the engine's own retries would multiply the wait
-		err = p.cluster.do(r.Context(), out, func(res *http.Response) error { return p.respond(w, r, res) })
+		err = p.forward(w, r, out)
 	}
 	if err != nil && r.Context().Err() == nil {
 		p.setFailure(err, true)

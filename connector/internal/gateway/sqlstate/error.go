@@ -30,6 +30,7 @@ const (
 	InvalidCursorName      Code = "34000"
 	InvalidSavepoint       Code = "3B001"
 	InvalidCatalogName     Code = "3D000"
+	SerializationFailure   Code = "40001"
 	SyntaxOrAccessRule     Code = "42000"
 	InsufficientPrivilege  Code = "42501"
 	SyntaxError            Code = "42601"
