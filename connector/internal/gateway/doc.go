@@ -4,7 +4,8 @@
 // # The path of a statement
 //
 //  1. A session receives it (session.go, messages.go). SET, SHOW, BEGIN and the like only concern the session
-//     (command.go, settings.go).
+//     (command.go, settings.go, transaction.go). COPY and DECLARE wrap a query, and only change how its rows are sent
+//     (wrapping.go).
 //  2. For a query, a node checks the session's token again, and package dialect adapts the text (cursor.go).
 //  3. An engine, which is a DuckDB process, describes and runs the query in one transaction. It reads the live
 //     Iceberg tables through package relay.

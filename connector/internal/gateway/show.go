@@ -71,7 +71,7 @@ type settingCalls []settingCall
 func settingCallsIn(s dialect.Statement) (calls settingCalls) {
 	r := &reader{rest: s}
 	r.expect("select")
-	for r.err == nil && len(calls) < columnsMax {
+	for {
 		calls = append(calls, r.settingCall())
 		if !r.accept(",") {
 			break

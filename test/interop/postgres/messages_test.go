@@ -176,7 +176,8 @@ func (w twins) testSettings(t *testing.T) {
 		"set synchronize_seqscans to off; set row_security = off",
 		"set lock_timeout = '2s'; show lock_timeout", "set lock_timeout = soon", "set statement_timeout = 1500; show statement_timeout",
 
-		"set application_name = a; select missing", "set local application_name = b", "set local application_name = c; show application_name",
+		"set application_name = a; select missing", "set local application_name = b",
+		"set local application_name = c; show application_name",
 		"set application_name = d; commit; set application_name = e; select missing", "reset all", "set application_name 'f'",
 		"select set_config('application_name', 'g', false)", "select pg_catalog.set_config('application_name', 'h', true) as name",
 		"select current_setting('application_name') as cur, set_config('TimeZone', 'Asia/Tokyo', 'f') as new", "show application_name",
