@@ -8,6 +8,17 @@
 {{- $memoryMiB := dig "memoryMiB" 512 $sql | int }}
 {{- $maxColdBytes := dig "maxColdBytes" "10GiB" $sql }}
 
+{{- /* An upgrade must not change a gateway's results. One that cannot see the cluster assumes that a gateway exists. */}}
+{{- $edition := dig "edition" 0 $sql | int }}
+{{- if not $edition }}
+{{- $deployed := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-sql" $name) }}
+{{- if $deployed }}
+{{- $edition = has "--edition=2" (first $deployed.spec.template.spec.containers).args | ternary 2 1 }}
+{{- else if or .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+{{- $edition = 2 }}
+{{- end }}
+{{- end }}
+
 {{- /* Up to 3 x concurrency engines use 1.25 x memory + 128 MiB each. Another 512 MiB are for the gateway. */}}
 {{- $engineMiB := add $memoryMiB (div $memoryMiB 4) 128 }}
 {{- $limit := printf "%dMi" (add (mul 3 $concurrency $engineMiB) 512) }}
@@ -66,6 +77,9 @@ spec:
           args:
             - sql
             - --listen=:5432
+            {{- if eq $edition 2 }}
+            - --edition=2
+            {{- end }}
             - --http=:7490
             - --log-format=json
             - --concurrency={{ $concurrency }}
