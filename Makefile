@@ -297,6 +297,14 @@ test-dashboards: ## conditions, aggregates and time macros against DuckDB, and t
 test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
+.PHONY: test-sql-generated bench-sql
+test-sql-generated: ## 20,000 generated statements in the SQL gateway and in PostgreSQL; needs postgresql and python3 with venv; SEED=2
+	$(GOTEST) -tags foreign -run GeneratedStatements -count 1 -timeout 90m -v ./test/interop/postgres \
+		-generated.statements 20000 -generated.seed $(SEED) $(ARGS)
+
+bench-sql: ## the CPU time of the SQL gateway's adaptations, beside DuckDB's own spellings; needs Linux and python3 with venv
+	$(GOTEST) -tags foreign -run '^$$' -bench Adaptations -benchtime 1x -timeout 0 ./test/interop/postgres $(ARGS)
+
 .PHONY: test-superset
 test-superset: ## Apache Superset draws the demo's events through the SQL gateway; needs python3 with venv and chromium; ARGS="-superset.shot /tmp/chart.png"
 	$(GOTEST) -tags foreign -run Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)

@@ -39,7 +39,7 @@ type gateway struct {
 }
 
 // startCluster starts one node without Kafka. tables is that section of the configuration.
-func startCluster(t *testing.T, tables string) *rig.Cluster {
+func startCluster(t testing.TB, tables string) *rig.Cluster {
 	c := rig.StartCluster(t, rig.Options{Binary: self.Binary(t), Definition: tables})
 	c.AwaitHealthy(t)
 	return c
@@ -73,7 +73,7 @@ func startGateway(t *testing.T, c *rig.Cluster, flags ...string) *gateway {
 	return g
 }
 
-func sqlCommand(t *testing.T, c *rig.Cluster, flags ...string) *exec.Cmd {
+func sqlCommand(t testing.TB, c *rig.Cluster, flags ...string) *exec.Cmd {
 	duckdb, err := foreign.DuckDB()
 	rig.Check(t, err)
 	cli := rig.CLI{Binary: c.Binary, Dir: c.Dir, Env: append(os.Environ(), duckdb...)}
