@@ -142,6 +142,9 @@ const FeatureUnstoredFields Feature = "merge: count, and conditions on fields"
 // former settings, and start_from may list offsets.
 const FeatureOldRecords Feature = "guards against old records, and start_from with offsets"
 
+// FeatureNullSafeFiles: any node serves a live table's files in the form in which DuckDB skips no nulls.
+const FeatureNullSafeFiles Feature = "live files with all columns, and without misleading statistics"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -236,6 +239,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureFourthSemantics: 10,
 	FeatureLastingExports:  10,
 	FeatureOldRecords:      10,
+	FeatureNullSafeFiles:   10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

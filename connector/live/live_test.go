@@ -110,13 +110,17 @@ func (n *node) check(err error) {
 	}
 }
 
-// write upserts the keys [first, next), and advances the clock by a second.
+// write upserts the keys [first, next), and advances the clock by a second. Nullable columns get null.
 func (n *node) write(tablet, first, next int) {
 	b := batch.NewBuilder(n.view.Tables[0].Schema.Columns, next-first)
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1}, Op: batch.Upsert}
 	for key := first; key < next; key++ {
 		value := uint64(key)
 		for i := range b.Columns {
+			if n.view.Tables[0].Schema.Columns[i].Nullable {
+				b.Columns[i].AppendNull()
+				continue
+			}
 			b.Columns[i].AppendInt(int64(value))
 			value = schema.Mix(0, value)
 		}

@@ -16,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/web"
 	"nyala/store"
+	"nyala/store/schema"
 )
 
 // pieceBytes is how much of an object a request holds at a time. Each piece is looked up
@@ -159,10 +160,7 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 	}
 	defer p.Close()
 	made, err := obtain(ctx, s.files, n.keyOf(n.digest), func() ([]byte, int, error) {
-		f, made, err := s.makeFile(ctx, n, columns, p)
-		if err == nil && f.name != n {
-			err = errGone
-		}
+		made, err := s.makeNamed(ctx, n, columns, p)
 		return made, cap(made), err
 	})
 	if err != nil {
@@ -181,6 +179,20 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 		coldEnd = stored
 	}
 	return coldEnd, s.readPages(ctx, tablet, p, pages, off, until)
+}
+
+// makeNamed is makeFile for a name with its digest. A query may have begun before the end of an upgrade, so
+// a data file is tried in both forms.
+func (s *Server) makeNamed(ctx context.Context, n name, columns *schema.Schema, p *store.Part) ([]byte, error) {
+	nullSafe := s.reader.Node.Catalog().Supports(catalog.FeatureNullSafeFiles)
+	f, made, err := s.makeFile(ctx, form{n, nullSafe}, columns, p)
+	if err == nil && f.name != n && !n.isDeletes() {
+		f, made, err = s.makeFile(ctx, form{n, !nullSafe}, columns, p)
+	}
+	if err == nil && f.name != n {
+		return nil, errGone
+	}
+	return made, err
 }
 
 // readPages reads the stored bytes of a part, unless they are cold and only other replicas can read them.

@@ -29,6 +29,7 @@ func withDays(t *testing.T, days int, test func(*testing.T, *node)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, days, func(s *schema.Schema) {
 			s.Columns[0].Type.Kind, s.Range = schema.Timestamp, &schema.Range{Every: int64(dayMicros)}
+			s.Columns[9].Nullable = true
 		})
 		table := n.view.Tables[0]
 		table.Partitions, table.Floor = nil, math.MinInt64

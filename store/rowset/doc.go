@@ -72,6 +72,9 @@
 // FIXED_LEN_BYTE_ARRAY(16), dates DATE, and timestamps TIMESTAMP in UTC microseconds.
 // Options.Int32Decimals stores small decimals as INT32. A row group has at most 500,000 rows.
 //
+// The files of a Stream, and those that an Encoder serves, lack the statistics of some chunks with
+// nulls, because DuckDB misreads them (null_safe.go).
+//
 // # Portable files
 //
 // With Options.Portable, a Stream writes for old readers. Its data pages have version 1, and are all

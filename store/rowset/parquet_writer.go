@@ -106,6 +106,7 @@ type parquetWriter struct {
 	declared []schema.Column
 	portable bool // see Options.Portable
 	snappy   bool
+	nullSafe bool       // the footer becomes a nullSafeFooter
 	long     *longGroup // nil unless a row group is being written in parts
 
 	out    *output
@@ -351,6 +352,9 @@ func (w *parquetWriter) end() (FileInfo, error) {
 		k.OffsetIndexLength = int32(w.out.size() - k.OffsetIndexOffset)
 	}
 	footer := w.marshal(w.metadata())
+	if w.nullSafe && w.err == nil {
+		footer, w.err = nullSafeFooter(footer)
+	}
 	w.groups, w.chunks = nil, nil
 	put(footer)
 	put(append(binary.LittleEndian.AppendUint32(nil, uint32(len(footer))), parquetMagic...))

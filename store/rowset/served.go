@@ -4,7 +4,6 @@ package rowset
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -21,13 +20,15 @@ import (
 )
 
 // Served is a Parquet file as other engines receive it: the pages of a DiskRowSet, if any, followed
-// by Tail. It differs from a stored file in two ways:
+// by Tail. It differs from a stored file in three ways:
 //
 //   - json columns become string columns, because Polars rejects Parquet's JSON type.
 //   - It includes the columns that were added with a default, which engines would otherwise read as
 //     null.
+//   - With Encoder.NullSafe, it includes the other added columns too, and lacks the statistics by which
+//     DuckDB would skip nulls (null_safe.go).
 //
-// Both changes need only a different tail, so the stored files are never rewritten.
+// These changes need only a different tail, so the stored files are never rewritten.
 type Served struct {
 	Tail  []byte
 	Stats []ColumnStats
@@ -44,7 +45,13 @@ func (a *appender) WriteAt(b []byte, _ int64) (int, error) {
 
 // Encoder produces Served files. It reuses its buffers, which cost more to allocate than a small
 // file does to encode. The zero value is ready to use. It is not safe for concurrent use.
-type Encoder struct{ parquet *parquetWriter }
+type Encoder struct {
+	// NullSafe selects the files that DuckDB reads correctly. Without it, they have the same bytes as
+	// those of release 0.6.0. The caller may change it between files.
+	NullSafe bool
+
+	parquet *parquetWriter
+}
 
 func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
 	if e.parquet == nil {
@@ -52,6 +59,7 @@ func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
 			return nil, err
 		}
 	}
+	e.parquet.nullSafe = e.NullSafe
 	return e.parquet, e.parquet.setSchema(s, nil)
 }
 
@@ -138,18 +146,20 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 		return Served{}, err
 	}
 	for _, c := range s.Columns {
-		if v := c.Initial(); v != nil && !v.Null && p.column(c.ID) == nil {
+		if p.column(c.ID) == nil && (e.NullSafe || hasDefault(&c)) {
 			full.Version = s.Version
 			full.Columns = append(full.Columns, c)
 			differs = true
 		}
 	}
 
-	// The stored tail is served unchanged if it already describes the rows as engines need them.
-	if !differs && !slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
-		return out, nil
+	// The footer is encoded again only if it does not describe the columns as engines need them.
+	if differs || slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
+		err = e.extendTail(p, &out, JSONAsString(&full))
+	} else if e.NullSafe {
+		out.Tail, err = nullSafeTail(out.Tail)
 	}
-	if err := e.extendTail(p, &out, JSONAsString(&full)); err != nil {
+	if err != nil {
 		return Served{}, fmt.Errorf("rowset: %s: %w", p.name, err)
 	}
 	return out, nil
@@ -183,8 +193,7 @@ func takeNames(file, table []schema.Column, clash func(a, b string) bool) (renam
 // columns that the file lacks.
 func (e *Encoder) extendTail(p *parquetFile, served *Served, full *schema.Schema) error {
 	// The stored footer is decoded from a copy, because the new bytes overwrite it.
-	end := len(served.Tail) - parquetEnd
-	start := end - int(binary.LittleEndian.Uint32(served.Tail[end:]))
+	start, end := footerIn(served.Tail)
 	var stored format.FileMetaData
 	if err := thrift.Unmarshal(new(thrift.CompactProtocol), bytes.Clone(served.Tail[start:end]), &stored); err != nil {
 		return err
@@ -226,13 +235,13 @@ func (e *Encoder) extendTail(p *parquetFile, served *Served, full *schema.Schema
 	return err
 }
 
-// appendDefaults adds the writer's columns to a row group, with their defaults in all rows.
+// appendDefaults adds the writer's columns to a row group, with their defaults or null in all rows.
 func (w *parquetWriter) appendDefaults(to *format.RowGroup) error {
 	if len(w.plans) == 0 {
 		return nil
 	}
 	w.chunks = nil
-	if err := w.writeGroup([]*batch.Batch{{Rows: 1}}, make([]Ref, to.NumRows)); err != nil {
+	if err := w.writeAdded(int(to.NumRows)); err != nil {
 		return err
 	}
 	put := func(v any) (off int64, size int32) {

@@ -153,7 +153,7 @@ func (c *cursor) verify(step Step) error {
 		}
 	}
 
-	if nulls != c.chunk.meta.Statistics.NullCount {
+	if nulls != c.chunk.meta.Statistics.NullCount && c.file.countsNulls(c.chunk, c.leaf()) {
 		return corrupt("%s: got %d nulls, want %d according to the footer", c.chunkName(), nulls, c.chunk.meta.Statistics.NullCount)
 	}
 	return nil
@@ -279,9 +279,13 @@ func (p *parquetFile) dump(out *bufio.Writer) error {
 				fmt.Fprintf(out, "    %v\n", err)
 				continue
 			}
-			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n",
+			nulls := "no count of"
+			if p.countsNulls(c, column) {
+				nulls = fmt.Sprint(c.meta.Statistics.NullCount)
+			}
+			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %s nulls, %s, %s\n",
 				column.fullName(), column.ID, column.Type, len(c.pages), c.pages[0].Offset, c.meta.TotalCompressedSize,
-				c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))
+				c.meta.TotalUncompressedSize, nulls, c.encodings(), c.bounds(column.Type))
 		}
 	}
 	return out.Flush()

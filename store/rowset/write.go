@@ -241,6 +241,7 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 		return nil, fmt.Errorf("rowset: %w", err)
 	}
 	p.version = exportVersion
+	p.nullSafe = true
 	p.begin(f, o.SHA256)
 	return &Stream{parquet: p, file: f, options: o}, nil
 }

@@ -27,7 +27,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
 	forgottenTopicGuards(),
 	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
-	gatewayGuards(), duckDBGuards(), coldGuards(), bucketGuards(), lakeGuards())
+	gatewayGuards(), duckDBGuards(), coldGuards(), bucketGuards(), lakeGuards(), nullGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {
