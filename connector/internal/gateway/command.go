@@ -213,7 +213,7 @@ func (r *reader) assignedName() string {
 	hasOwnSyntax := r.peek().Is("time") || r.peek().Is("session") || r.peek().Is("role")
 	name := r.settingName()
 	if !r.acceptAny("=", "to") && !hasOwnSyntax {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 	return name
 }

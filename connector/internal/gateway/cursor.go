@@ -14,7 +14,6 @@ import (
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/internal/gateway/pgcatalog"
-	"nyala/connector/internal/gateway/pgvalue"
 	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 	"nyala/ingest/decode"
@@ -39,12 +38,13 @@ type cursor struct {
 	cancel        context.CancelCauseFunc
 	timeout, idle *time.Timer
 
-	tokens   dialect.Statement // set by describe and dropped by start, like query
-	query    dialect.Query
-	zone     *time.Location // set by describe
-	columns  []column       // set by start
-	attempts int
-	isPaused bool // the client's request has ended since the token was checked
+	tokens      dialect.Statement // set by describe and dropped by start, like query
+	query       dialect.Query
+	zone        *time.Location // set by describe, like usesCatalog
+	usesCatalog bool
+	columns     []column // set by start
+	attempts    int
+	isPaused    bool // the client's request has ended since the token was checked
 
 	waited      time.Duration // for an engine
 	rows, bytes int64         // sent to the client
@@ -93,9 +93,9 @@ func (cur *cursor) release() {
 }
 
 // describe borrows an engine, begins a transaction there, and returns the query's columns.
-func (cur *cursor) describe(arguments []string) (columns []column, err error) {
+func (cur *cursor) describe(arguments []dialect.Argument) (columns []column, err error) {
 	// A query waits for its turn without its tokens, which take many times the memory of its text.
-	isBrief, err := cur.checkText(arguments)
+	isBrief, err := cur.checkText()
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,10 @@ func (cur *cursor) describe(arguments []string) (columns []column, err error) {
 	for {
 		cur.release()
 		cur.attempts++
-		if err = cur.begin(arguments, isBrief && cur.attempts == 1); err == nil {
+		if err = cur.begin(isBrief && cur.attempts == 1); err == nil {
+			cur.query, err = cur.adapt(arguments)
+		}
+		if err == nil {
 			columns, err = cur.columnsOf(cur.query)
 		}
 		if !cur.mayRetry(err) {
@@ -116,10 +119,10 @@ func (cur *cursor) describe(arguments []string) (columns []column, err error) {
 var tableKeywords = strings.Fields("from table describe summarize show pivot unpivot pivot_wider pivot_longer")
 
 // checkText returns the errors that need no engine, and whether the query is short and names no table.
-func (cur *cursor) checkText(arguments []string) (isBrief bool, _ error) {
+func (cur *cursor) checkText() (isBrief bool, _ error) {
 	text := cur.statement.text
 	defer cur.session.reserveTokens(text)()
-	tokens, err := cur.session.queryTokens(text, arguments)
+	tokens, err := queryTokens(text)
 	if err != nil || len(text) > briefBytesMax {
 		return false, err
 	}
@@ -138,7 +141,7 @@ func isTransient(err error) bool {
 	return code == sqlstate.IOError || code == sqlstate.SnapshotTooOld || err == engine.ErrNeedsTurn
 }
 
-func (cur *cursor) begin(arguments []string, isBrief bool) error {
+func (cur *cursor) begin(isBrief bool) error {
 	c := cur.session
 	rights, err := c.checkToken(cur.ctx)
 	if err != nil {
@@ -160,11 +163,11 @@ func (cur *cursor) begin(arguments []string, isBrief bool) error {
 	defer cur.mu.Unlock()
 	cur.mu.lease = lease
 
-	if cur.tokens, err = c.queryTokens(cur.statement.text, arguments); err != nil {
+	if cur.tokens, err = queryTokens(cur.statement.text); err != nil {
 		return err
 	}
-	cur.query = adapt(cur.tokens, arguments)
-	if cur.query.UsesCatalog {
+	cur.usesCatalog = cur.tokens.UsesCatalog()
+	if cur.usesCatalog {
 		tables, err := c.catalogScript(cur.ctx, rights.Readable)
 		if err != nil {
 			return err
@@ -180,34 +183,21 @@ func (cur *cursor) begin(arguments []string, isBrief bool) error {
 		}
 	}
 	lease.Pin(cur.snapshot)
-	return lease.Begin(pgcatalog.SearchPath(cur.query.UsesCatalog)+","+c.settings.schemas(), zone)
+	return lease.Begin(pgcatalog.SearchPath(cur.usesCatalog)+","+c.settings.schemas(), zone)
 }
 
 // describeAgain returns the columns for other arguments, in the transaction of describe.
-func (cur *cursor) describeAgain(arguments []string) ([]column, error) {
-	return cur.columnsOf(adapt(cur.tokens, arguments))
-}
-
-func (cur *cursor) columnsOf(query dialect.Query) (columns []column, _ error) {
-	err := cur.withLease(func(lease *engine.Lease) error {
-		described, err := lease.Describe(query.SQL)
-		for _, d := range described {
-			columns = append(columns, column{fieldText(query.ColumnName(d.Name)), pgvalue.TypeOf(d.Type, query.UsesCatalog)})
-		}
-		return err
-	})
-	if len(columns) > columnsMax {
-		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "got %d columns, want at most %d", len(columns), columnsMax)
-	}
-	return columns, err
-}
-
-// start runs the query that describe has returned the columns of, with the same arguments.
-func (cur *cursor) start(columns []column, arguments []string) error {
-	query, err := cur.exactQuery(arguments) // changes no column's type
+func (cur *cursor) describeAgain(arguments []dialect.Argument) ([]column, error) {
+	query, err := cur.adapt(arguments)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return cur.columnsOf(query)
+}
+
+// start runs the query that describe has returned the columns of.
+func (cur *cursor) start(columns []column) error {
+	query := cur.query
 	cur.columns = columns
 	cur.tokens, cur.query = nil, dialect.Query{}
 	values := make([]string, len(columns))

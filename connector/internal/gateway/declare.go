@@ -34,7 +34,7 @@ func (r *reader) declare() (query dialect.Statement, _ *declaration) {
 		case r.accept("scroll"):
 			r.fail(sqlstate.Errorf(sqlstate.FeatureNotSupported, "SCROLL is not supported, because a cursor can only scan forward"))
 		case !r.accept("no", "scroll") && !r.acceptAny("insensitive", "asensitive"):
-			r.fail(syntaxError(r.peek()))
+			r.fail(dialect.SyntaxError(r.peek()))
 		}
 	}
 	if !r.accept("without", "hold") {
@@ -129,7 +129,7 @@ func (r *reader) count() int {
 	text := r.number()
 	count, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
-		r.fail(syntaxError(dialect.Token{Text: text}))
+		r.fail(dialect.SyntaxError(dialect.Token{Text: text}))
 	}
 	return int(count)
 }

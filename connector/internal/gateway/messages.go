@@ -185,7 +185,7 @@ func (c *session) handleBind(m *pgproto3.Bind) error {
 	}
 	p := &portal{statement: s, wrapping: s.wrapping, formats: slices.Clone(m.ResultFormatCodes)}
 	if s.isQuery {
-		p.arguments, err = c.literals(s, m.ParameterFormatCodes, m.Parameters)
+		p.arguments, err = c.bind(s, m.ParameterFormatCodes, m.Parameters)
 	} else {
 		p.values, err = settingValues(m.Parameters)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
@@ -22,7 +23,7 @@ var errColumnsChanged = sqlstate.Errorf(sqlstate.FeatureNotSupported, "cached pl
 
 type portal struct {
 	statement *statement
-	arguments []string
+	arguments []dialect.Argument
 	formats   formats
 	wrapping  wrapping // the statement's, except in the portal that a DECLARE has created
 	number    int      // the session's portalsAdded after it was added
@@ -45,7 +46,7 @@ type portal struct {
 }
 
 func (p *portal) size() int {
-	return p.statement.size() + sizeOfTexts(p.arguments) + sizeOfTexts(p.values) + 2*len(p.formats)
+	return p.statement.size() + sizeOfArguments(p.arguments) + sizeOfTexts(p.values) + 2*len(p.formats)
 }
 
 // finish ends the portal's query. outcome is io.EOF if the client has all the rows that it wants.
@@ -170,7 +171,7 @@ func (c *session) start(p *portal) error {
 	if err := p.formats.check(len(columns)); err != nil {
 		return err
 	}
-	return p.cursor.start(columns, p.arguments)
+	return p.cursor.start(columns)
 }
 
 // checkColumns returns an error if a client would misread a result with some columns. Otherwise, after a change of the

@@ -3,49 +3,74 @@ package gateway
 // From a statement's text to the query that an engine runs.
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"nyala/connector/internal/gateway/dialect"
+	"nyala/connector/internal/gateway/engine"
+	"nyala/connector/internal/gateway/pgvalue"
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
-// argumentBytesMax bounds the arguments in a query, which may repeat each parameter.
-const argumentBytesMax = 8 << 20
-
 var queryStarts = strings.Fields("select with from values table pivot unpivot describe summarize (")
 
-// queryTokens returns the tokens of a query, or why it cannot run with some arguments.
-func (c *session) queryTokens(text string, arguments []string) (dialect.Statement, error) {
+// queryTokens returns the tokens of a query, or why it cannot run.
+func queryTokens(text string) (dialect.Statement, error) {
 	tokens, err := tokensOf(text)
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(queryStarts, tokens.At(0).Is) { // DESCRIBE would take any other word for a table
-		return nil, syntaxError(tokens.At(0))
+		return nil, dialect.SyntaxError(tokens.At(0))
 	}
-	size := 0
 	for i, t := range tokens {
-		if n := t.ParameterNumber(); n > 0 {
-			size += len(arguments[n-1])
-		}
 		if t.Is("at") && tokens.At(i+1).Is("(") && tokens.At(i+2).Is("timestamp") {
 			return nil, sqlstate.Errorf(sqlstate.FeatureNotSupported, "AT (TIMESTAMP) is not supported, because it can silently return "+
 				`older rows or none: add the time to the table's name, as in "events@2026-11-20T10:00:00Z"`)
 		}
 	}
-	if size > argumentBytesMax {
-		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "with its parameters, the statement is longer than %d MiB",
-			argumentBytesMax>>20)
-	}
 	return tokens, nil
 }
 
-// adapt returns a query in a form that DESCRIBE accepts.
-func adapt(tokens dialect.Statement, arguments []string) dialect.Query {
-	query := tokens.Adapt(arguments)
-	if tokens[0].Is("describe") || tokens[0].Is("summarize") {
-		query.SQL = "FROM (" + query.SQL + ")"
+// adapt returns the query for some arguments. It needs the cursor's engine, in which it looks up types.
+func (cur *cursor) adapt(arguments []dialect.Argument) (dialect.Query, error) {
+	return cur.tokens.Adapt(dialect.Options{
+		Edition: cur.session.server.options.Edition, Zone: cur.zone.String(), Arguments: arguments,
+		Describe: func(sql string) ([]dialect.Column, error) {
+			columns, err := cur.describeSQL(sql)
+			if resultOf(err) == "invalid" {
+				return nil, nil
+			}
+			return columns, err
+		},
+	})
+}
+
+func (cur *cursor) describeSQL(sql string) (columns []dialect.Column, _ error) {
+	err := cur.withLease(func(lease *engine.Lease) error {
+		described, err := lease.Describe(sql)
+		for _, d := range described {
+			columns = append(columns, dialect.Column{Name: d.Name, Type: dialect.Type(d.Type)})
+		}
+		return err
+	})
+	return columns, err
+}
+
+// columnsOf returns the columns of a query's result, as the client sees them.
+func (cur *cursor) columnsOf(query dialect.Query) ([]column, error) {
+	described, err := cur.describeSQL(query.SQL)
+	if err := cmp.Or(err, query.Doubt); err != nil {
+		return nil, err
 	}
-	return query
+	if len(described) > columnsMax {
+		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "got %d columns, want at most %d", len(described), columnsMax)
+	}
+
+	columns := make([]column, len(described))
+	for i, c := range query.Columns(described) {
+		columns[i] = column{fieldText(c.Name), pgvalue.TypeOf(string(c.Type), cur.usesCatalog)}
+	}
+	return columns, nil
 }

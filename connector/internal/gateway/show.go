@@ -88,7 +88,7 @@ func (r *reader) settingCall() settingCall {
 	call := settingCall{column: r.name()}
 	count := map[string]int{"current_setting": 1, "set_config": 3}[call.column]
 	if count == 0 {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 
 	r.expect("(")
@@ -115,7 +115,7 @@ func (r *reader) settingArgument() (a settingArgument) {
 		a.text = r.text()
 	}
 	if r.accept("::") && !r.acceptAny("text", "varchar", "bool", "boolean") {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 	return a
 }

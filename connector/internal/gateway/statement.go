@@ -4,7 +4,6 @@ package gateway
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -23,13 +22,13 @@ const (
 type statement struct {
 	text       string // its tokens would take many times the memory
 	isQuery    bool
-	parameters []parameter
+	parameters []uint32 // their types; 0 until the client or describeWithoutArguments has named one
 	wrapping   wrapping
 
 	// A driver describes a statement once, and decodes all later results by those columns. So each execution is compared
 	// with them. The first description sets these fields.
 	columns       []column
-	describedWith []string // the arguments
+	describedWith []dialect.Argument
 }
 
 type column struct {
@@ -39,8 +38,7 @@ type column struct {
 
 func newStatement(tokens dialect.Statement, types []uint32) (*statement, error) {
 	isQuery, err := classify(tokens)
-	parameters := parametersOf(tokens, types)
-	return &statement{text: withSets(tokens, parameters).String(), isQuery: isQuery, parameters: parameters}, err
+	return &statement{text: tokens.String(), isQuery: isQuery, parameters: parametersOf(tokens, types)}, err
 }
 
 func tokensOf(text string) (dialect.Statement, error) {
@@ -52,7 +50,7 @@ func tokensOf(text string) (dialect.Statement, error) {
 }
 
 func (s *statement) size() int {
-	size := overheadBytes + len(s.text) + 8*len(s.parameters) + sizeOfTexts(s.describedWith) + s.wrapping.size()
+	size := overheadBytes + len(s.text) + 8*len(s.parameters) + sizeOfArguments(s.describedWith) + s.wrapping.size()
 	for _, c := range s.columns {
 		size += overheadBytes + len(c.name)
 	}
@@ -104,7 +102,7 @@ func (c *session) checkHeld(size int) error {
 }
 
 // recordColumns stores the description that a client gets.
-func (c *session) recordColumns(s *statement, columns []column, arguments []string) error {
+func (c *session) recordColumns(s *statement, columns []column, arguments []dialect.Argument) error {
 	described := statement{columns: columns, describedWith: arguments}
 	if err := c.checkHeld(described.size()); err != nil {
 		return err
@@ -118,7 +116,7 @@ func (c *session) describeStatement(name string) error {
 	if err != nil {
 		return err
 	}
-	if s.isQuery && s.columns == nil {
+	if s.needsDescription() {
 		if err := c.describeWithoutArguments(s); err != nil {
 			return err
 		}
@@ -127,40 +125,9 @@ func (c *session) describeStatement(name string) error {
 	if err != nil {
 		return err
 	}
-	types := make([]uint32, len(s.parameters))
-	for i, p := range s.parameters {
-		types[i] = p.oid
-	}
-	c.send(&pgproto3.ParameterDescription{ParameterOIDs: types})
+	c.send(&pgproto3.ParameterDescription{ParameterOIDs: s.parameters})
 	c.sendColumns(columns, nil)
 	return nil
-}
-
-// describeWithoutArguments tries a string for each parameter that will be one, because NULL has another type. Where
-// DuckDB examines the value, as for the unit of date_trunc, only NULL works.
-func (c *session) describeWithoutArguments(s *statement) error {
-	nulls, err := c.literals(s, nil, make([][]byte, len(s.parameters)))
-	if err != nil {
-		return err
-	}
-	arguments := slices.Clone(nulls)
-	for i, null := range nulls {
-		if !strings.HasPrefix(null, "(") {
-			arguments[i] = "'1'"
-		}
-	}
-	cur := c.newCursor(s)
-	columns, err := cur.describe(arguments)
-	if resultOf(err) == "invalid" && !slices.Equal(arguments, nulls) {
-		arguments = nulls
-		columns, err = cur.describe(arguments)
-	}
-	if err != nil {
-		cur.finish(err)
-		return err
-	}
-	cur.close()
-	return c.recordColumns(s, columns, arguments)
 }
 
 func (c *session) sendColumns(columns []column, f formats) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"nyala/connector/internal/gateway/dialect"
-	"nyala/connector/internal/gateway/sqlstate"
 )
 
 // reader consumes a statement from its start. After its first error, it behaves as if the statement had ended, so that a
@@ -14,13 +13,6 @@ import (
 type reader struct {
 	rest dialect.Statement
 	err  error
-}
-
-func syntaxError(at dialect.Token) error {
-	if at.Text == "" {
-		return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at end of input")
-	}
-	return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at or near %.100q", at.Text)
 }
 
 func (r *reader) peek() dialect.Token { return r.rest.At(0) }
@@ -36,7 +28,7 @@ func (r *reader) fail(err error) {
 // end returns the first error, or one for the tokens that are left.
 func (r *reader) end() error {
 	if !r.isDone() {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 	return r.err
 }
@@ -64,7 +56,7 @@ func (r *reader) acceptAny(words ...string) bool {
 
 func (r *reader) expect(word string) {
 	if !r.accept(word) {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 }
 
@@ -77,7 +69,7 @@ func (r *reader) take(kinds ...dialect.Kind) dialect.Token {
 			return next
 		}
 	}
-	r.fail(syntaxError(next))
+	r.fail(dialect.SyntaxError(next))
 	return dialect.Token{}
 }
 
@@ -98,7 +90,7 @@ func (r *reader) names(separator string) []string {
 // text consumes a string literal.
 func (r *reader) text() string {
 	if r.peek().IsBits() {
-		r.fail(syntaxError(r.peek()))
+		r.fail(dialect.SyntaxError(r.peek()))
 	}
 	return strings.Clone(r.take(dialect.String).Value())
 }
@@ -142,7 +134,7 @@ func (r *reader) enclosed() dialect.Statement {
 			return inside
 		}
 	}
-	r.fail(syntaxError(dialect.Token{}))
+	r.fail(dialect.SyntaxError(dialect.Token{}))
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
 )
@@ -91,7 +92,7 @@ func (c *session) setModes(r *reader, setting string) error {
 			}
 		case r.accept("read", "only"), r.accept("read", "write"), r.accept("deferrable"), r.accept("not", "deferrable"):
 		default:
-			r.fail(syntaxError(r.peek()))
+			r.fail(dialect.SyntaxError(r.peek()))
 		}
 		r.accept(",")
 	}

@@ -55,7 +55,7 @@ func prepare(tokens dialect.Statement, types []uint32) (*statement, error) {
 		return nil, err
 	}
 	if w.hidesColumns() && !s.isQuery {
-		return nil, syntaxError(tokens.At(0))
+		return nil, dialect.SyntaxError(tokens.At(0))
 	}
 	if !s.isQuery && len(tokens) > commandTokensMax {
 		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "the command is too long: got %d words and symbols, want at most %d",

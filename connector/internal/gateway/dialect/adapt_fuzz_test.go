@@ -27,39 +27,33 @@ func FuzzSplit(f *testing.F) {
 	})
 }
 
-// FuzzAdapt checks that the result is one statement with the same strings, so that no argument can
-// become code.
+// FuzzAdapt checks that the result is one statement, in which an argument has not become code.
 func FuzzAdapt(f *testing.F) {
-	for _, c := range adaptations {
-		f.Add(c.text, `it's \`)
+	for _, e := range expressions {
+		f.Add("select "+e[0]+", $1 from t where "+e[0]+" = $1", `it's \`, true)
 	}
-	f.Fuzz(func(t *testing.T, text, argument string) {
+	for _, s := range statements {
+		f.Add(s[0], "1.5", false)
+	}
+
+	const marker = "argument_marker"
+	f.Fuzz(func(t *testing.T, text, argument string, isEdition2 bool) {
+		argument += "' " + marker + ` " ` + marker
+		o := options(map[bool]int{false: 1, true: 2}[isEdition2], Argument{Text: &argument})
+
 		statements, _ := Split(text)
 		for _, s := range statements {
-			ColumnName(text)
 			original := slices.Clone(s)
-			adapted := s.Adapt([]string{Quote(argument)}).SQL
+			query, err := s.Adapt(o)
 			if !slices.Equal(s, original) {
 				t.Fatalf("the statement changed to %v", s)
 			}
-			if adapted == "" || strings.HasPrefix(adapted, "SELECT error(") {
+			if err != nil || query.SQL == "" || strings.Contains(text, marker) {
 				continue
 			}
-			if got, want := literals(only(t, adapted), argument), literals(s, argument); !slices.Equal(got, want) {
-				t.Fatalf("%s: got the strings %q, want %q", adapted, got, want)
+			if slices.ContainsFunc(only(t, query.SQL), func(t Token) bool { return t.Is(marker) }) {
+				t.Fatalf("the argument has become code in %s", query.SQL)
 			}
 		}
 	})
-}
-
-func literals(s Statement, argument string) (texts []string) {
-	for _, t := range s {
-		if t.ParameterNumber() == 1 {
-			texts = append(texts, Quote(argument))
-		} else if t.Kind == String {
-			texts = append(texts, t.Text)
-		}
-	}
-	// The unit of EXTRACT becomes a string.
-	return slices.DeleteFunc(texts, func(text string) bool { return slices.Contains(extractUnits, strings.Trim(text, "'")) })
 }

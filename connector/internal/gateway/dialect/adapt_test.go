@@ -4,8 +4,13 @@ package dialect
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"nyala/connector/internal/gateway/sqlstate"
+	"nyala/connector/internal/utctime"
 )
 
 func only(t testing.TB, text string) Statement {
@@ -17,46 +22,160 @@ func only(t testing.TB, text string) Statement {
 	return statements[0]
 }
 
-// adaptations has "" as the result of a text that must not change.
-var adaptations = []struct{ text, want string }{
-	{`select 'a ~ b::float', "pg_catalog.x", $$system.gaps$$`, ""},
-	{`select a~'x', a !~ b, j->'a'->>-1, j#>>'{a}'`, `select a ~@ 'x', a !~@ b, j ->@ 'a' ->>@ -1, j |>>@ '{a}'`},
-	{`where a OPERATOR(pg_catalog.~) 'x' COLLATE pg_catalog.default and b`, `where a ~@ 'x' and b`},
-	{`select operator(x), a collate "C"`, ""},
-	{`select a::float, cast(f(a) as FLOAT), float '1'`, `select a::double, cast(f(a) as double), double '1'`},
-	{`select a::numeric[], a::"numeric"as b`, `select decimal_text(a)::decimal(38,12)[], decimal_text(a):: decimal(38,12) as b`},
-	{`select cast(a + 1 as numeric(5,2))`, `select cast(decimal_text(a + 1 ) as numeric(5,2))`},
-	{`select 2 * sum(a) filter (where b) over w::dec(5)`, `select 2 * decimal_text(sum(a) filter (where b) over w)::dec(5)`},
-	{`select case when a then case b when 1 then c end end::dec(5)`,
-		`select decimal_text(case when a then case b when 1 then c end end)::dec(5)`},
-	{`select avg (a)::dec(5)`, ""},
-	{`select a::float(10), a as float, (select b as name), t.numeric`, ""},
-	{`select '\x4142'::bytea, cast('\x41' as bytea), '\x41\x42'::bytea`, `select bytea('\x4142'), bytea('\x41'), '\x41\x42'::bytea`},
-	{`select c.oid::pg_catalog.regclass::text`, `select regclass(c.oid)::text`},
-	{`select 1 + f(a, b)[1]::oid::regclass::regtype`, `select 1 + regtype(regclass(f(a, b)[1]::oid))`},
-	{`where (a || b)::regclass = cast(c as regclass)`, `where regclass((a || b)) = regclass(c)`},
-	{`from system.gaps join "system"."gaps" on true, system.x`, `from nyala.system.gaps join nyala.system."gaps" on true, nyala.system.x`},
-	{`from (system.gaps cross join b)`, `from (nyala.system.gaps cross join b)`},
-	{`select extract(era from system.at), a is distinct from system.b, system.c from t order by 1, system.cpu`, ""},
-	{`from nyala.system.gaps, main.events, unnest(system.disks)`, ""},
-	{`select "main"."events".* from main.events`, `select "events".* from main.events`},
-	{`from nyala.information_schema.tables`, `from memory.pg_information.tables`},
-	{`from generate_series(1, f(2)) as i, unnest(a) "B"`, `from generate_series(1, f(2)) as i(i), unnest(a) "B"("B")`},
-	{`select 1, unnest(a) b from unnest(a) t(x), unnest(a) join unnest(b) on true, unnest(c) where true`, ""},
-	{`select substring(f(a, b) from 'x+')`, `select substring_matching(f(a, b), 'x+')`},
-	{`select substring(a from 2), substring(a, 1, '2')`, ""},
-	{`percentile_cont(.5) within group (order by a desc)`, `percentile_cont(.5) within group (order by ( a )::double desc)`},
-	{`select '{1}'::float[], cast('{}' as text[])`, `select array_in('{1}')::double[], cast( array_in('{}') as text[])`},
-	{`on a = any(i.indkey)or a = any(b) or a = any(select conkey)`, `on a IN i.indkey or a = any(b) or a = any(select conkey)`},
-	{`select 1-$1,$2::int, $3`, `select 1- (-1), 'a~b'::int, $3`},
-	{`select $2::regclass`, `select regclass('a~b')`},
-	{"select 'a'\n$2\n'c'", `select 'a' 'a~b' 'c'`},
+var columnsOfT = []Column{
+	{"id", Bigint}, {"n", Integer}, {"price", Decimal(12, 2)}, {"x", Double}, {"w", Real}, {"s", Text}, {"ok", Boolean}, {"day", Date},
+	{"ts", Timestamptz}, {"raw", Bytes}, {"tags", Text.array()},
 }
 
-func TestAdaptChangesOnlyWhatDuckDBWouldMisread(t *testing.T) {
-	for _, c := range adaptations {
-		if got, want := only(t, c.text).Adapt([]string{"(-1)", "'a~b'"}).SQL, cmp.Or(c.want, c.text); got != want {
-			t.Errorf("%s\n got %s\nwant %s", c.text, got, want)
+// options knows the table t, and no function.
+func options(edition int, arguments ...Argument) Options {
+	return Options{Edition: edition, Zone: "UTC", Arguments: arguments, Describe: func(sql string) ([]Column, error) {
+		if sql == "SELECT * FROM t" || sql == "SELECT * FROM main.t" {
+			return columnsOfT, nil
+		}
+		return nil, nil
+	}}
+}
+
+func adapted(t testing.TB, text string, o Options) Query {
+	t.Helper()
+	query, err := only(t, text).Adapt(o)
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	return query
+}
+
+// wantSQL ignores spaces and the case of words. In want, @ is the schema of utctime's macros.
+func wantSQL(t *testing.T, text string, o Options, want string) {
+	t.Helper()
+	got := adapted(t, text, o).SQL
+	isSame := func(a, b Token) bool { return a.Kind == b.Kind && a.Value() == b.Value() }
+	if !slices.EqualFunc(only(t, got), only(t, strings.ReplaceAll(want, "(@", "("+utctime.Schema+".")), isSame) {
+		t.Errorf("%s\n got %s\nwant %s", text, got, want)
+	}
+}
+
+// expressions has the text for edition 2, and then for edition 1. "" is the text before it.
+var expressions = [][3]string{
+	{`n + 1 > id and s = 'a ~ b::float' or not ok`, `n + 1 > id and s = 'a ~ b::float' or not ok`, ""},
+	{`n / 5 * 5`, `(n // 5) * 5`, `n / 5 * cast(5 as double)`},
+	{`id / n`, `case when (n) <> 0 then (id) // (n) else zero_divisor((id), (n)) end`, `id / n`},
+	{`id % nullif(n, 0)`, `(id % nullif(n, 0))`, `id % nullif(n, 0)`},
+	{`x / 2`, `(x / cast(2 as double))`, `x / cast(2 as double)`},
+	{`price / 2`, `significant(((cast(price as double) / cast(2 as double))))`, `price / 2`},
+	{`id * w`, `cast(id as double) * cast(w as double)`, ""},
+	{`sum(n)`, `cast(sum(n) as bigint)`, `sum(n)`},
+	{`n::numeric`, `cast(n as decimal(18,0))`, ""},
+	{`price > '10.005'`, `price > cast('10.005' as decimal(5,3))`, ""},
+	{`raw = '\x41ff'`, `raw = unhex('41ff')`, ""},
+	{`n = any('{1, 2}')`, `((n) in (cast('1' as integer), cast('2' as integer)))`, ""},
+	{`(s, n) is not null`, `((s) is not null and (n) is not null)`, ""},
+	{`tags::text`, `cast(to_json(tags) as varchar)`, ""},
+	{`ts > '2026-07-04T10:00Z'`, `ts > cast('2026-07-04 10:00:00+00:00' as timestamp with time zone)`, ""},
+	{`ts - ts`, `(make_timestamp(epoch_us(ts)) - make_timestamp(epoch_us(ts)))`, ""},
+	{`s ~ '^[[:alpha:]\w]\W[]w]'`, `s ~@ '^[\pL\pL\p{Nd}_][^\pL\p{Nd}_][]w]'`, ""},
+	{`s operator(pg_catalog.~) 'x' collate pg_catalog.default`, `s ~@ 'x'`, ""},
+	{`substring(s from 'x+')`, `substring_matching((s), ('x+'))`, ""},
+	{`trim(leading 'x' from s)`, `ltrim(s, 'x')`, ""},
+	{`format('id-%s', id)`, `concat('id-', cast(id as varchar), '')`, ""},
+	{`(select 1) / (select n)`, `(list_transform([row((select 1 as "?column?"), (select n))], lambda once_: ` +
+		`case when struct_extract(once_, 2) <> 0 then struct_extract(once_, 1) // struct_extract(once_, 2) ` +
+		`else zero_divisor(struct_extract(once_, 1), struct_extract(once_, 2)) end)[1])`, `(select 1) / (select n)`},
+	{`list_transform(tags, lambda n: n || 'x')`, `list_transform(tags, lambda n: n || 'x')`, ""},
+	{`(ts::date)`, `(@as_date(ts))`, ""},
+	{`(hour(t.ts))`, `(@hour(t.ts))`, ""},
+	{`hour(max(ts)) + hour((select ts))`, `hour(max(ts)) + hour((select ts))`, ""},
+}
+
+func TestExpressionsAreAdaptedByTheirTypes(t *testing.T) {
+	for _, e := range expressions {
+		wantSQL(t, "select "+e[0]+" as c from t", options(2), "select "+e[1]+" as c from t")
+		wantSQL(t, "select "+e[0]+" as c from t", options(1), "select "+cmp.Or(e[2], e[1])+" as c from t")
+	}
+}
+
+// statements has "" as the result of a text that must not change.
+var statements = [][2]string{
+	{`from system.gaps join "system"."gaps" on true`, `from nyala.system.gaps join nyala.system."gaps" on true`},
+	{`from (system.gaps cross join b), nyala.system.gaps`, `from (nyala.system.gaps cross join b), nyala.system.gaps`},
+	{`select "main"."t".* from main.t`, `select "t".* from main.t`},
+	{`from nyala.information_schema.tables`, `from memory.pg_information.tables`},
+	{`from generate_series(1, 2) i, unnest(a) t(x)`, `from generate_series(1, 2) as i(i), unnest(a) as t(x)`},
+	{`from t tablesample system (50)`, `from t tablesample system (50 percent)`},
+	{`select n name, a: n from t`, `select n as name, n as a from t`},
+	{`with u(k) as (select n from t) from u where k / 2 = 1`, `with u(k) as (select n from t) from u where (k // 2) = 1`},
+	{`with recursive u as (select 1 as k union all select k / 2 as k from u) table u`,
+		`with recursive u as (select 1 as k union all select (k // 2) as k from u) table u`},
+	{`from t where date_trunc('day', ts) = ts`, ""}, // DuckDB skips files only by the built-in function
+	{`select date_trunc('day', ts) as d from t where d > ts`, ""},
+	{`select (date_trunc('day', ts)) as ts from t where ts > ts`, `select (@date_trunc('day', ts)) as ts from t where ts > ts`},
+
+	// DuckDB's own syntax.
+	{`select * exclude (n) replace (s || 'x' as s), columns('a.*') + 1, #1 from t`,
+		`select * exclude (n) replace (s || 'x' as s), columns('a.*') + 1, #1 as "?column?" from t`},
+	{`from t select {'a': n} as a, [v + 1 for v in tags if v > 1] as b, tags[1:2] as c, s.lower() as d group by all order by all`, ""},
+	{`pivot t on s in ('a', 'b') using sum(n) group by day`, ""},
+	{`from t as a asof left join t as b on a.ts >= b.ts qualify row_number() over (partition by a.s) = 1 using sample 10% (system)`, ""},
+	{`select max(n) over w as m from t window w as (order by id rows between 1 preceding and current row) limit 10 offset 2`, ""},
+}
+
+func TestStatementsKeepWhatNeedsNoAdaptation(t *testing.T) {
+	for _, s := range statements {
+		wantSQL(t, s[0], options(2), cmp.Or(s[1], s[0]))
+	}
+}
+
+func TestAGroupKeyAppearsUnchangedInsideOtherExpressions(t *testing.T) {
+	key := `significant(((CAST(price AS DOUBLE) / CAST(2 AS DOUBLE))))`
+	for _, groups := range []string{"price / 2", "1", "half", "rollup (s, (price / 2))"} {
+		got := adapted(t, "select price / 2 as half, round(price / 2, 1) from t group by "+groups, options(2)).SQL
+		if selected, _, _ := strings.Cut(got, " FROM "); strings.Count(selected, key) != 2 {
+			t.Errorf("by %s: got %s, want %s twice", groups, got, key)
+		}
+	}
+}
+
+func TestParametersGetTheTypesThatPostgreSQLInfers(t *testing.T) {
+	for text, want := range map[string]string{
+		`from t where id = $1 and day >= $2 and $3`:                    "BIGINT, DATE, BOOLEAN",
+		`from t where price = any($1) and $2 = any(tags)`:              "DECIMAL(12,2)[], VARCHAR",
+		`from t where (day, id) > ($1, $2) limit $3`:                   "DATE, BIGINT, BIGINT",
+		`from t where ts between $1 and now() - $2 * interval '1 day'`: "TIMESTAMP WITH TIME ZONE, DOUBLE",
+		`select n + $1, coalesce($2, x), ts + $3 from t`:               "INTEGER, DOUBLE, INTERVAL",
+		`select substring(s from $1), left(s, $2), $3::uuid from t`:    "VARCHAR, INTEGER, UUID",
+		`select case when ok then raw else $1 end, $2 from t`:          "BLOB, ",
+		`from (select max(day) as last from t) u where last in ($1)`:   "DATE",
+		`from t where $1 in (select w from t) and $2 is null`:          "FLOAT, ",
+	} {
+		s := only(t, text)
+		var got []string
+		for _, typ := range adapted(t, text, options(1, make([]Argument, s.Parameters())...)).Parameters {
+			got = append(got, string(typ))
+		}
+		if commas(got) != want {
+			t.Errorf("%s: got %s, want %s", text, commas(got), want)
+		}
+	}
+}
+
+func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {
+	for text, want := range map[string]sqlstate.Code{
+		`select s similar to 'a%' from t`:            sqlstate.FeatureNotSupported,
+		`select s->'a' < s->'b' from t`:              sqlstate.FeatureNotSupported,
+		`select s->'a' from t order by 1`:            sqlstate.FeatureNotSupported,
+		`select b'10'`:                               sqlstate.FeatureNotSupported,
+		`select unknown(n) / 2 from t`:               sqlstate.FeatureNotSupported,
+		`select n = '1.5' from t`:                    sqlstate.InvalidText,
+		`select (1))`:                                sqlstate.SyntaxError,
+		`select $1`:                                  sqlstate.UndefinedParameter,
+		"select " + strings.Repeat("(", 2000):        sqlstate.ProgramLimitExceeded,
+		"select 1" + strings.Repeat(" + 1", 200_000): sqlstate.ProgramLimitExceeded,
+		"select " + strings.Repeat("sum(", 50) + "1.0 / 3" + strings.Repeat(")", 50): sqlstate.ProgramLimitExceeded,
+	} {
+		query, err := only(t, text).Adapt(options(2))
+		if got := sqlstate.Of(cmp.Or(err, query.Doubt)); got != want {
+			t.Errorf("%.50s: got %q, %v, want %s", text, got, err, want)
 		}
 	}
 }
@@ -71,63 +190,60 @@ func TestOnlyStatementsThatNeedTheCatalogUseIt(t *testing.T) {
 		`select current_user`:                 true,
 		`select user`:                         true,
 		`select format('%I', a)`:              true,
+		`select format('id-' || '%s', a)`:     true,
 		`select format('{}%', a)`:             false,
 		`select pg_catalog.version()`:         false,
 		`select user, pg_id from pg_events`:   false,
 		`select 'pg_class' from main.pg_type`: false,
 	} {
-		if got := only(t, text).Adapt(nil).UsesCatalog; got != want {
+		if got := only(t, text).UsesCatalog(); got != want {
 			t.Errorf("%s: got %t, want %t", text, got, want)
 		}
 	}
 }
 
 func TestColumnsAreNamedAsInPostgreSQL(t *testing.T) {
-	for name, want := range map[string]string{
-		`count_star()`:                           "count",
-		`sum(x) OVER ()`:                         "sum",
-		`main."trim"(a)`:                         "trim",
-		`COALESCE(a, 1)`:                         "coalesce",
-		`CAST(CAST(t."A" AS VARCHAR) AS BIGINT)`: "A",
-		`CASE  WHEN (a) THEN (1) ELSE NULL END`:  "case",
-		`(sum(a) + 1)`:                           unnamed,
-		`-(a)`:                                   unnamed,
-		`1`:                                      unnamed,
-		`Price (USD)`:                            "Price (USD)",
-		`geo.country`:                            "geo.country",
-		`it's`:                                   "it's",
-		`1st`:                                    "1st",
+	for expression, want := range map[string][2]string{ // in editions 1 and 2
+		`count(*)`:                 {"count", "count"},
+		`sum(n) over ()`:           {"sum", "sum"},
+		`t.n::text::bigint`:        {"n", "n"},
+		`case when ok then 1 end`:  {"case", "case"},
+		`sum(n) + 1`:               {unnamed, unnamed},
+		`1::int`:                   {unnamed, "int4"},
+		`extract(day from ts)`:     {"date_part", "extract"},
+		`sum(n) as "sum(n)"`:       {"sum(n)", "sum(n)"},
+		`(select max(n) from t) x`: {"x", "x"},
 	} {
-		if got := ColumnName(name); got != want {
-			t.Errorf("%s: got %s, want %s", name, got, want)
+		for edition := 1; edition <= 2; edition++ {
+			query := adapted(t, "select "+expression+" from t", options(edition))
+			tokens := only(t, query.SQL)
+			if got := query.Columns([]Column{{Name: tokens[len(tokens)-3].Value()}})[0].Name; got != want[edition-1] {
+				t.Errorf("%s in edition %d: got %s, want %s", expression, edition, got, want[edition-1])
+			}
 		}
 	}
 }
 
-func TestANameThatOnlyLooksLikeAnExpressionIsKept(t *testing.T) {
-	for text, want := range map[string]string{
-		`select sum(x) as "sum(x)" from t`:     "sum(x)",
-		`select * from t`:                      "sum(x)",
-		`select sum(x) from t`:                 "sum",
-		`select sum(x) from (select * from t)`: "sum",
-	} {
-		if got := only(t, text).Adapt(nil).ColumnName("sum(x)"); got != want {
-			t.Errorf("%s: got %s, want %s", text, got, want)
-		}
+func TestAQuotientStaysANumericThroughSubqueries(t *testing.T) {
+	query := adapted(t, `select * from (select price / 2 as half, x from t union all select null, 1) u`, options(2))
+	if got := fmt.Sprint(query.Columns([]Column{{"half", Double}, {"x", Double}})); got != "[{half NUMERIC} {x DOUBLE}]" {
+		t.Errorf("got %s, want a numeric and a float", got)
 	}
 }
 
-// BenchmarkAdapt has the shapes for which a search from each token would take quadratic time.
+// BenchmarkAdapt has the longest lists and chains that tools write.
 func BenchmarkAdapt(b *testing.B) {
 	const n = 50_000
 	for name, text := range map[string]string{
-		"casts": "a" + strings.Repeat("::regclass", n),
-		"calls": strings.Repeat("substring(", n) + strings.Repeat(" from 'a')", n),
+		"in":     "from t where id in (0" + strings.Repeat(", 12345", n) + ")",
+		"or":     "from t where ok" + strings.Repeat(" or (id = 1)", n),
+		"values": "values (0, '')" + strings.Repeat(", (1, 'a')", n),
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(text)))
+			b.ReportAllocs()
 			for b.Loop() {
-				only(b, text).Adapt(nil)
+				adapted(b, text, options(2))
 			}
 		})
 	}

@@ -1,99 +1,235 @@
 package dialect
 
-// The adaptation of casts.
+// The names of types, and casts.
 
-import "strings"
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+)
 
-// types maps names without a modifier to DuckDB's. Its float has 32 bits, and its numeric three decimals.
-var types = map[string]string{
-	"float":   "double",
-	"numeric": "decimal(38,12)",
-	"decimal": "decimal(38,12)",
-	"dec":     "decimal(38,12)",
-	"jsonb":   "json",
-	"name":    "text",
+// typeName is a type as a statement names it.
+type typeName struct {
+	name      string // as in PostgreSQL's catalog, such as int4
+	modifiers []int  // as in numeric(12,2)
+	isArray   bool
+	isTry     bool // the cast is a TRY_CAST
+
+	typ Type // Numeric for a numeric without modifiers
 }
 
-// isType reports whether a name is the type in x::type, CAST(x AS type) or type 'text'.
-func (a *adapter) isType(i int) bool {
-	previous := a.in.At(i - 1)
-	isInCast := a.in.At(a.around[i].opener-1).isAny("cast", "try_cast")
-	return previous.Is("::") || isInCast && previous.Is("as") || a.in.At(i+1).Kind == String
+// typeAliases has the names in SQL that differ from those in PostgreSQL's catalog.
+var typeAliases = map[string]string{
+	"boolean": "bool", "smallint": "int2", "int": "int4", "integer": "int4", "bigint": "int8", "real": "float4", "float": "float8",
+	"double": "float8", "double precision": "float8", "decimal": "numeric", "dec": "numeric", "blob": "bytea",
+	"character varying": "varchar", "char varying": "varchar", "character": "bpchar", "char": "bpchar",
+	"timestamp with time zone": "timestamptz", "timestamp without time zone": "timestamp", "time without time zone": "time",
+	"time with time zone": "timetz",
 }
 
-func (a *adapter) adaptType(i int) {
-	literal := ""
-	if operand := a.in.At(i - 2); operand.Kind == String {
-		literal = operand.Value()
-	}
-	if strings.HasPrefix(literal, "{") && a.in.At(i+1).Is("[") { // DuckDB's arrays have square brackets
-		a.calls[i-2] = append(a.calls[i-2], "array_in")
-		a.out[i-2].Text += ")"
-	}
-	switch name := a.in[i].name(); name {
-	case "regclass", "regtype", "regnamespace", "regproc":
-		a.usesCatalog = true
-		if a.in.At(i + 1).Is("[") {
-			a.replaceWord(i, "text")
-			return
-		}
-		a.castByCall(i, name)
-		if literal != "" && a.in.At(i+1).Is("::") && a.in.At(i+2).Is("text") {
-			a.castByCall(i+2, name) // from the OID back to the name
-		}
-	case "bytea":
-		// In DuckDB, \x applies only to the next two digits.
-		if isHexFormat(literal) {
-			a.castByCall(i, "bytea")
-		}
-	default:
-		if types[name] == types["numeric"] {
-			a.castThroughText(i)
-		}
-		if types[name] != "" && !a.in.At(i+1).Is("(") {
-			a.replaceWord(i, types[name])
-		}
-	}
+var typesByName = map[string]Type{
+	"bool": Boolean, "int2": Smallint, "int4": Integer, "int8": Bigint, "oid": Bigint, "float4": Real, "float8": Double,
+	"numeric": Numeric, "text": Text, "varchar": Text, "bpchar": Text, "name": Text, "bytea": Bytes, "uuid": UUID, "json": JSON,
+	"jsonb": JSON, "date": Date, "time": Time, "timestamp": Timestamp, "timestamptz": Timestamptz, "interval": Interval,
 }
 
-// decimalText is the macro that prints a number for a cast to a decimal.
-const decimalText = "decimal_text"
+// readTypeName consumes the words and the modifiers of a type. It leaves typ to its caller.
+func readTypeName(r *reader) (t typeName) {
+	first := r.take()
+	t.name = first.name()
+	if first.isAny("double", "character", "char") {
+		t.name = spaced(t.name, strings.ToLower(r.takeAll("precision", "varying")))
+	}
 
-// castThroughText adds a step to the cast whose type is at i. DuckDB scales a float in its own precision, so
-// the real 1000000 would become the decimal 999999.98.
-func (a *adapter) castThroughText(i int) {
-	previous, start, opener := a.in.At(i-1), a.around[i].operand, a.around[i].opener
+	if r.peek(0).Is("(") {
+		t.modifiers = []int{}
+		for _, modifier := range r.take().inside.list() {
+			n, _ := strconv.Atoi(modifier.String()) // those of DuckDB's own types are not used
+			t.modifiers = append(t.modifiers, n)
+		}
+	}
+	for _, zone := range []string{"with time zone", "without time zone"} {
+		if first.isAny("timestamp", "time") && r.accept(strings.Fields(zone)...) {
+			t.name += " " + zone
+		}
+	}
+
+	if first.Kind == Word {
+		t.name = cmp.Or(typeAliases[t.name], t.name)
+	}
+	return t
+}
+
+// typeName reads the type of a cast.
+func (a *adapter) typeName(r *reader) typeName {
+	start := r.rest
+	t := readTypeName(r)
+
+	t.typ = typesByName[t.name]
 	switch {
-	case previous.Is("::") && a.startsOperand(start):
-		a.calls[start] = append(a.calls[start], decimalText)
-		a.out[i-1].Text = ")::"
-	case previous.Is("as") && a.in.At(opener-1).isAny("cast", "try_cast"):
-		a.out[opener].Text += decimalText + "("
-		a.out[i-1].Text = ") " + previous.Text
+	case t.typ == Numeric && len(t.modifiers) > 0:
+		t.typ = Decimal(min(t.modifiers[0], wideDigits), append(t.modifiers, 0)[1])
+	case t.typ == Double && len(t.modifiers) > 0 && t.modifiers[0] <= 24:
+		t.typ = Real
+	case isCatalogType(t.name):
+		t.typ = Text
+	case t.typ == Unknown || (t.typ == Timestamp && len(t.modifiers) > 0 && t.modifiers[0] < 6):
+		// If DuckDB does not know the type either, the cast reports that.
+		written := r.since(start).String()
+		t.typ = cmp.Or(a.typeOf(func([]string) string { return "NULL::" + written }), Type(written))
 	}
+
+	for r.peek(0).Is("[") || r.peek(0).Is("array") {
+		if brackets := r.take(); brackets.Is("[") || !r.peek(0).Is("[") {
+			t.typ, t.isArray = t.typ+Type("["+brackets.inside.String()+"]"), true
+		}
+	}
+	return t
 }
 
-// startsOperand reports whether a token is certainly the start of an operand. The brackets in avg (x) are not.
-func (a *adapter) startsOperand(i int) bool {
-	previous := a.in.At(i - 1)
-	isOperator := previous.Kind == Symbol && !previous.isAny(")", "]", "}", ".", "::")
-	return isOperator || previous.isAny(beforeOperand...)
+// typedLiteral reads a type and a string, as in date '2026-07-04'. It returns nil if they do not follow.
+func (a *adapter) typedLiteral(r *reader) *value {
+	ahead := &reader{r.rest}
+	t := readTypeName(ahead)
+	if ahead.peek(0).Kind != String || (typesByName[t.name] == Unknown && !isCatalogType(t.name) && t.name != "timetz") {
+		return nil
+	}
+
+	t = a.typeName(r)
+	return a.cast(a.operand(r), t)
 }
 
-func isHexFormat(text string) bool {
-	digits, ok := strings.CutPrefix(text, `\x`)
-	return ok && !strings.Contains(digits, `\`)
+// castCall adapts the inside of CAST(x AS type).
+func (a *adapter) castCall(function string, inside items) *value {
+	r := &reader{inside}
+	v := a.expression(r, lowest)
+	if !r.accept("as") || !r.peek(0).isName() {
+		return a.fail(SyntaxError(r.peek(0).Token))
+	}
+
+	t := a.typeName(r)
+	t.isTry = function == "try_cast"
+	if !r.isDone() {
+		return a.fail(SyntaxError(r.peek(0).Token))
+	}
+	return a.cast(v, t)
 }
 
-// castByCall replaces the cast whose type is at i with a call.
-func (a *adapter) castByCall(i int, function string) {
+// cast converts a value, and names the result as PostgreSQL does.
+func (a *adapter) cast(v *value, t typeName) *value {
+	converted := *a.convert(v, t)
+	converted.name, converted.isWeakName, converted.isColumn = v.name, v.isWeakName, false
+	if a.isEdition2 && (v.name == "" || v.isWeakName) {
+		converted.name, converted.isWeakName = t.name, true
+	}
+
+	// What follows the cast must apply to all of it, and ORDER BY must not take it for a position.
+	if converted.sql == v.sql {
+		converted.sql = castSQL(v.sql, converted.typ)
+	}
+	return &converted
+}
+
+// textDecimal is the type of a text that is cast to a numeric without modifiers.
+var textDecimal = Decimal(wideDigits, 12)
+
+func (a *adapter) convert(v *value, t typeName) *value {
+	to := t.typ
+	if strings.HasPrefix(string(to), string(Numeric)+"[") || (to == Numeric && t.isTry) {
+		to = textDecimal + to[len(Numeric):]
+	}
+
 	switch {
-	case i >= 2 && a.in[i-1].Is("::"):
-		start := a.around[i].operand
-		a.calls[start] = append(a.calls[start], function)
-		a.out[i-1], a.out[i] = Token{}, Token{Kind: Symbol, Text: ")"}
-	case a.in.At(i-1).Is("as") && a.in.At(i+1).Is(")"):
-		a.out[a.around[i].opener-1].Text = function
-		a.out[i-1], a.out[i] = Token{}, Token{}
+	case t.isTry:
+		return v.with("TRY_"+castSQL(v.sql, to), to)
+	case isCatalogType(t.name) && !t.isArray:
+		return a.castForCatalog(v, t.name)
+	case v.isUntyped && to.isInteger() && !a.isEdition2 && v.constant != nil:
+		return a.coerce(v, to).castTo(to)
+	case v.isUntyped:
+		v = a.coerce(v, to)
+	case v.elements != nil && t.isArray:
+		elements := make([]*value, len(v.elements))
+		for i, element := range v.elements {
+			elements[i] = a.convert(element, typeName{typ: to.Element()})
+		}
+		return &value{sql: castSQL("["+commas(sqlOf(elements))+"]", to), typ: to, elements: elements}
 	}
+
+	switch {
+	case to == Numeric:
+		return a.toNumeric(v)
+	case to.isDecimal():
+		return a.toDecimal(v, to)
+	case to.isInteger():
+		return a.toInteger(v, to)
+	case to == Double && v.typ != Numeric:
+		return v.toDouble()
+	case to == Text:
+		return a.toVarchar(v, t)
+	case to == JSON && v.typ.isNested():
+		return v.wrapped("to_json", JSON)
+	case to == Date:
+		return a.toDate(v)
+	case to == Time && v.typ == Timestamptz:
+		return v.castTo(Timestamp).castTo(Time)
+	case to == Timestamptz && len(t.modifiers) > 0 && t.modifiers[0] < 6:
+		return a.reject("a timestamptz with a precision is not supported: use date_trunc")
+	}
+	return v.castTo(to)
+}
+
+func (a *adapter) toInteger(v *value, to Type) *value {
+	switch {
+	case v.typ == Numeric: // DuckDB would round a half to the even number
+		return v.wrapped("round", Double).castTo(to)
+	case v.typ == Text && a.isEdition2:
+		return a.macro("without_fraction", Text, v).castTo(to)
+	case v.constant != nil && v.typ.isInteger():
+		return &value{sql: castSQL(v.sql, to), typ: to, constant: v.constant}
+	}
+	return v.castTo(to)
+}
+
+func (a *adapter) toVarchar(v *value, t typeName) *value {
+	if v.oidType != "" {
+		return a.castForCatalog(v, v.oidType)
+	}
+
+	text := a.toText(v)
+	length := t.modifiers
+	if t.name == "bpchar" && length == nil && v.constant == nil {
+		length = []int{1}
+	}
+	if len(length) == 0 || !a.isEdition2 {
+		return text
+	}
+	return text.with(fmt.Sprintf("left(%s, %d)", text.sql, length[0]), Text)
+}
+
+// toText prints a value as PostgreSQL does.
+func (a *adapter) toText(v *value) *value {
+	switch {
+	case v.isUntyped:
+		return a.coerce(v, Text)
+	case v.typ.isNested():
+		return v.wrapped("to_json", JSON).castTo(Text)
+	case v.typ == Numeric:
+		return v.wrapped("numeric_text", Text)
+	case !a.isEdition2:
+		break
+	case v.typ.isFloat():
+		return v.wrapped("float_text", Text)
+	case v.typ == Interval:
+		return v.with("replace("+castSQL(v.sql, Text)+", 'month', 'mon')", Text)
+	case v.typ == Bytes:
+		return v.with(`('\x' || lower(hex(`+v.sql+`)))`, Text)
+	}
+
+	// DuckDB omits the zero of 0.5 if the type has no digit before the point.
+	if precision, scale := v.typ.digits(); v.typ.isDecimal() && precision == scale && scale < wideDigits {
+		v = v.castTo(Decimal(precision+1, scale))
+	}
+	return v.castTo(Text)
 }

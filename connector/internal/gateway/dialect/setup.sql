@@ -19,7 +19,7 @@ CREATE MACRO memory.main."~~*"(content, pattern) AS
 CREATE MACRO memory.main."!~~*"(content, pattern) AS
   if(contains(pattern::TEXT, '\'), not_ilike_escape(content, pattern, '\'), system.main."!~~*"(content, pattern));
 
--- Regular expressions. The operators that end in @ are explained in adapt.go.
+-- Regular expressions. The operators that end in @ are explained in expression.go.
 CREATE MACRO memory.main."~@"(content, pattern) AS regexp_matches(content, pattern, 's'), (bits) AS ~bits;
 CREATE MACRO memory.main."!~@"(content, pattern) AS NOT regexp_matches(content, pattern, 's');
 CREATE MACRO memory.main."~*"(content, pattern) AS regexp_matches(content, pattern, 'is');
@@ -38,18 +38,37 @@ CREATE MACRO memory.main."->@"(document, step) AS json_extract(document, step);
 CREATE MACRO memory.main."->>@"(document, step) AS json_extract_string(document, step);
 CREATE MACRO memory.main."|>@"(document, steps) AS json_extract(document, memory.main.json_pointer_of(steps));
 CREATE MACRO memory.main."|>>@"(document, steps) AS json_extract_string(document, memory.main.json_pointer_of(steps));
-
--- Arrays. array_in reads a literal such as {a,"b c",NULL}.
-CREATE MACRO memory.main.array_in(literal) AS CASE
-  WHEN regexp_full_match(literal, '\{("(\\.|[^"\\])*"|[^{}"\\])*\}', 's') THEN list_transform(
-    regexp_extract_all(literal[2:-2], '"(\\.|[^"\\])*"|[^,\s]([^,]*[^,\s])?', 0, 's'),
-    lambda element_: CASE
-      WHEN element_[1] = '"' THEN regexp_replace(element_[2:-2], '\\(.)', '\1', 'gs')
-      WHEN upper(element_) <> 'NULL' THEN element_
-    END)
-  ELSE error('malformed or nested array literal: write ARRAY[...]')
+CREATE MACRO memory.main.json_has(document, word) AS CASE json_type(document)
+  WHEN 'OBJECT' THEN list_contains(json_keys(document), word)
+  ELSE json_contains(document, to_json(word))
 END;
-CREATE MACRO memory.main.empty_array(literal) AS [];
+CREATE MACRO memory.main.json_typeof(document) AS
+  replace(regexp_replace(lower(json_type(document)), 'u?bigint|double', 'number'), 'varchar', 'string');
+CREATE MACRO memory.main.json_time(moment) AS regexp_replace(replace(moment::TEXT, ' ', 'T'), '(:\d\d(\.\d+)?[-+]\d\d)$', '\1:00');
+
+-- Text.
+CREATE MACRO memory.main.substring_from_start
+  (content, start) AS substring(content, if(start < 1, 1, start)),
+  (content, start, size) AS CASE
+    WHEN size < 0 THEN if(content IS NULL OR start IS NULL, NULL, error('negative substring length not allowed'))
+    WHEN start >= 1 THEN substring(content, start, size)
+    WHEN start + size > 1 THEN substring(content, 1, start + size - 1)
+    WHEN start + size <= 1 THEN left(content, 0)
+  END;
+CREATE MACRO memory.main.initcap(content) AS list_aggregate(
+  list_transform(regexp_extract_all(content, '[\pL\p{Nd}]+|[^\pL\p{Nd}]*'), lambda word_: upper(word_[1]) || lower(word_[2:])),
+  'string_agg', '');
+CREATE MACRO memory.main.base64_lines(bytes) AS regexp_replace(to_base64(bytes), '(.{76})', '\1' || chr(10), 'g');
+CREATE MACRO memory.main.split_text(content, separator) AS
+  CASE WHEN content = '' THEN [] WHEN separator = '' THEN [content] ELSE string_split(content, separator) END;
+
+-- Arrays.
+CREATE MACRO memory.main.equals_any(sought, elements) AS CASE
+  WHEN len(elements) = 0 THEN false
+  WHEN list_contains(elements, sought) THEN true
+  WHEN sought IS NOT NULL AND list_count(elements) = len(elements) THEN false
+END;
+CREATE MACRO memory.main.joined_arrays(one, other) AS if(one IS NULL AND other IS NULL, NULL, list_concat(one, other));
 CREATE MACRO memory.main.array_lower(elements, dimension) AS if(array_length(elements, dimension) > 0, 1, NULL);
 CREATE MACRO memory.main.array_upper(elements, dimension) AS nullif(array_length(elements, dimension), 0)::INT;
 CREATE MACRO memory.main.string_to_array(content, separator) AS TABLE SELECT string_split(content, separator) AS string_to_array;
@@ -66,15 +85,64 @@ CREATE MACRO memory.main.date_bin
   (width, moment TIMESTAMPTZ, origin) AS make_timestamptz(
     memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMPTZ)));
 
--- A number as text for a cast to a decimal. It has no negative exponent, because DuckDB would round '9e-07' to 0.01. The lambda
--- makes DuckDB evaluate the number only once.
-CREATE MACRO memory.main.without_exponent(digits) AS regexp_replace(digits, '^(-?)(\d)(?:\.(\d*))?[eE]-0*[1-9]\d*$',
-  '\1' || '0.' || repeat('0', least(try_cast(regexp_extract(digits, '\d+$') AS INT), 40) - 1) || '\2\3');
-CREATE MACRO memory.main.decimal_text(number) AS list_transform([number::TEXT],
-  lambda digits_: if(contains(digits_, 'e-') OR contains(digits_, 'E-'), memory.main.without_exponent(digits_), digits_))[1];
+-- Parts of times and intervals. For PostgreSQL, a year has 365.25 days, and for DuckDB 360.
+CREATE MACRO memory.main.interval_micros(span) AS epoch_us(span) + year(span) * 453600000000;
+CREATE MACRO memory.main.months_of(span) AS year(span) * 12 + month(span);
+CREATE MACRO memory.main.micros_of(span) AS epoch_us(span - date_trunc('day', span));
+CREATE MACRO memory.main.interval_of(months, days, micros) AS to_months(months::INT) + to_days(days::INT) + to_microseconds(micros::BIGINT);
+CREATE MACRO memory.main.make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
+  memory.main.interval_of(years::INT * 12 + months::INT, weeks::INT * 7 + days::INT,
+    (hours::BIGINT * 60 + mins::BIGINT) * 60000000 + (secs::DOUBLE * 1e6)::BIGINT);
+CREATE MACRO memory.main.any_date_part(unit, moment) AS CASE rtrim(lower(unit), 's')
+  WHEN 'second' THEN date_part('microseconds', moment) / 1e6
+  WHEN 'millisecond' THEN date_part('microseconds', moment) / 1e3
+  WHEN 'epoch' THEN epoch(moment)
+  ELSE date_part(unit, moment)
+END;
 
--- The cast of a literal in PostgreSQL's hex format.
-CREATE MACRO memory.main.bytea(literal) AS unhex(literal[3:]);
+-- truncate_locally is date_trunc for units of up to an hour, whose length is given in microseconds.
+CREATE MACRO memory.main.floor_quotient(dividend, divisor) AS dividend // divisor - (dividend % divisor < 0)::INT;
+CREATE MACRO memory.main.truncate_locally(moment, unit) AS if(isfinite(moment), make_timestamptz(epoch_us(moment) -
+  ((epoch_us(moment) + if(unit > 60000000, date_part('timezone', moment) * 1000000, 0)) % unit + unit) % unit), moment);
+
+-- Numbers. numbers.go explains the 15 digits. last_digit returns the number of decimals that a number with 15 digits has.
+CREATE MACRO memory.main.last_digit(number) AS coalesce(14 - try_cast(floor(log10(abs(number) + 1e-290)) AS INT), 0);
+CREATE MACRO memory.main.significant(number) AS round(number, memory.main.last_digit(number)) + 0e0;
+CREATE MACRO memory.main.round_to_even(number) AS if(abs(number) < 1e15, number::BIGINT::DOUBLE, round(number));
+CREATE MACRO memory.main.significant_of_real(number) AS list_transform([row(number, memory.main.last_digit(number) - 9)],
+  lambda x_: round(memory.main.round_to_even(x_[1] * pow(10, x_[2])) / pow(10, x_[2]), x_[2]))[1];
+-- The error of a sum depends on the size of its terms, even if they nearly cancel each other.
+CREATE MACRO memory.main.numeric_sum(one, other) AS round(one + other, memory.main.last_digit(abs(one) + abs(other))) + 0e0;
+CREATE MACRO memory.main.zero_divisor(dividend, divisor) AS if(dividend IS NULL OR divisor IS NULL, NULL, error('division by zero'));
+CREATE MACRO memory.main.numeric_remainder(dividend, divisor) AS if(divisor <> 0,
+  memory.main.numeric_sum(dividend, -divisor * trunc(memory.main.significant(dividend / divisor))),
+  memory.main.zero_divisor(dividend, divisor));
+CREATE MACRO memory.main.width_bucket(number, low, high, buckets) AS CASE
+  WHEN low = high OR buckets <= 0 THEN error('width_bucket needs different bounds and a positive count')
+  WHEN (number - low) / (high - low) < 0 THEN 0
+  WHEN (number - low) / (high - low) >= 1 THEN buckets + 1
+  ELSE floor(memory.main.significant((number - low) * buckets / (high - low))) + 1
+END::INT;
+
+-- Numbers as text. without_exponent moves the point of a number such as 9e-07.
+CREATE MACRO memory.main.shift_point(digits, point) AS regexp_replace(CASE
+  WHEN point <= 0 THEN '0.' || repeat('0', -point) || digits
+  WHEN point >= strlen(digits) THEN digits || repeat('0', point - strlen(digits))
+  ELSE digits[:point] || '.' || digits[point + 1:]
+END, '^0+(\d)', '\1');
+CREATE MACRO memory.main.without_exponent(printed) AS list_transform(
+  [regexp_extract(printed, '^\s*([-+]?)(\d*)\.?(\d*)[eE]([-+]?\d{1,3})\s*$', ['sign', 'whole', 'fraction', 'exponent'])],
+  lambda parts_: if(parts_['whole'] || parts_['fraction'] = '', printed, parts_['sign'] ||
+    memory.main.shift_point(parts_['whole'] || parts_['fraction'], strlen(parts_['whole']) + try_cast(parts_['exponent'] AS INT))))[1];
+CREATE MACRO memory.main.float_text(number) AS list_transform([number::TEXT], lambda printed_: CASE
+  WHEN printed_ LIKE '%.0' THEN printed_[:-3]
+  WHEN contains(printed_, 'n') THEN if(contains(printed_, 'a'), 'NaN', replace(printed_, 'inf', 'Infinity'))
+  ELSE printed_
+END)[1];
+CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.float_text(number)],
+  lambda digits_: if(contains(digits_, 'e'), memory.main.without_exponent(digits_), digits_))[1];
+CREATE MACRO memory.main.without_fraction(printed) AS
+  if(contains(printed, '.'), error('invalid input syntax for type integer: "' || printed || '"'), printed);
 
 -- to_timestamp and to_date, with the patterns that Superset and Metabase use. In a macro, strptime's format must be a literal.
 CREATE MACRO memory.main.parse_by_pattern(content, pattern) AS CASE pattern

@@ -140,6 +140,8 @@ func (e exception) code() sqlstate.Code {
 		return sqlstate.UndefinedFunction
 	case strings.Contains(e.Message, "does not have a reachable state"): //nyala:allow prose a purge or rebuild has no type of its own
 		return sqlstate.SnapshotTooOld
+	case e.Message == "division by zero": //nyala:allow prose dialect's macro raises it, and error() takes no type
+		return sqlstate.DivisionByZero
 	case e.Entry == "Table":
 		return sqlstate.UndefinedTable
 	}

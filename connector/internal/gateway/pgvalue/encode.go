@@ -38,6 +38,10 @@ func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) 
 	if value == nil {
 		return nil, nil
 	}
+	if t.isFloat {
+		value = floatAsNumeric(value)
+	}
+
 	switch t.OID {
 	case pgtype.TextOID:
 		return value, nil
@@ -68,6 +72,18 @@ func (c *Codec) convert(oid uint32, from, to int16, value []byte) ([]byte, error
 }
 
 var nonFinite = map[string]string{"inf": "Infinity", "-inf": "-Infinity", "nan": "NaN", "-nan": "NaN"}
+
+// floatAsNumeric changes DuckDB's text for a float to that of a numeric, which has no exponent.
+func floatAsNumeric(value []byte) []byte {
+	if name, ok := nonFinite[string(value)]; ok {
+		return []byte(name)
+	}
+	if bytes.IndexByte(value, 'e') < 0 {
+		return bytes.TrimSuffix(value, []byte(".0"))
+	}
+	number, _ := strconv.ParseFloat(string(value), 64) // DuckDB has printed it
+	return strconv.AppendFloat(nil, number, 'f', -1, 64)
+}
 
 // textOf changes DuckDB's spelling of a value to PostgreSQL's.
 func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {

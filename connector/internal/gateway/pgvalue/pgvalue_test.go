@@ -19,6 +19,9 @@ func TestValuesHavePostgreSQLsSpelling(t *testing.T) {
 		{"DOUBLE", "10.0", "10"},
 		{"FLOAT", "-inf", "-Infinity"},
 		{"DECIMAL(3,3)", "-.500", "-0.500"},
+		{"NUMERIC", "3.0", "3"},
+		{"NUMERIC", "-1.5e-07", "-0.00000015"},
+		{"NUMERIC", "nan", "NaN"},
 		{"DATE", "-719163", "0001-12-31 BC"},
 		{"DATE", "2932897", "10000-01-01"},
 		{"DATE", "infinity", "infinity"},
@@ -48,60 +51,80 @@ var parameters = []struct {
 	format      int16
 	value, want string // want is "" for an error
 }{
-	{0, 0, `it's \`, `'it''s \'`},
-	{pgtype.TextOID, 1, "a\x00", "(decode(unhex('6100')))"},
+	{0, 0, `it's \`, `: it's \`},
+	{pgtype.TextOID, 1, "a\x00", "VARCHAR: a\x00"},
 	{pgtype.TextOID, 0, "\xff", ""},
-	{pgtype.Int4OID, 0, "1) or (1", "('1) or (1'::INTEGER)"},
-	{pgtype.Int2OID, 1, "\xff\xff", "('-1'::SMALLINT)"},
+	{pgtype.Int2OID, 1, "\xff\xff", "SMALLINT: -1"},
 	{pgtype.Int8OID, 1, "\x01", ""},
-	{pgtype.ByteaOID, 0, `\x0027`, "(unhex('0027'))"},
-	{pgtype.NumericOID, 0, "-0.00005", "('-0.00005'::DECIMAL(5,5))"},
-	{pgtype.NumericOID, 0, "1.5E+3", "('1500'::DECIMAL(4,0))"},
-	{pgtype.NumericOID, 0, "1e39", ""},
+	{pgtype.ByteaOID, 1, "\x00'", `BLOB: \x0027`},
+	{pgtype.JSONBOID, 1, "\x01{}", "JSON: {}"},
 	{pgtype.NumericOID, 1, "\x00\x01\x7f\xff\x00\x00\x00\x00\x00\x01", ""},
-	{pgtype.DateOID, 0, "0044-03-15 BC", "('0044-03-15 (BC)'::DATE)"},
-	{pgtype.TextArrayOID, 0, `{"a,{'",NULL}`, `(['a,{''', NULL])`},
-	{pgtype.Int4ArrayOID, 0, `{{1},{2}}`, ""},
+	{pgtype.DateOID, 1, "\x00\x00\x00\x01", "DATE: 2000-01-02"},
+	{pgtype.TextArrayOID, 1, "\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x19\x00\x00\x00\x02\x00\x00\x00\x01\x00\x00\x00\x02\\\"" +
+		"\xff\xff\xff\xff", `VARCHAR[]: {"\\\"",NULL}`},
 	{pgtype.BoolArrayOID, 1, "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x10\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x01\x01",
-		"([('t'::BOOLEAN)])"},
+		`BOOLEAN[]: {"t"}`},
 	{pgtype.PointOID, 0, "(1,2)", ""},
 }
 
-func TestParametersBecomeLiterals(t *testing.T) {
+func TestParametersBecomeTextsWithTypes(t *testing.T) {
 	for _, p := range parameters {
-		got, err := NewCodec().Literal(p.oid, p.format, []byte(p.value))
-		if err != nil {
-			got = ""
+		got := ""
+		argument, err := NewCodec().Argument(p.oid, p.format, []byte(p.value))
+		if err == nil {
+			got = string(argument.Type) + ": " + *argument.Text
 		}
 		if got != p.want {
-			t.Errorf("%d %q: got %s, %v, want %s", p.oid, p.value, got, err, p.want)
+			t.Errorf("%d %q: got %q, %v, want %q", p.oid, p.value, got, err, p.want)
+		}
+	}
+}
+
+func TestEachParameterIsDescribedWithATypeThatItCanHave(t *testing.T) {
+	c := NewCodec()
+	for typ, want := range map[dialect.Type]uint32{
+		dialect.Unknown: pgtype.TextOID, "DECIMAL(12,2)": pgtype.NumericOID, dialect.Numeric: pgtype.NumericOID,
+		"DATE[]": pgtype.DateArrayOID, "STRUCT(a INTEGER)": pgtype.JSONOID, "ENUM('a')[]": pgtype.TextArrayOID,
+	} {
+		got := c.ParameterOID(typ)
+		if _, err := c.Argument(got, pgtype.TextFormatCode, nil); got != want || err != nil {
+			t.Errorf("%s: got %d, %v, want %d", typ, got, err, want)
 		}
 	}
 }
 
 // No value of a parameter may become anything but the content of a string.
-func FuzzLiteral(f *testing.F) {
+func FuzzArgument(f *testing.F) {
 	for _, p := range parameters {
 		f.Add(p.oid, p.format == 1, []byte(p.value))
 	}
-	allowed := strings.Fields("( ) [ ] , :: NULL decode unhex VARCHAR")
+	allowed := strings.Fields("SELECT ( ) [ ] , CAST AS NULL decode encode unhex DECIMAL now current_date + -")
 	for oid, name := range parameterTypes {
-		allowed = append(allowed, name)
+		allowed = append(allowed, strings.Fields(string(name))...)
 		f.Add(oid, true, make([]byte, max(0, Type{OID: oid}.Size())))
+		f.Add(oid, false, []byte("1) or ('1"))
 	}
+
 	c := NewCodec()
+	statement, _ := dialect.Split("SELECT $1")
 	f.Fuzz(func(t *testing.T, oid uint32, isBinary bool, value []byte) {
-		literal, err := c.Literal(oid, map[bool]int16{true: 1}[isBinary], value)
+		argument, err := c.Argument(oid, map[bool]int16{true: 1}[isBinary], value)
 		if err != nil {
 			return
 		}
-		statements, err := dialect.Split(literal)
-		if len(statements) != 1 || strings.Contains(literal, "\x00") || len(literal) > 200+20*len(value) {
-			t.Fatalf("got %q, %v", literal, err)
+		query, err := statement[0].Adapt(dialect.Options{Edition: 2, Arguments: []dialect.Argument{argument}})
+		if err != nil {
+			return
 		}
-		for _, token := range statements[0] {
+
+		statements, err := dialect.Split(query.SQL)
+		if len(statements) != 1 || strings.Contains(query.SQL, "\x00") || len(query.SQL) > 1000+100*len(value) {
+			t.Fatalf("got %q, %v", query.SQL, err)
+		}
+		tokens := statements[0]
+		for _, token := range tokens[:len(tokens)-1] { // the last is the column's name
 			if token.Kind != dialect.String && token.Kind != dialect.Number && !slices.Contains(allowed, token.Text) {
-				t.Errorf("got %q in %q", token.Text, literal)
+				t.Errorf("got %q in %q", token.Text, query.SQL)
 			}
 		}
 	})

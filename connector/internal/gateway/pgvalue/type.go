@@ -8,12 +8,16 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"nyala/connector/internal/gateway/dialect"
 )
 
 // Type is the type of a result's column.
 type Type struct {
 	OID      uint32
 	Modifier int32 // the precision and scale of a numeric, or -1
+
+	isFloat bool // it is a numeric that DuckDB holds as a float
 }
 
 var scalarOIDs = map[string]uint32{
@@ -42,17 +46,20 @@ var sizes = map[uint32]int16{
 // hasArrays, simple lists are arrays instead, which drivers expect from PostgreSQL's catalog.
 func TypeOf(duckdb string, hasArrays bool) Type {
 	if oid := arrayOIDs[duckdb]; hasArrays && oid != 0 {
-		return Type{oid, -1}
+		return Type{OID: oid, Modifier: -1}
 	}
 	if strings.HasSuffix(duckdb, "]") {
-		return Type{pgtype.JSONOID, -1}
+		return Type{OID: pgtype.JSONOID, Modifier: -1}
+	}
+	if duckdb == string(dialect.Numeric) {
+		return Type{OID: pgtype.NumericOID, Modifier: -1, isFloat: true}
 	}
 	var precision, scale int32
 	if _, err := fmt.Sscanf(duckdb, "DECIMAL(%d,%d)", &precision, &scale); err == nil {
-		return Type{pgtype.NumericOID, precision<<16 + scale + 4}
+		return Type{OID: pgtype.NumericOID, Modifier: precision<<16 + scale + 4}
 	}
 	name, _, _ := strings.Cut(duckdb, "(")
-	return Type{cmp.Or(scalarOIDs[name], pgtype.TextOID), -1}
+	return Type{OID: cmp.Or(scalarOIDs[name], pgtype.TextOID), Modifier: -1}
 }
 
 // Size returns the length of the binary format, or -1 if it varies.

@@ -17,6 +17,7 @@ const (
 	FeatureNotSupported    Code = "0A000"
 	DataException          Code = "22000"
 	NumericValueOutOfRange Code = "22003"
+	DivisionByZero         Code = "22012"
 	CharacterNotInEncoding Code = "22021"
 	InvalidParameterValue  Code = "22023"
 	InvalidText            Code = "22P02"

@@ -1,0 +1,242 @@
+package dialect
+
+// Comparisons, with IS, BETWEEN, IN, ANY and ALL.
+
+import (
+	"slices"
+	"strings"
+)
+
+// comparable returns the operands of a comparison, converted as PostgreSQL converts them.
+func (a *adapter) comparable(operands []*value) []*value {
+	operands = slices.Clone(operands)
+	common, isTyped := typeInCommon(operands)
+	if !isTyped {
+		common = Text
+	}
+
+	hasOtherNumber := false
+	for i, v := range operands {
+		operands[i] = a.coerce(v, common)
+		hasOtherNumber = hasOtherNumber || (operands[i].typ.isExact() && !fitsReal(operands[i]))
+	}
+
+	// DuckDB would round the other number to a real.
+	if common == Real && hasOtherNumber && a.isEdition2 {
+		for i, v := range operands {
+			operands[i] = v.toDouble()
+		}
+	}
+	return operands
+}
+
+// fitsReal reports whether a value is a constant that a real holds exactly. The column then needs no cast,
+// which would keep DuckDB from skipping files.
+func fitsReal(v *value) bool {
+	n, ok := v.wholeNumber()
+	return ok && -1<<24 <= n && n <= 1<<24
+}
+
+func (a *adapter) compare(left *value, operator string, right *value) *value {
+	if len(left.fields) > 0 && len(left.fields) == len(right.fields) {
+		return a.compareRows(left.fields, operator, right.fields)
+	}
+
+	pair := a.comparable([]*value{left, right})
+	if a.isEdition2 && (pair[0].typ == JSON || pair[1].typ == JSON) {
+		pair = a.comparableJSON(pair, operator)
+	}
+	return infix(pair[0], operator, pair[1], Boolean)
+}
+
+// compareRows compares field by field, because DuckDB takes a null in a row for the greatest value.
+func (a *adapter) compareRows(left []*value, operator string, right []*value) *value {
+	var fields []*value
+	for i := range left {
+		fields = append(fields, a.comparable([]*value{left[i], right[i]})...)
+	}
+	if !a.isEdition2 {
+		return &value{sql: rowOfEvery(fields, 0) + " " + operator + " " + rowOfEvery(fields, 1), typ: Boolean}
+	}
+
+	return a.repeat(func(x []string) string {
+		last := len(x) - 2
+		sql := x[last] + " " + operator + " " + x[last+1]
+		for i := last - 2; i >= 0; i -= 2 {
+			switch operator {
+			case "=", "==":
+				sql = x[i] + " = " + x[i+1] + " AND " + sql
+			case "<>", "!=":
+				sql = x[i] + " <> " + x[i+1] + " OR " + sql
+			default:
+				// A null decides the comparison, even if a later field is unequal.
+				strict := operator[:1]
+				sql = "CASE WHEN " + x[i] + " = " + x[i+1] + " THEN " + sql + " ELSE " + x[i] + " " + strict + " " + x[i+1] + " END"
+			}
+		}
+		return "(" + sql + ")"
+	}, Boolean, fields...)
+}
+
+// rowOfEvery returns the row of every second value.
+func rowOfEvery(pairs []*value, first int) string {
+	var texts []string
+	for i := first; i < len(pairs); i += 2 {
+		texts = append(texts, pairs[i].sql)
+	}
+	return "row(" + commas(texts) + ")"
+}
+
+// is reads IS NULL and its relatives.
+func (a *adapter) is(r *reader, left *value) *value {
+	start := r.rest
+	switch {
+	case r.accept("is", "null"), r.accept("isnull"):
+		return isNull(left, "IS NULL")
+	case r.accept("is", "not", "null"), r.accept("notnull"):
+		return isNull(left, "IS NOT NULL")
+	}
+
+	r.take()
+	r.accept("not")
+	switch {
+	case r.peek(0).isAny("true", "false", "unknown"):
+		r.take()
+		return &value{sql: a.coerce(left, Boolean).sql + " " + r.since(start).String(), typ: Boolean}
+	case r.accept("distinct", "from"):
+		operator := r.since(start).String()
+		pair := a.comparable([]*value{left, a.expression(r, isLevel)})
+		return infix(pair[0], operator, pair[1], Boolean)
+	}
+	r.rest = start
+	return nil
+}
+
+// isNull tests each field of a row. For DuckDB, a row is never null.
+func isNull(v *value, test string) *value {
+	if len(v.fields) == 0 {
+		return &value{sql: v.sql + " " + test, typ: Boolean}
+	}
+	terms := make([]string, len(v.fields))
+	for i, field := range v.fields {
+		terms[i] = "(" + field.sql + ") " + test
+	}
+	return &value{sql: "(" + strings.Join(terms, " AND ") + ")", typ: Boolean}
+}
+
+// between reads the bounds of BETWEEN. not is "NOT " or "".
+func (a *adapter) between(r *reader, left *value, not string, isSymmetric bool) *value {
+	low := a.expression(r, likeLevel)
+	if !r.accept("and") {
+		return &value{sql: left.sql + " " + not + "BETWEEN " + low.sql}
+	}
+	x := a.comparable([]*value{left, low, a.expression(r, likeLevel)})
+	a.checkOrdered(x[0].typ)
+
+	if !isSymmetric {
+		return &value{sql: x[0].sql + " " + not + "BETWEEN " + x[1].sql + " AND " + x[2].sql, typ: Boolean}
+	}
+	return a.repeat(func(x []string) string {
+		return "(" + not + "(" + x[0] + " BETWEEN " + x[1] + " AND " + x[2] + " OR " + x[0] + " BETWEEN " + x[2] + " AND " + x[1] + "))"
+	}, Boolean, x...)
+}
+
+// in reads what follows IN or NOT IN.
+func (a *adapter) in(r *reader, left *value, operator string) *value {
+	if !r.peek(0).Is("(") { // DuckDB also searches a list or a text
+		return infix(left, operator, a.expression(r, likeLevel), Boolean)
+	}
+
+	inside := r.take().inside
+	if !isQuery(inside) {
+		return a.inList(left, operator, a.each(inside))
+	}
+	sql, result := a.subquery(inside)
+	return infix(a.coerce(left, result.typeAt(0)), operator, &value{sql: sql}, Boolean)
+}
+
+func (a *adapter) inList(left *value, operator string, list []*value) *value {
+	if len(left.fields) > 0 {
+		return a.rowInList(left, operator, list)
+	}
+
+	// Unlike a comparison with one number, a list of them takes the type of a real.
+	all := append([]*value{left}, list...)
+	if left.typ == Real && len(list) > 1 {
+		a.unify(all)
+	} else {
+		all = a.comparable(all)
+	}
+	return &value{sql: all[0].sql + " " + operator + " (" + commas(sqlOf(all[1:])) + ")", typ: Boolean}
+}
+
+func (a *adapter) rowInList(left *value, operator string, rows []*value) *value {
+	terms := make([]string, len(rows))
+	for i, row := range rows {
+		terms[i] = a.compare(left, "=", row).sql
+		a.count(terms[i])
+		if a.err != nil {
+			break
+		}
+	}
+
+	sql := "(" + strings.Join(terms, " OR ") + ")"
+	if operator != "IN" {
+		sql = "(NOT " + sql + ")"
+	}
+	return &value{sql: sql, typ: Boolean}
+}
+
+func isQuantifier(s items) bool { return s.at(0).isAny("any", "some", "all") && s.at(1).Is("(") }
+
+// quantified reads ANY or ALL with its array or subquery.
+func (a *adapter) quantified(left *value, operator string, r *reader) *value {
+	isAll := r.take().Is("all")
+	inside := r.take().inside
+	quantifier := map[bool]string{false: " ANY ", true: " ALL "}[isAll]
+	if isQuery(inside) {
+		sql, result := a.subquery(inside)
+		return &value{sql: a.coerce(left, result.typeAt(0)).sql + " " + operatorText(operator) + quantifier + sql, typ: Boolean}
+	}
+
+	array := a.coerce(a.whole(inside), left.typ.array())
+	left = a.coerce(left, array.typ.Element())
+	isIn := operator == "=" && !isAll
+	isNotIn := (operator == "<>" || operator == "!=") && isAll
+
+	// DuckDB skips files by a list after IN. It runs ANY as a join, which it rejects in some places.
+	switch {
+	case array.elements != nil && len(array.elements) == 0:
+		return &value{sql: map[bool]string{false: "false", true: "true"}[isAll], typ: Boolean}
+	case array.elements != nil && (isIn || isNotIn):
+		all := a.comparable(append([]*value{left}, array.elements...))
+		not := map[bool]string{false: "", true: " NOT"}[isAll]
+		return &value{sql: "((" + all[0].sql + ")" + not + " IN (" + commas(sqlOf(all[1:])) + "))", typ: Boolean}
+	case array.elements != nil:
+		return a.compareEach(left, operator, array.elements, isAll)
+	case isIn:
+		return a.macro("equals_any", Boolean, left, array)
+	case isNotIn:
+		return &value{sql: "(NOT " + a.macro("equals_any", Boolean, left, array).sql + ")", typ: Boolean}
+	}
+	return &value{sql: left.sql + " " + operatorText(operator) + quantifier + "(" + array.sql + ")", typ: Boolean}
+}
+
+// compareEach applies an operator, such as LIKE, to a value and each element of an array.
+func (a *adapter) compareEach(left *value, operator string, elements []*value, isAll bool) *value {
+	operands := a.comparable(append([]*value{left}, elements...))
+	for i := 1; i < len(operands) && strings.Trim(operator, "!*") == "~"; i++ {
+		operands[i] = a.pattern(operands[i])
+	}
+	if len(left.sql)*len(elements) > expressionBytesMax {
+		return a.fail(errTooComplex)
+	}
+
+	return a.repeat(func(x []string) string {
+		terms := make([]string, len(elements))
+		for i := range elements {
+			terms[i] = x[0] + " " + operatorText(operator) + " " + x[i+1]
+		}
+		return "(" + strings.Join(terms, map[bool]string{false: " OR ", true: " AND "}[isAll]) + ")"
+	}, Boolean, operands...)
+}

@@ -1,0 +1,239 @@
+package dialect
+
+// The FROM clause: tables, table functions and joins.
+
+import (
+	"slices"
+	"strings"
+)
+
+// afterTable has the keywords that can follow a table, and so are not its alias.
+var afterTable = setOf("join inner left right full cross natural asof positional semi anti on using with tablesample pivot unpivot " +
+	"at for")
+
+// from adapts what follows FROM, and adds its tables to the scope.
+func (a *adapter) from(s items) string {
+	var texts []string
+	for r := (&reader{s}); !r.isDone(); {
+		sql, table := a.table(r)
+		if table.columns != nil || table.isOpen {
+			a.scope.tables = append(a.scope.tables, table)
+		}
+		texts = append(texts, sql, a.untilNextTable(r))
+	}
+	return spaced(texts...)
+}
+
+// untilNextTable reads a join's condition and keywords, including the comma or JOIN before the next table.
+func (a *adapter) untilNextTable(r *reader) string {
+	var texts []string
+	for !r.isDone() {
+		it := r.take()
+		switch {
+		case it.isAny(",", "join"):
+			return spaced(append(texts, it.Text)...)
+
+		case it.Is("on") && startsOperand(r.rest):
+			a.scope.isFilter = true
+			texts = append(texts, "ON", a.coerce(a.expression(r, lowest), Boolean).sql)
+			a.scope.isFilter = false
+
+		case it.Is("tablesample") && r.peek(0).isAny("system", "bernoulli") && len(r.peek(1).inside) == 1:
+			// Without the unit, DuckDB would take the number for rows.
+			texts = append(texts, it.Text, r.take().Text, "("+r.take().inside.String()+" PERCENT)")
+
+		case it.isAny("pivot", "unpivot"):
+			a.scope.tables = []relation{{isOpen: true}}
+			texts = append(texts, it.Text)
+
+		case it.isGroup():
+			texts = append(texts, it.Text+a.loose(it.inside, Unknown)+closers[it.Text])
+
+		case it.Kind == Parameter:
+			texts = append(texts, a.argument(it.Token).sql)
+
+		default:
+			texts = append(texts, it.Text)
+		}
+	}
+	return spaced(texts...)
+}
+
+// table reads a table with its alias. A join in parentheses adds its own tables, and returns no columns.
+func (a *adapter) table(r *reader) (sql string, table relation) {
+	prefix := r.takeAll("lateral")
+	r.takeAll("only") // no table inherits from another
+
+	first := r.peek(0)
+	var function string
+	switch {
+	case first.Is("(") && isQuery(first.inside):
+		sql, table = a.subquery(r.take().inside)
+		table.name = ""
+	case first.Is("("):
+		sql, table = a.joinInParentheses(r)
+	case first.Is("values") && r.peek(1).Is("("):
+		return a.loose(r.takeRest(), Unknown), relation{isOpen: true}
+	case first.isName():
+		sql, table, function = a.namedTable(r)
+	case first.Kind == String || first.Kind == Parameter:
+		sql, table.isOpen = a.operand(r).sql, true
+	default:
+		return prefix, relation{isOpen: true}
+	}
+
+	if r.accept("with", "ordinality") {
+		sql += " WITH ORDINALITY"
+		table.columns = append(slices.Clip(table.columns), Column{Name: "ordinality", Type: Bigint})
+	}
+	alias, table := readAlias(r, table, function)
+	return spaced(prefix, sql, alias), table
+}
+
+func (a *adapter) joinInParentheses(r *reader) (string, relation) {
+	before := len(a.scope.tables)
+	sql := "(" + a.from(r.take().inside) + ")"
+	if !startsAlias(r.rest) || len(a.scope.tables) < before {
+		return sql, relation{}
+	}
+
+	// An alias hides the names of the join's tables.
+	joined := &scope{tables: slices.Clone(a.scope.tables[before:])}
+	a.scope.tables = a.scope.tables[:before]
+	return sql, joined.star()
+}
+
+func startsAlias(s items) bool {
+	first := s.at(0)
+	return first.Is("as") || first.Kind == QuotedName || (first.Kind == Word && !afterTable[first.Value()])
+}
+
+// readAlias returns a table's alias, and the table with its new names. function is "" for other tables.
+func readAlias(r *reader, table relation, function string) (string, relation) {
+	if !startsAlias(r.rest) {
+		return "", table
+	}
+	r.accept("as")
+	alias := r.take()
+	table.name = alias.name()
+
+	// In PostgreSQL, a function's alias also names its only column, whereas DuckDB would return a struct for it.
+	var names items
+	if r.peek(0).Is("(") {
+		names = r.take().inside
+	} else if slices.Contains([]string{"generate_series", "unnest", "string_to_array"}, function) {
+		names = items{alias}
+	}
+
+	sql := "AS " + items{alias}.String()
+	if names != nil {
+		sql += "(" + names.String() + ")"
+	}
+	return sql, table.renamed(names)
+}
+
+// namedTable reads the name of a table, or the call of a table function, whose name it also returns.
+func (a *adapter) namedTable(r *reader) (sql string, table relation, function string) {
+	parts := []Token{r.take().Token}
+	for r.peek(0).Is(".") && r.peek(1).isName() {
+		r.take()
+		parts = append(parts, r.take().Token)
+	}
+
+	texts := []string{a.firstName(parts[0], len(parts) > 1)}
+	for _, part := range parts[1:] {
+		texts = append(texts, part.Text)
+	}
+	if len(parts) == 2 && parts[0].name() == "system" {
+		texts[0] = "nyala.system" // DuckDB has a database of that name
+	}
+	sql = strings.Join(texts, ".")
+	name := parts[len(parts)-1].name()
+
+	if r.peek(0).Is("(") {
+		sql, table = a.tableFunction(sql, name, r.take().inside)
+		table.name = name
+		return sql, table, name
+	}
+	if named, ok := a.scope.findNamed(name); ok && len(parts) == 1 {
+		return sql, named, ""
+	}
+
+	// An earlier version of the table may have other columns.
+	described := sql
+	if r.peek(0).Is("at") && r.peek(1).Is("(") {
+		described += " AT (" + a.loose(r.peek(1).inside, Unknown) + ")"
+	}
+	table = a.describeTable("SELECT * FROM " + described)
+	table.name = name
+	return sql, table, ""
+}
+
+func (a *adapter) describeTable(sql string) relation {
+	columns := a.describe(sql)
+	return relation{columns: columns, isOpen: columns == nil}
+}
+
+func (a *adapter) tableFunction(path, name string, inside items) (string, relation) {
+	arguments := a.each(inside)
+	element := Unknown
+	switch {
+	case name == "generate_series" && len(arguments) >= 2:
+		element = a.seriesArguments(arguments)
+	case name == "unnest" && len(arguments) == 1 && !arguments[0].typ.Element().isNested():
+		element = arguments[0].typ.Element()
+	}
+	sql := path + "(" + commas(sqlOf(arguments)) + ")"
+
+	if element != Unknown {
+		return sql, relation{columns: []Column{{Name: name, Type: element}}}
+	}
+	if (name == "json_each" || name == "jsonb_each") && a.isEdition2 {
+		sql = "(SELECT key, value FROM json_each(" + commas(sqlOf(arguments)) + "))"
+		return sql, relation{columns: []Column{{"key", Text}, {"value", JSON}}}
+	}
+
+	texts, from, ok := standIns(arguments)
+	if !ok {
+		return sql, a.describeTable("SELECT * FROM " + sql) // which works if the arguments are constant
+	}
+	return sql, a.describeTable("SELECT called.* FROM " + from + ", " + path + "(" + commas(texts) + ") AS called")
+}
+
+// seriesArguments converts the arguments of generate_series, and returns the type of its values.
+func (a *adapter) seriesArguments(arguments []*value) Type {
+	bounds := arguments[:2]
+	common, isTyped := typeInCommon(bounds)
+	if !isTyped {
+		common = Integer
+		if len(arguments) > 2 && arguments[2].typ == Interval {
+			common = Timestamptz
+		}
+	}
+	if common == Date && a.isEdition2 {
+		common = Timestamptz
+	}
+
+	step := common
+	if common.isMoment() {
+		step = Interval
+	}
+	for i, v := range arguments {
+		switch {
+		case i >= len(bounds):
+			arguments[i] = a.coerce(v, step)
+		case common.isMoment():
+			arguments[i] = a.coerce(v, common).castTo(common)
+		default:
+			arguments[i] = a.coerce(v, common)
+		}
+	}
+
+	switch {
+	case common.isInteger():
+		return Bigint
+	case common.isMoment():
+		return commonType(common, Timestamp)
+	}
+	return Unknown
+}

@@ -1,0 +1,151 @@
+package dialect
+
+// The functions and aggregates of numbers.
+
+import (
+	"fmt"
+	"strings"
+)
+
+func (a *adapter) numberCall(c *call) *value {
+	x := c.first()
+	switch {
+	case c.is(2, "mod"):
+		return a.arithmetic(x.grouped(), "%", c.arguments[1].grouped()).grouped()
+	case c.is(2, "power", "pow"):
+		return a.power(x, c.arguments[1])
+	case c.is(2, "div"):
+		quotient := a.divide(a.toNumeric(a.coerce(x, Numeric)), a.toNumeric(a.coerce(c.arguments[1], Numeric)), Numeric)
+		return a.roundToWhole("trunc", quotient)
+	case c.is(1, "round", "trunc", "floor", "ceil", "ceiling"):
+		return a.roundToWhole(c.name, a.coerce(x, Double))
+	case c.is(2, "round", "trunc"):
+		return a.roundToScale(c.name, a.coerce(x, Numeric), c.arguments[1])
+	case c.is(4, "width_bucket"):
+		return a.macro("width_bucket", Integer, x.toDouble(), c.arguments[1].toDouble(), c.arguments[2].toDouble(), c.arguments[3])
+	case !a.isEdition2:
+		return nil
+	case c.is(1, "sign") && x.typ.isNumeric():
+		return c.as(c.name, Unknown).castTo(Decimal(1, 0))
+	case c.is(1, "sign") && x.typ.isNumber():
+		return c.as(c.name, Unknown).castTo(Double)
+	case c.is(1, "sqrt", "exp", "ln", "log", "log10") && x.typ.isNumeric(), c.is(2, "log"):
+		return a.numeric(c.as(c.name, Double))
+	}
+	return nil
+}
+
+// roundToWhole applies round, trunc, floor or ceil.
+func (a *adapter) roundToWhole(function string, x *value) *value {
+	whole := Decimal(narrowDigits, 0)
+	switch {
+	case function == "floor" && x.denominator > 0:
+		floor := a.repeat(func(n []string) string { return fmt.Sprintf("floor_quotient(%s, %d)", n[0], x.denominator) },
+			Bigint, x.with(x.numerator, Bigint))
+		if x.denominator < 10 {
+			whole = Decimal(19, 0)
+		}
+		return floor.castTo(whole)
+	case x.typ == Numeric:
+		return x.wrapped(function, Double).castTo(whole)
+	case x.typ.isDecimal() && x.typ != Hugeint:
+		precision, _ := x.typ.digits()
+		return x.wrapped(function, Decimal(precision, 0))
+	case x.typ == Hugeint:
+		return x.grouped()
+	case !x.typ.isNumber():
+		return nil
+	case !a.isEdition2:
+		return nil
+	case function == "round":
+		return a.macro("round_to_even", Double, x.toDouble())
+	}
+	return x.toDouble().wrapped(function, Double)
+}
+
+// exactScaleMax is the highest scale to which a Numeric is rounded as a decimal. More decimals would
+// show the binary digits of ordinary values.
+const exactScaleMax = 6
+
+// roundToScale applies round or trunc with a number of decimals.
+func (a *adapter) roundToScale(function string, x, decimals *value) *value {
+	scale, isConstant := decimals.wholeNumber()
+	if x.typ.isInteger() && a.isEdition2 {
+		x = a.toNumeric(x)
+	}
+
+	switch {
+	case !x.typ.isNumeric():
+		return nil
+	case x.typ.isDecimal() && isConstant && scale <= wideDigits:
+		precision, had := x.typ.digits()
+		if int(scale) > had && a.isEdition2 { // PostgreSQL prints the zeros
+			return x.castTo(Decimal(min(precision+int(scale)-had, wideDigits), int(scale))).grouped()
+		}
+		return x.with(fmt.Sprintf("%s(%s, %d)", function, x.sql, scale), Decimal(precision, max(0, min(int(scale), had))))
+	case isConstant && scale >= 0 && scale <= exactScaleMax:
+		scaled := a.numeric(x.with(fmt.Sprintf("(%s) * 1e%d", x.toDouble().sql, scale), Double))
+		return scaled.with(fmt.Sprintf("%s(%s) / 1e%d", function, scaled.sql, scale), Double).castTo(Decimal(wideDigits, int(scale)))
+	}
+
+	return a.numeric(a.repeat(func(x []string) string {
+		return fmt.Sprintf("%s(significant(%s * pow(10, %s))) / pow(10, %[3]s)", function, x[0], x[1])
+	}, Double, x.toDouble(), decimals))
+}
+
+var spreads = setOf("stddev stddev_samp stddev_pop variance var_samp var_pop")
+
+func (a *adapter) aggregateCall(c *call) *value {
+	x := c.first()
+	switch {
+	case c.is(1, "every"):
+		return c.as("bool_and", Boolean)
+	case c.is(1, "min", "max"):
+		a.checkOrdered(x.typ)
+	case c.is(1, "percentile_cont") && c.sorted != nil && (c.sorted.typ.isNumber() || c.sorted.typ == Unknown):
+		// DuckDB would truncate a percentile of decimals to their scale.
+		c.sorted = c.sorted.castTo(Double)
+		return c.as(c.name, a.resultOf(c, c.name))
+	case c.is(1, "sum") && x.typ == Interval:
+		return a.sumOfIntervals(c)
+	case c.is(1, "sum", "avg") && x.typ.isNumber():
+		return a.sumOrAverage(c)
+	case !a.isEdition2:
+		return nil
+	case len(c.arguments) == 1 && spreads[c.name] && (x.typ.isExact() || x.typ == Numeric):
+		return a.numeric(c.as(c.name, Double))
+	case c.is(2, "corr", "regr_slope", "regr_intercept"):
+		v := c.as(c.name, Double)
+		return v.with("nullif("+v.sql+", 'NaN')", Double)
+	}
+	return nil
+}
+
+func (a *adapter) sumOrAverage(c *call) *value {
+	x := c.first()
+	if x.typ == Numeric {
+		// As in numeric_sum, the digits that count depend on the size of the terms, not of the result.
+		term := x.toDouble().sql
+		if strings.EqualFold(c.distinct, "distinct") {
+			term = x.sql
+		}
+		a.cost++
+		sql := "round(" + c.write("f"+c.name, term) + ", last_digit(" + c.write(c.name, "abs("+term+")") + "))"
+		return &value{sql: sql, typ: Numeric}
+	}
+
+	_, scale := x.typ.digits()
+	switch {
+	case c.name == "avg" && x.typ.isExact() && a.isEdition2:
+		return a.numeric(c.as(c.name, Double))
+	case c.name == "sum" && x.typ == Real && a.isEdition2:
+		return c.as(c.name, Double).castTo(Real)
+	case c.name == "avg" || x.typ.isFloat():
+		return c.as(c.name, Double)
+	case strings.HasPrefix(string(x.typ), "DECIMAL"):
+		return c.as(c.name, Decimal(wideDigits, scale))
+	case x.typ.isInteger() && x.typ != Bigint && a.isEdition2:
+		return c.as(c.name, Hugeint).castTo(Bigint)
+	}
+	return c.as(c.name, Hugeint)
+}

@@ -1,0 +1,283 @@
+package dialect
+
+// Arithmetic, and the conversions between numbers.
+//
+// PostgreSQL's numeric has as many digits as it needs. DuckDB's decimals are exact for sums and
+// products, but it has no division for them, and dividing integers of 128 bits costs a microsecond.
+// So a quotient, an average, a root and a float that is cast to numeric have the type Numeric: a
+// DOUBLE that is rounded to 15 significant digits. That rounding removes the error of the binary
+// arithmetic, so 0.30 / 0.1 is exactly 3, and 148.23 / 2 is exactly 74.115. It is also what
+// PostgreSQL does to a float that it casts to numeric.
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	"nyala/connector/internal/gateway/sqlstate"
+)
+
+// arithmetic applies + - * / % or ^, or DuckDB's // or **.
+func (a *adapter) arithmetic(left *value, operator string, right *value) *value {
+	if v := a.timeArithmetic(left, operator, right); v != nil {
+		return v
+	}
+
+	if operator == "^" {
+		return a.power(left, right)
+	}
+	left, right = a.coerceNumber(left, right), a.coerceNumber(right, left)
+	if !left.typ.isNumber() || !right.typ.isNumber() || operator == "//" || operator == "**" {
+		if operator == "/" && a.isEdition2 && !left.typ.isFloat() && !right.typ.isFloat() {
+			return a.divideUnknown(left, right)
+		}
+		write := func(x []string) string { return x[0] + " " + operator + " " + x[1] }
+		return infix(left, operator, right, a.typeOf(write, left, right))
+	}
+
+	// DuckDB would round the other operand to a real, and keep a literal beside a smallint small.
+	common := commonNumber(left.typ, right.typ)
+	switch {
+	case (left.typ.isFloat() || right.typ.isFloat()) && left.typ != right.typ:
+		left, right, common = left.toDouble(), right.toDouble(), Double
+	case common == Integer:
+		left, right = left.castTo(Integer), right.castTo(Integer)
+	}
+
+	switch {
+	case operator == "/":
+		return a.divide(left, right, common)
+	case operator == "%":
+		return a.remainder(left, right, common)
+	case common == Numeric && operator == "*":
+		return a.numeric(infix(left.toDouble().grouped(), "*", right.toDouble().grouped(), Double))
+	case common == Numeric && operator == "-":
+		return a.macro("numeric_sum", Numeric, left.toDouble(), right.with("-("+right.toDouble().sql+")", Double))
+	case common == Numeric:
+		return a.macro("numeric_sum", Numeric, left.toDouble(), right.toDouble())
+	case common.isDecimal() && operator == "*":
+		return multiplyDecimals(left, right)
+	case common.isDecimal():
+		return infix(left, operator, right, widened(common, 1))
+	}
+	return infix(left, operator, right, common)
+}
+
+// coerceNumber gives an operand without a type that of the other operand.
+func (a *adapter) coerceNumber(v, other *value) *value {
+	if other.isUntyped {
+		return a.coerce(v, Numeric)
+	}
+	if other.typ.isNumber() {
+		return a.coerce(v, other.typ)
+	}
+	return v
+}
+
+// grouped puts a value in parentheses.
+func (v *value) grouped() *value { return v.with("("+v.sql+")", v.typ) }
+
+// widened adds digits to a decimal, as far as DuckDB does: it keeps a narrow one narrow.
+func widened(t Type, digits int) Type {
+	precision, scale := t.digits()
+	if precision <= narrowDigits {
+		return Decimal(min(precision+digits, narrowDigits), scale)
+	}
+	return Decimal(min(precision+digits, wideDigits), scale)
+}
+
+// toDouble converts a number. For a Numeric, the result may lack the rounding to 15 digits.
+func (v *value) toDouble() *value {
+	switch {
+	case v.float != "":
+		return v.with("("+v.float+")", Double)
+	case v.typ == Numeric:
+		return v.with(v.sql, Double)
+	}
+	return v.castTo(Double)
+}
+
+// numeric rounds a DOUBLE to 15 digits.
+func (a *adapter) numeric(float *value) *value {
+	v := a.macro("significant", Numeric, float)
+	v.float = float.sql
+	return v
+}
+
+// narrowScaleMax is the highest scale at which a product stays a narrow decimal, and so has 13 digits
+// before its point. The product of an amount and a quantity is fast, and that of several rates fits.
+const narrowScaleMax = 5
+
+func multiplyDecimals(left, right *value) *value {
+	// Milliseconds since 1970 fit in a narrow decimal if their three last zeros are left out.
+	if n, ok := right.wholeNumber(); ok && n > 0 && left.denominator > 0 && left.denominator%n == 0 && isPowerOfTen(left.denominator) {
+		return fraction(left.with(left.numerator, Bigint), left.denominator/n)
+	}
+
+	leftPrecision, leftScale := left.typ.digits()
+	rightPrecision, rightScale := right.typ.digits()
+	precision, scale := min(leftPrecision+rightPrecision, wideDigits), leftScale+rightScale
+
+	switch {
+	case precision <= narrowDigits || max(leftPrecision, rightPrecision) > narrowDigits:
+		return infix(left, "*", right, Decimal(max(precision, scale), scale))
+	case scale <= narrowScaleMax:
+		return infix(left, "*", right, Decimal(narrowDigits, scale))
+	}
+	return infix(left.castTo(Decimal(wideDigits, leftScale)), "*", right, Decimal(wideDigits, scale))
+}
+
+func isPowerOfTen(n int64) bool { return n == int64(math.Pow10(len(strconv.FormatInt(n, 10))-1)) }
+
+// fraction returns the narrow decimal of an integer that is divided by a power of ten.
+func fraction(numerator *value, denominator int64) *value {
+	scale := len(strconv.FormatInt(denominator, 10)) - 1
+	v := numerator.castTo(Decimal(narrowDigits, 0))
+	if scale > 0 {
+		v = v.with(fmt.Sprintf("(%s * %.*f)", v.sql, scale, math.Pow10(-scale)), Decimal(narrowDigits, scale))
+	}
+	v.numerator, v.denominator = numerator.sql, denominator
+	return v
+}
+
+func (a *adapter) divide(left, right *value, common Type) *value {
+	switch {
+	case !a.isEdition2 && common == Real:
+		return infix(left, "/", right, Real)
+	case !a.isEdition2:
+		return infix(left, "/", right, Double)
+	case common.isInteger():
+		return a.unlessZero(left, "//", right, common)
+	case common.isFloat():
+		return a.unlessZero(left, "/", right, common)
+	}
+
+	quotient := a.numeric(a.unlessZero(left.toDouble(), "/", right.toDouble(), Double))
+
+	// The floor of a time's seconds divided by 300 needs 16 digits, and is faster with integers.
+	if n, ok := right.wholeNumber(); ok && n > 0 && n < 1e12 {
+		if left.typ.isInteger() {
+			quotient.numerator, quotient.denominator = left.sql, n
+		} else if left.denominator > 0 && left.denominator <= 1e6 {
+			quotient.numerator, quotient.denominator = left.numerator, left.denominator*n
+		}
+	}
+	return quotient
+}
+
+var errDivision = sqlstate.Errorf(sqlstate.FeatureNotSupported, "cannot determine whether the operands of / are integers, "+
+	"which PostgreSQL divides without a fraction: cast them, as in x::bigint / y::bigint or x::float / y")
+
+// divideUnknown divides operands that are not both known to be numbers.
+func (a *adapter) divideUnknown(left, right *value) *value {
+	if left.typ == Unknown || right.typ == Unknown {
+		a.doubt = errDivision
+	}
+	return infix(left, "/", right, Unknown)
+}
+
+// unlessZero returns a division or remainder that fails for a divisor of 0. DuckDB's returns null or infinity.
+func (a *adapter) unlessZero(left *value, operator string, right *value, t Type) *value {
+	if right.isNeverZero {
+		return infix(left, operator, right, t).grouped()
+	}
+	return a.repeat(func(x []string) string {
+		return fmt.Sprintf("CASE WHEN %[3]s <> 0 THEN %[1]s %[2]s %[3]s ELSE zero_divisor(%[1]s, %[3]s) END", x[0], operator, x[1])
+	}, t, left, right)
+}
+
+func (a *adapter) remainder(left, right *value, common Type) *value {
+	if common == Numeric {
+		return a.macro("numeric_remainder", Numeric, left.toDouble(), right.toDouble())
+	}
+
+	// DuckDB computes with floats if the operands together have too many digits.
+	if precision, _ := common.digits(); common.isDecimal() && precision == wideDigits {
+		left, right = left.castTo(common), right.castTo(common)
+	}
+	if !a.isEdition2 {
+		return infix(left, "%", right, common)
+	}
+	return a.unlessZero(left, "%", right, common)
+}
+
+func (a *adapter) power(base, exponent *value) *value {
+	base, exponent = a.coerce(base, Double), a.coerce(exponent, Double)
+	v := &value{sql: "pow(" + base.sql + ", " + exponent.sql + ")", typ: Double, cost: base.cost + exponent.cost}
+
+	hasNumeric := base.typ.isNumeric() || exponent.typ.isNumeric()
+	if a.isEdition2 && hasNumeric && !base.typ.isFloat() && !exponent.typ.isFloat() {
+		return a.numeric(v)
+	}
+	return v
+}
+
+// toNumeric is the cast to a numeric without modifiers.
+func (a *adapter) toNumeric(v *value) *value {
+	var converted *value
+	switch {
+	case v.typ.isNumeric():
+		return v
+	case v.typ == Double:
+		return a.numeric(v)
+	case v.typ == Real && a.isEdition2:
+		return a.macro("significant_of_real", Numeric, v.toDouble())
+	case v.typ == Real: // release 0.6.0 has kept all the digits with which a real is printed
+		return v.with(castSQL(castSQL(v.sql, Text), Double), Numeric)
+	case v.typ == Bigint:
+		converted = v.castTo(Decimal(19, 0))
+	case v.typ.isInteger():
+		converted = v.castTo(Decimal(narrowDigits, 0))
+	default:
+		converted = a.toDecimal(v, textDecimal)
+	}
+
+	// Converting a wide decimal to a float is slow.
+	converted.float = castSQL(v.sql, Double)
+	if v.typ.isInteger() {
+		converted.numerator, converted.denominator, converted.constant = v.sql, 1, v.constant
+	}
+	return converted
+}
+
+// toDecimal is the cast to a numeric with a precision and a scale.
+func (a *adapter) toDecimal(v *value, to Type) *value {
+	if v.typ.isExact() || v.typ == Boolean {
+		return v.castTo(to)
+	}
+
+	_, scale := to.digits()
+	if v.typ == Real {
+		v = a.toNumeric(v)
+	}
+	if !v.typ.isNumber() {
+		return a.repeat(func(x []string) string { return parseDecimal(x[0], to) }, to, v.castTo(Text))
+	}
+
+	// DuckDB's own cast would round 0.285 to 0.28, and invent digits after the fifteenth.
+	return a.repeat(func(x []string) string {
+		rounded := fmt.Sprintf("round(significant(%s * 1e%d)) / 1e%[2]d", x[0], scale)
+		printed := "numeric_text(significant(" + x[0] + "))"
+		return fmt.Sprintf("CASE WHEN abs(%s) < 1e%d THEN %s ELSE list_transform([%s], lambda digits_: %s)[1] END",
+			x[0], 15-scale, castSQL(rounded, to), printed, parseDecimal("digits_", to))
+	}, to, v.toDouble())
+}
+
+// parseDecimal casts a text. DuckDB needs 10 microseconds to parse a wide decimal, so a number is
+// parsed as a narrow one if it fits. It would round 9e-07 to 0.01, so an exponent is removed first.
+func parseDecimal(text string, to Type) string {
+	precision, scale := to.digits()
+	cases := fmt.Sprintf("CASE WHEN contains(%s, 'e') OR contains(%[1]s, 'E') THEN %s", text, castSQL("without_exponent("+text+")", to))
+
+	if precision > narrowDigits {
+		whole := fmt.Sprintf("strpos(%s || '.', '.') - 1", text)
+		for _, narrow := range []int{min(scale, 12), min(scale, 6), 0} {
+			fits := fmt.Sprintf("%s <= %d", whole, narrowDigits-narrow-1)
+			if narrow < scale {
+				fits += fmt.Sprintf(" AND strlen(%s) - (%s) <= %d", text, whole, narrow+1)
+			}
+			cases += " WHEN " + fits + " THEN " + castSQL(castSQL(text, Decimal(narrowDigits, narrow)), to)
+		}
+	}
+	return cases + " ELSE " + castSQL(text, to) + " END"
+}

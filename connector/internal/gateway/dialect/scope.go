@@ -1,0 +1,184 @@
+package dialect
+
+// The tables and names that an expression can see.
+
+import (
+	"slices"
+	"strings"
+)
+
+// namePartsMax is the length of database.schema.table.column.
+const namePartsMax = 4
+
+// relation is a table or the result of a query.
+type relation struct {
+	name    string
+	columns []Column
+	isOpen  bool // it may have other columns, or these in another order
+}
+
+// column finds a name in any case, as DuckDB does. Several columns of that name have their type in common.
+func (r relation) column(name string) (found Column, ok bool) {
+	for _, c := range r.columns {
+		if !strings.EqualFold(c.Name, name) {
+			continue
+		}
+		if ok {
+			c.Type = commonType(found.Type, c.Type)
+		}
+		found, ok = c, true
+	}
+	return found, ok
+}
+
+func (r relation) typeAt(i int) Type {
+	if r.isOpen || i >= len(r.columns) {
+		return Unknown
+	}
+	return r.columns[i].Type
+}
+
+// renamed applies a list of names, such as that of AS t(a, b).
+func (r relation) renamed(names items) relation {
+	r.columns = slices.Clone(r.columns)
+	for i, name := range names.list() {
+		if i >= len(r.columns) {
+			r.columns = append(r.columns, Column{})
+		}
+		r.columns[i] = Column{Name: name.at(0).name(), Type: r.typeAt(i)}
+	}
+	return r
+}
+
+// scope has the names of one query, or of one lambda.
+type scope struct {
+	outer *scope
+
+	named     []relation // by WITH
+	tables    []relation // of FROM
+	aliases   relation   // of the SELECT list, which DuckDB also finds in other clauses
+	groupKeys map[string]bool
+
+	isFilter bool // WHERE or ON is being read
+}
+
+// enter begins a scope, and returns the function that ends it.
+func (a *adapter) enter() (leave func()) {
+	a.scope = &scope{outer: a.scope}
+	return func() { a.scope = a.scope.outer }
+}
+
+// enterLambda hides the columns that have the names of a lambda's variables. Only the type of the first is known.
+func (a *adapter) enterLambda(variables items, first Type) (leave func()) {
+	isFilter := a.scope.isFilter
+	leave = a.enter()
+	a.scope.isFilter = isFilter
+
+	var all relation
+	for _, variable := range variables {
+		all.columns = append(all.columns, Column{Name: variable.name(), Type: first})
+		first = Unknown
+	}
+	a.scope.tables = []relation{all}
+	return leave
+}
+
+// find returns the column or the whole row that some names start with, and how many names that takes.
+// It returns nil if it cannot be sure.
+func (s *scope) find(names []string) (_ *value, parts int) {
+	for ; s != nil; s = s.outer {
+		// A table's name may follow those of its database and its schema.
+		for i := len(names) - 2; i >= 0; i-- {
+			table, isTable := s.table(names[i])
+			if c, ok := table.column(names[i+1]); ok {
+				return &value{typ: c.Type}, i + 2
+			}
+			if isTable && table.isOpen {
+				return nil, 0
+			}
+		}
+
+		all := s.star()
+		if c, ok := all.column(names[0]); ok {
+			return &value{typ: c.Type}, 1
+		}
+		if s.hasUnknownColumns() {
+			return nil, 0
+		}
+		if c, ok := s.aliases.column(names[0]); ok {
+			return &value{typ: c.Type}, 1
+		}
+		if table, ok := s.table(names[0]); ok && len(names) == 1 {
+			return rowOf(table), 1
+		}
+	}
+	return nil, 0
+}
+
+func rowOf(table relation) *value {
+	row := &value{}
+	for _, c := range table.columns {
+		row.fields = append(row.fields, &value{sql: QuoteName(table.name) + "." + QuoteName(c.Name), typ: c.Type})
+	}
+	return row
+}
+
+func (s *scope) table(name string) (relation, bool) {
+	for _, table := range s.tables {
+		if strings.EqualFold(table.name, name) {
+			return table, true
+		}
+	}
+	return relation{}, false
+}
+
+func (s *scope) hasUnknownColumns() bool {
+	return slices.ContainsFunc(s.tables, func(table relation) bool { return table.isOpen })
+}
+
+// star returns the columns of all tables.
+func (s *scope) star() (all relation) {
+	if len(s.tables) == 1 {
+		return s.tables[0]
+	}
+	for _, table := range s.tables {
+		all.columns = append(all.columns, table.columns...)
+	}
+	all.isOpen = s.hasUnknownColumns()
+	return all
+}
+
+// findNamed returns the query of a WITH.
+func (s *scope) findNamed(name string) (relation, bool) {
+	for ; s != nil; s = s.outer {
+		for _, named := range slices.Backward(s.named) {
+			if strings.EqualFold(named.name, name) {
+				return named, true
+			}
+		}
+	}
+	return relation{}, false
+}
+
+// isGroupKey reports whether a query groups by an expression. DuckDB finds such an expression inside
+// another only by its text, so the one around it must not take a shortcut.
+func (s *scope) isGroupKey(expression items) bool {
+	for ; s != nil; s = s.outer {
+		if s.groupKeys != nil {
+			return s.groupKeys[groupKey(expression)]
+		}
+	}
+	return false
+}
+
+// groupKey returns the same text for the spellings of one expression. It may do so for others too.
+func groupKey(expression items) string {
+	var key strings.Builder
+	expression.walk(func(level items, i int) {
+		isQualifier := level[i].Is(".") || level.at(i+1).Is(".")
+		if !isQualifier && !level[i].isGroup() {
+			key.WriteString(strings.ToLower(level[i].Value()) + " ")
+		}
+	})
+	return key.String()
+}

@@ -1,0 +1,165 @@
+package dialect
+
+// The functions of text, bytes and arrays.
+
+import (
+	"strings"
+)
+
+func (a *adapter) concatenate(left, right *value) *value {
+	switch {
+	case left.typ == JSON && right.typ == JSON && a.isEdition2:
+		return a.reject("|| of two JSON values is not supported: use json_merge_patch, which also merges nested objects")
+	case left.typ == Bytes || right.typ == Bytes:
+		return infix(a.coerce(left, Bytes), "||", a.coerce(right, Bytes), Bytes)
+	case left.typ.Element() != Unknown || right.typ.Element() != Unknown:
+		return a.concatenateArrays(left, right)
+	case left.typ == Unknown || right.typ == Unknown:
+		return infix(left, "||", right, Unknown)
+	}
+	return infix(a.toText(left), "||", a.toText(right), Text)
+}
+
+func (a *adapter) concatenateArrays(left, right *value) *value {
+	left, right = a.coerce(left, right.typ), a.coerce(right, left.typ)
+	if !a.isEdition2 || left.typ == Unknown || right.typ == Unknown {
+		return infix(left, "||", right, commonType(left.typ, right.typ))
+	}
+
+	// An element is appended, and a null array counts as an empty one.
+	arrays := []*value{left, right}
+	for i, v := range arrays {
+		if v.typ.Element() == Unknown {
+			arrays[i] = a.array([]*value{v})
+		}
+	}
+	return a.macro("joined_arrays", commonType(arrays[0].typ, arrays[1].typ), arrays...)
+}
+
+func (a *adapter) textCall(c *call) *value {
+	x := c.first()
+	switch {
+	case c.name == "concat" || c.name == "concat_ws":
+		for i, v := range c.arguments {
+			c.arguments[i] = a.printed(v)
+		}
+	case c.name == "format" && len(c.arguments) > 0:
+		return a.format(c)
+	case c.name == "substring" || c.name == "substr":
+		return a.substring(c)
+	case c.name == "btrim":
+		return c.as("trim", Text)
+	case c.is(2, "lpad", "rpad"):
+		c.arguments = append(c.arguments, quoted(" "))
+	case c.is(1, "octet_length") && x.typ == Text:
+		return c.as("strlen", Bigint).castTo(Integer)
+	case c.is(1, "length") && x.typ == Bytes:
+		return c.as("octet_length", Bigint).castTo(Integer)
+	case c.is(2, "encode", "decode"):
+		return a.encoding(c.name, x, c.arguments[1])
+	case c.is(1, "to_hex") && a.isEdition2:
+		return c.as(c.name, Text).wrapped("lower", Text)
+	}
+	return nil
+}
+
+// printed converts an argument of concat or format, which print a value as a result's column does.
+func (a *adapter) printed(v *value) *value {
+	switch {
+	case v.typ == Boolean && a.isEdition2:
+		return v.with("left("+castSQL(v.sql, Text)+", 1)", Text)
+	case v.typ == Unknown || (v.typ.isNested() && !a.isEdition2): // DuckDB's concat also joins lists
+		return v
+	}
+	return a.toText(v)
+}
+
+// format fills a constant pattern that has only %s itself, because the catalog's macro is slow.
+func (a *adapter) format(c *call) *value {
+	pattern := c.first()
+	if pattern.constant == nil || !isPostgresFormat(pattern.text()) {
+		return nil
+	}
+	for i, v := range c.arguments {
+		c.arguments[i] = a.printed(v)
+	}
+
+	pieces := strings.Split(pattern.text(), "%s")
+	if len(pieces) > len(c.arguments) || strings.Contains(strings.Join(pieces, ""), "%") {
+		return nil
+	}
+	texts := []string{quoted(pieces[0]).sql}
+	for i, piece := range pieces[1:] {
+		texts = append(texts, c.arguments[i+1].sql, quoted(piece).sql)
+	}
+	return &value{sql: "concat(" + commas(texts) + ")", typ: Text}
+}
+
+// isPostgresFormat reports whether a pattern is not one for DuckDB's format, whose placeholders are braces.
+func isPostgresFormat(pattern string) bool {
+	return strings.Contains(pattern, "%s") || !strings.Contains(pattern, "{")
+}
+
+func (a *adapter) substring(c *call) *value {
+	if len(c.arguments) != 2 && len(c.arguments) != 3 {
+		return nil
+	}
+	content, start := a.coerce(c.first(), Text), c.arguments[1]
+
+	// In release 0.6.0, a parameter was always a position.
+	isPosition := start.parameter > 0 && integerPattern.MatchString(start.text()) && !a.isEdition2
+	if len(c.arguments) == 2 && start.typ == Text && !isPosition {
+		return a.macro("substring_matching", Text, content, a.pattern(start))
+	}
+
+	c.arguments[0] = content
+	isInside := true
+	for i, bound := range c.arguments[1:] {
+		c.arguments[i+1] = a.coerce(bound, Integer)
+		n, isConstant := c.arguments[i+1].wholeNumber()
+		isInside = isInside && isConstant && n > 0
+	}
+	if isInside || !a.isEdition2 || content.typ != Text {
+		return c.as(c.name, content.typ)
+	}
+
+	// DuckDB counts a negative position from the end, and a negative length backwards.
+	return a.macro("substring_from_start", Text, c.arguments...)
+}
+
+func (a *adapter) encoding(function string, x, format *value) *value {
+	switch function + " " + strings.ToLower(format.text()) {
+	case "encode hex":
+		return a.coerce(x, Bytes).wrapped("hex", Text).wrapped("lower", Text)
+	case "encode base64":
+		return a.coerce(x, Bytes).wrapped("base64_lines", Text)
+	case "decode hex":
+		return a.coerce(x, Text).wrapped("unhex", Bytes)
+	case "decode base64":
+		return a.coerce(x, Text).wrapped("from_base64", Bytes)
+	}
+	return nil
+}
+
+func (a *adapter) arrayCall(c *call) *value {
+	x := c.first()
+	switch {
+	case c.is(1, "cardinality") && x.typ.Element() != Unknown:
+		return c.as("len", Bigint).castTo(Integer)
+	case c.is(1, "unnest") && x.typ.Element() != Unknown && !x.typ.Element().isNested():
+		return c.as(c.name, x.typ.Element())
+	case c.is(1, "array_agg"):
+		return c.as(c.name, x.typ.array())
+	case !a.isEdition2:
+		return nil
+	case c.is(2, "array_length"):
+		return c.as("array_upper", Integer)
+	case c.is(2, "string_to_array"):
+		return a.macro("split_text", Text.array(), a.coerce(x, Text), a.coerce(c.arguments[1], Text))
+	case c.is(2, "generate_series"), c.is(3, "generate_series"):
+		// Outside FROM, DuckDB returns a list instead of rows.
+		t := a.seriesArguments(c.arguments)
+		return c.as(c.name, t.array()).wrapped("unnest", t)
+	}
+	return nil
+}

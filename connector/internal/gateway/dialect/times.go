@@ -1,0 +1,189 @@
+package dialect
+
+// The literals and operators of dates, times and intervals.
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+var (
+	// DuckDB needs the seconds before an offset, and no space or missing colon in it.
+	offsetPattern = regexp.MustCompile(`^(\d{4,}-\d\d?-\d\d?)[T ]+(\d\d?:\d\d)(:\d\d(?:\.\d+)?)? *(?:(Z)|([-+]\d\d):?(\d\d)?)$`)
+	// PostgreSQL reads the month first, unless the first number has four digits.
+	monthFirstPattern = regexp.MustCompile(`^(\d\d?)[-/.](\d\d?)[-/.](\d\d|\d{4})( .*)?$`)
+	compactPattern    = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)$`)
+)
+
+var namedMoments = map[string]string{
+	"now": "now()", "today": "current_date", "tomorrow": "current_date + 1", "yesterday": "current_date - 1",
+}
+
+// momentConstant reads a date or a timestamp.
+func (a *adapter) momentConstant(text string, t Type) *value {
+	if sql := namedMoments[strings.ToLower(text)]; sql != "" {
+		return &value{sql: castSQL(sql, t), typ: t}
+	}
+
+	if before, isBC := strings.CutSuffix(text, " BC"); isBC {
+		text = strings.TrimSpace(strings.Replace(before+" ", " ", " (BC) ", 1))
+	}
+	text = compactPattern.ReplaceAllString(text, "$1-$2-$3")
+	if m := offsetPattern.FindStringSubmatch(text); m != nil {
+		text = m[1] + " " + m[2] + cmp.Or(m[3], ":00") + cmp.Or(m[5], "+00") + ":" + cmp.Or(m[6], "00")
+	}
+	if m := monthFirstPattern.FindStringSubmatch(text); m != nil && a.isEdition2 {
+		year, _ := strconv.Atoi(m[3]) // the pattern has digits there
+		if len(m[3]) == 2 {
+			year = 1970 + (year+30)%100
+		}
+		text = fmt.Sprintf("%04d-%s-%s%s", year, m[1], m[2], m[4])
+	}
+	return &value{sql: castSQL(Quote(text), t), typ: t, constant: &text}
+}
+
+var intervalUnits = setOf("year years month months day days hour hours minute minutes second seconds week weeks quarter quarters " +
+	"millisecond milliseconds microsecond microseconds decade decades century centuries millennium millennia")
+
+// intervalLiteral reads INTERVAL '1 day', and DuckDB's INTERVAL 1 DAY and INTERVAL (n) DAY.
+func (a *adapter) intervalLiteral(r *reader) *value {
+	r.take()
+	first := r.peek(0)
+	amount := a.operand(r)
+
+	if unit := r.peek(0); unit.Kind == Word && intervalUnits[unit.Value()] {
+		r.take()
+		if first.Kind != String {
+			return &value{sql: "(INTERVAL (" + a.coerce(amount, Integer).sql + ") " + unit.Text + ")", typ: Interval}
+		}
+		return &value{sql: "(INTERVAL " + amount.sql + " " + unit.Text + ")", typ: Interval}
+	}
+	return a.cast(amount, typeName{name: "interval", typ: Interval})
+}
+
+func isTimeOrSpan(t Type) bool { return t.isMoment() || t == Time || t == Interval }
+
+// timeArithmetic returns nil if no operand is a date, a time or an interval.
+func (a *adapter) timeArithmetic(left *value, operator string, right *value) *value {
+	if !isTimeOrSpan(left.typ) && !isTimeOrSpan(right.typ) {
+		return nil
+	}
+	left, right = a.coerce(left, timeOperand(right.typ, operator, left)), a.coerce(right, timeOperand(left.typ, operator, right))
+
+	switch {
+	case operator == "-" && left.typ.isMoment() && right.typ.isMoment():
+		return a.difference(left, right)
+	case operator == "/" && left.typ == Interval && a.isEdition2:
+		return a.unlessZero(left, "/", right, Interval)
+	case operator == "*" || operator == "/":
+		return infix(left, operator, right, Interval)
+	case left.typ == Interval && right.typ == Interval:
+		return infix(left, operator, right, Interval)
+	case left.typ.isMoment() && right.typ == Interval:
+		return infix(left, operator, right, commonType(left.typ, Timestamp))
+	case left.typ == Date && right.typ.isInteger(): // DuckDB's series have bigints, which it cannot add to a date
+		return infix(left, operator, right.castTo(Integer), Date)
+	}
+
+	write := func(x []string) string { return x[0] + " " + operator + " " + x[1] }
+	return infix(left, operator, right, a.typeOf(write, left, right))
+}
+
+// timeOperand returns the type that PostgreSQL infers for an operand beside a date, a time or an interval.
+func timeOperand(other Type, operator string, v *value) Type {
+	switch {
+	case operator == "*" || operator == "/":
+		return Double
+	case other == Date && integerPattern.MatchString(v.text()):
+		return Integer
+	case other == Interval && looksLikeDate(v.text()):
+		return Timestamptz
+	case operator == "-" && (v.constant == nil || looksLikeDate(v.text()) || !strings.Contains(v.text(), " ")):
+		return other
+	}
+	return Interval
+}
+
+var datePattern = regexp.MustCompile(`^\s*\d{4,}-\d\d?-\d`)
+
+func looksLikeDate(text string) bool { return datePattern.MatchString(text) }
+
+func (a *adapter) difference(later, earlier *value) *value {
+	common := commonType(later.typ, earlier.typ)
+	if common == Date {
+		days := infix(later, "-", earlier, Bigint)
+		if a.isEdition2 {
+			return days.castTo(Integer)
+		}
+		return days
+	}
+
+	// DuckDB counts the days of the zone's calendar, although some of them have 23 or 25 hours.
+	later, earlier = later.castTo(common).wrapped("epoch_us", Bigint), earlier.castTo(common).wrapped("epoch_us", Bigint)
+	v := infix(later.wrapped("make_timestamp", Timestamp), "-", earlier.wrapped("make_timestamp", Timestamp), Interval).grouped()
+	v.micros = later.sql + " - " + earlier.sql
+	return v
+}
+
+// sumOfIntervals adds the parts separately, because DuckDB cannot add up intervals.
+func (a *adapter) sumOfIntervals(c *call) *value {
+	if strings.EqualFold(c.distinct, "distinct") {
+		return a.reject("sum(DISTINCT ...) of intervals is not supported: add up extract(epoch from ...)")
+	}
+
+	a.cost += unrepeatable
+	var sums []string
+	for _, part := range []string{"months_of", "day", "micros_of"} {
+		sums = append(sums, c.write("sum", part+"("+c.first().sql+")"))
+	}
+	return &value{sql: "interval_of(" + commas(sums) + ")", typ: Interval}
+}
+
+// fixedOffsets has the abbreviations that are a fixed number of hours east of UTC in PostgreSQL, but that
+// DuckDB takes for a region, with its daylight saving time, or does not know.
+var fixedOffsets = map[string]int{
+	"wet": 0, "west": 1, "bst": 1, "cet": 1, "cest": 2, "met": 1, "mest": 2, "eet": 2, "eest": 3, "ist": 2, "msk": 3, "eat": 3,
+	"jst": 9, "kst": 9, "aest": 10, "aedt": 11, "nzst": 12, "nzdt": 13, "ast": -4, "adt": -3, "est": -5, "edt": -4, "cst": -6,
+	"cdt": -5, "mst": -7, "mdt": -6, "pst": -8, "pdt": -7, "akst": -9, "akdt": -8, "hst": -10,
+}
+
+// posixPattern matches a zone whose offset counts to the west, such as UTC+2.
+var posixPattern = regexp.MustCompile(`^(?i:utc|gmt)?([-+]?)(\d\d?)(?::(\d\d))?$`)
+
+// zone returns a zone's name for DuckDB.
+func (a *adapter) zone(v *value) *value {
+	v = a.coerce(v, Text)
+	if hours, ok := fixedOffsets[strings.ToLower(v.text())]; ok && a.isEdition2 {
+		return quoted(fmt.Sprintf("Etc/GMT%+d", -hours))
+	}
+	return v
+}
+
+// atTimeZone also applies the function timezone.
+func (a *adapter) atTimeZone(moment, zone *value) *value {
+	moment = a.coerce(moment, Timestamptz)
+	if moment.typ == Date && a.isEdition2 {
+		moment = moment.castTo(Timestamptz)
+	}
+	t := map[Type]Type{Timestamptz: Timestamp, Timestamp: Timestamptz, Date: Timestamptz}[moment.typ]
+
+	offset := zone
+	if m := posixPattern.FindStringSubmatch(zone.text()); m != nil && zone.typ == Text && a.isEdition2 {
+		east := map[bool]string{false: "-", true: ""}[m[1] == "-"]
+		offset = a.coerce(quoted(east+m[2]+":"+cmp.Or(m[3], "00")+":00"), Interval)
+	}
+
+	v := &value{typ: t, name: "timezone", cost: moment.cost + zone.cost}
+	switch {
+	case offset.typ == Interval && t == Timestamp:
+		v.sql = "(timezone('UTC', " + moment.sql + ") + (" + offset.sql + "))"
+	case offset.typ == Interval && t == Timestamptz:
+		v.sql = "timezone('UTC', (" + moment.sql + ") - (" + offset.sql + "))"
+	default:
+		v.sql = "timezone(" + a.zone(zone).sql + ", " + moment.sql + ")"
+	}
+	return v
+}

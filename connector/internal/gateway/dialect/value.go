@@ -1,0 +1,125 @@
+package dialect
+
+// An adapted expression, and the safe repetition of one.
+
+import (
+	"fmt"
+	"strings"
+)
+
+// The cost of an expression counts its calls and repetitions.
+const (
+	// repeatableCostMax is the highest cost at which a rule may write an expression several times.
+	repeatableCostMax = 4
+	// unrepeatable is the cost of a subquery, and of a function that is volatile or slow.
+	unrepeatable = 100
+)
+
+// value is an expression in DuckDB's dialect, with what the rules know about it. A rule returns a
+// new value, and never changes those of its operands.
+type value struct {
+	sql  string
+	typ  Type
+	cost int
+
+	name       string // that PostgreSQL gives a result's column, or ""
+	isWeakName bool   // a cast replaces that name
+	isColumn   bool   // DuckDB knows that name too
+
+	constant  *string // the text of a literal or argument that is not null
+	isUntyped bool    // a null, quoted literal or argument, whose context decides its type
+	parameter int     // the number of such an argument, or 0
+
+	isNeverZero bool   // it is such a constant, or nullif has replaced its zeros
+	oidType     string // such as regclass, if the value is an OID that prints as a name
+
+	fields   []*value // of a row
+	elements []*value // of an array that lists them; not nil if it is empty
+
+	shortcuts
+}
+
+// shortcuts are other forms of a value, from which the next operator gets the same result faster.
+type shortcuts struct {
+	float  string // a DOUBLE that has not been rounded to 15 digits
+	micros string // the length of an interval that is a difference of timestamps
+
+	// The value is exactly numerator / denominator, if the latter is not 0. The numerator is an integer.
+	numerator   string
+	denominator int64
+}
+
+// with returns another expression that contains the value once.
+func (v *value) with(sql string, t Type) *value { return &value{sql: sql, typ: t, cost: v.cost} }
+
+// wrapped returns a call of a function with the value.
+func (v *value) wrapped(function string, t Type) *value { return v.with(function+"("+v.sql+")", t) }
+
+// castTo returns DuckDB's own cast of the value.
+func (v *value) castTo(t Type) *value {
+	if v.typ == t {
+		return v
+	}
+	converted := v.with(castSQL(v.sql, t), t)
+	converted.isNeverZero = v.isNeverZero && t == Double
+	return converted
+}
+
+// text returns the text of a constant, and "" for other values.
+func (v *value) text() string {
+	if v.constant == nil {
+		return ""
+	}
+	return *v.constant
+}
+
+func castSQL(sql string, t Type) string { return "CAST(" + sql + " AS " + t.sql() + ")" }
+
+func sqlOf(values []*value) []string {
+	texts := make([]string, len(values))
+	for i, v := range values {
+		texts[i] = v.sql
+	}
+	return texts
+}
+
+func commas(texts []string) string { return strings.Join(texts, ", ") }
+
+// calling returns a function that writes a call.
+func calling(function string) func([]string) string {
+	return func(arguments []string) string { return function + "(" + commas(arguments) + ")" }
+}
+
+// macro calls a macro of Setup that repeats its arguments.
+func (a *adapter) macro(name string, t Type, operands ...*value) *value {
+	return a.repeat(calling(name), t, operands...)
+}
+
+// repeat returns the expression that write makes of some operands, each of which it may use several
+// times. A costly operand is evaluated only once, through a lambda.
+func (a *adapter) repeat(write func(operands []string) string, t Type, operands ...*value) *value {
+	a.cost++
+	result := &value{typ: t, cost: 1}
+	needsLambda := false
+	for _, v := range operands {
+		result.cost += v.cost
+		needsLambda = needsLambda || v.cost > repeatableCostMax
+	}
+
+	texts := make([]string, len(operands))
+	var fields []string
+	for i, v := range operands {
+		isConstant := v.isUntyped || v.constant != nil
+		texts[i] = "(" + v.sql + ")"
+		if needsLambda && !isConstant {
+			fields = append(fields, v.sql)
+			texts[i] = fmt.Sprintf("struct_extract(once_, %d)", len(fields))
+		}
+	}
+
+	result.sql = write(texts)
+	if fields != nil {
+		result.sql = "(list_transform([row(" + commas(fields) + ")], lambda once_: " + result.sql + ")[1])"
+	}
+	return result
+}
