@@ -96,7 +96,7 @@ func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
 		if name, ok := nonFinite[string(value)]; ok {
 			return []byte(name), nil
 		}
-		return bytes.TrimSuffix(value, []byte(".0")), nil
+		return floatText(oid, value), nil
 	case pgtype.NumericOID:
 		if bytes.HasPrefix(bytes.TrimPrefix(value, []byte("-")), []byte(".")) {
 			return bytes.Replace(value, []byte("."), []byte("0."), 1), nil
@@ -107,6 +107,20 @@ func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
 		return c.arrayText(oid, value)
 	}
 	return value, nil
+}
+
+// floatText gives a number an exponent if it has more digits before its point than its type always keeps.
+func floatText(oid uint32, value []byte) []byte {
+	digitsMax, bits := 15, 64
+	if oid == pgtype.Float4OID {
+		digitsMax, bits = 6, 32
+	}
+	if bytes.IndexByte(bytes.TrimPrefix(value, []byte("-")), '.') > digitsMax {
+		if number, err := strconv.ParseFloat(string(value), bits); err == nil {
+			return strconv.AppendFloat(nil, number, 'e', -1, bits)
+		}
+	}
+	return bytes.TrimSuffix(value, []byte(".0"))
 }
 
 var shortBooleans = strings.NewReplacer("true", "t", "false", "f")
