@@ -249,7 +249,8 @@ func (a *adapter) alternativesCall(c *call) *value {
 		if len(c.arguments) == 3 {
 			// DuckDB would convert the default to the type of the value, and round it.
 			pair := []*value{c.arguments[0], c.arguments[2]}
-			if t = a.unify(pair); t != Unknown {
+			t = a.unify(pair)
+			if t != Unknown {
 				c.arguments[0], c.arguments[2] = pair[0].castTo(t), pair[1]
 			}
 		}
