@@ -75,7 +75,12 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		}
 		var ask []catalog.TabletID
 		for _, id := range s.Tablets {
-			if p := asked[id]; contentOf(s.View, id) == nil && (p.last == 0 || p.until < at && r.finalUntil(id) < at) {
+			// A caller that has chosen a tablet by its id still does so when that is dropped or replaced.
+			// It would never respond.
+			if t, exists := s.View.Tablet(id); !exists || t.Asleep != nil {
+				continue
+			}
+			if p := asked[id]; p.last == 0 || (p.until < at && r.finalUntil(id) < at) {
 				ask = append(ask, id)
 			}
 		}
