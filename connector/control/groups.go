@@ -53,43 +53,50 @@ func (g *Groups) round(ctx context.Context, view *catalog.Snapshot) {
 	var awake, asleep []*catalog.Tablet
 	var reports []catalog.Command
 	for _, t := range view.Tablets {
-		group := g.leads(t.ID)
 		switch {
-		case group == nil || ctx.Err() != nil:
+		case g.leads(t.ID) == nil || ctx.Err() != nil:
 		case t.Asleep != nil:
 			asleep = append(asleep, t)
-		case !g.leaveFirst(ctx, view, t, group):
-			g.reconcileMembers(ctx, t, group)
-			members, index := group.Committed()
-			if report, changed := reportMembers(view, t, members, index); changed {
+		default:
+			report, leads := g.reconcile(ctx, view, t)
+			if report != nil {
 				reports = append(reports, report)
 			}
-			leaders[t.ID] = g.Name
-			awake = append(awake, t)
+			if leads {
+				leaders[t.ID] = g.Name
+				awake = append(awake, t)
+			}
 		}
 	}
 	each(reports, func(c catalog.Command) { propose(ctx, g.Node, g.Faults, g.Logger, c) })
 	g.notes.write(ctx, g, view, awake)
 	g.rebalance(ctx, view, leaders)
-	wait.Each(asleep, sleepersAtOnce, func(t *catalog.Tablet) { g.reconcileAsleep(ctx, view, t) })
+
+	// The group of a sleeping tablet is about to stop, so it does not matter who leads it.
+	wait.Each(asleep, sleepersAtOnce, func(t *catalog.Tablet) {
+		if report, _ := g.reconcile(ctx, view, t); report != nil {
+			propose(ctx, g.Node, g.Faults, g.Logger, report)
+		}
+	})
 }
 
-// reconcileAsleep takes the next step in the move of a sleeping tablet. Its group is about to stop, so it does
-// not matter who leads it.
-func (g *Groups) reconcileAsleep(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) {
+// reconcile takes the next step in a group's change of members, if this node leads it and need not leave
+// first. report is the command that updates the catalog's members, or nil if those are current.
+func (g *Groups) reconcile(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) (report catalog.Command, leads bool) {
 	group := g.leads(t.ID)
 	if group == nil {
-		return
+		return nil, false
 	}
 	if g.leaveFirst(ctx, view, t, group) {
-		return
+		return nil, false
 	}
 
 	g.reconcileMembers(ctx, t, group)
 	members, index := group.Committed()
 	if report, changed := reportMembers(view, t, members, index); changed {
-		propose(ctx, g.Node, g.Faults, g.Logger, report)
+		return report, true
 	}
+	return nil, true
 }
 
 // reconcileMembers takes the next step of a replica's move. The removal of the old replica follows the
