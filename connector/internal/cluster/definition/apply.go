@@ -269,7 +269,7 @@ func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Defin
 	fence.Command = c
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	done, err := s.System.ProposeThroughElections(ctx, fence)
+	done, err := s.System.Propose(ctx, fence)
 	if err == nil {
 		s.Logger.Info("definition changed", "revision", c.Revision.Number, "author", c.Revision.Author, "changes", c.Revision.Summary)
 	} else if done.Err() == nil {

@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/system"
 )
 
 // Create adds elements of the tables section for a connector, unless a revision has followed that of
@@ -29,7 +30,7 @@ func (s *Server) Create(ctx context.Context, decided *catalog.Snapshot, connecto
 	}
 	_, text, err := s.plan(ctx, configs.Submission{Text: "tables:\n" + tables, Add: true}, running.Definition, view, nil)
 	if err == nil && !dryRun {
-		_, err = s.revise(ctx, view, running.Definition,
+		_, err = s.revise(system.ThroughElections(ctx), view, running.Definition,
 			catalog.Revise{Revision: following(last, text, api.OriginCreate, "connector "+connector)})
 	}
 	return err

@@ -3,7 +3,9 @@ package definition_test
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,6 +74,31 @@ func TestRebuildWaitsForAnElectionOfTheCatalog(t *testing.T) {
 			t.Errorf("got %d %s", status, body)
 		}
 	})
+}
+
+func TestEachCommandOfAnOperatorWaitsForAnElectionOfTheCatalog(t *testing.T) {
+	for _, path := range []string{"connectors/app/pause", "connectors/app/restart", "clock/confirm?time=2000-01-01T00:00:10Z"} {
+		t.Run(path, func(t *testing.T) {
+			clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+				c.AwaitFormat("n1")
+				voters := c.CatalogVoters()
+				leader := slices.IndexFunc(voters, func(id string) bool { return c.Nodes[id].System.Leads() })
+				var once sync.Once
+				ctx := system.WithFence(t.Context(), func(cmd catalog.Command) catalog.Command {
+					if cmd.Kind() != catalog.Barrier(catalog.Member{}).Kind() {
+						once.Do(func() {
+							c.Kill(voters[leader], 1)
+							time.Sleep(100 * time.Millisecond) // a command that was sent to it is not repeated
+						})
+					}
+					return cmd
+				})
+				if response := c.Serve(ctx, voters[(leader+1)%3], http.MethodPost, "/api/v1/"+path, ""); response.Code >= 300 {
+					t.Errorf("got %d %s", response.Code, response.Body)
+				}
+			})
+		})
+	}
 }
 
 func TestApplyIsRejectedWithoutAQuorumOfTheCatalog(t *testing.T) {

@@ -168,7 +168,7 @@ func (s *Server) beginRebuild(ctx context.Context, view *catalog.Snapshot, base 
 func (s *Server) propose(ctx context.Context, c catalog.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	done, err := s.System.ProposeThroughElections(ctx, c)
+	done, err := s.System.Propose(ctx, c)
 	if err != nil && done.Err() == nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the outcome is unknown: check nyala status: %v", err)
 	}

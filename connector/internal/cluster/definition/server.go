@@ -131,7 +131,7 @@ func (s *Server) ServeRestart(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) Restart(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	if _, err := s.System.ProposeThroughElections(ctx, catalog.RestartConnector{Connector: name}); err != nil {
+	if _, err := s.System.Propose(ctx, catalog.RestartConnector{Connector: name}); err != nil {
 		return system.AsConflict(err)
 	}
 	s.Logger.Info("connector restart requested", "connector", name)

@@ -113,6 +113,14 @@ func WithFence(ctx context.Context, fence func(catalog.Command) catalog.Command)
 	return context.WithValue(ctx, fenceKey{}, fence)
 }
 
+type electionsKey struct{}
+
+// ThroughElections returns a context for a caller that does not retry, such as an operator's request. Each of
+// its commands waits up to Timeout for a leader. None is repeated if it may have been applied.
+func ThroughElections(ctx context.Context) context.Context {
+	return context.WithValue(ctx, electionsKey{}, true)
+}
+
 // Propose replicates a command through the group's log. A rejection is a *catalog.RefusedError.
 func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	return s.ProposeAt(ctx, s.Now().UnixMicro(), c)
@@ -122,7 +130,7 @@ func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 // commands create gets a later timestamp. It ends the leases that block the command.
 func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
 	for {
-		r, err := s.proposeOnce(ctx, at, c)
+		r, err := s.proposeToLeader(ctx, at, c)
 		if !r.Leased() {
 			return r, err
 		}
@@ -133,17 +141,22 @@ func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (cat
 	}
 }
 
-// ProposeThroughElections is Propose for a caller that does not retry. It waits for a leader until ctx
-// is done, but it never repeats a command that may have been applied.
-func (s *Group) ProposeThroughElections(ctx context.Context, c catalog.Command) (catalog.Result, error) {
-	return s.proposeAgainAfter(ctx, c, raftlog.ErrUnavailable)
+// proposeToLeader is proposeOnce, unless ctx is from ThroughElections.
+func (s *Group) proposeToLeader(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
+	propose := func() (catalog.Result, error) { return s.proposeOnce(ctx, at, c) }
+	if ctx.Value(electionsKey{}) == nil {
+		return propose()
+	}
+	waiting, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	return repeatAfter(waiting, propose, raftlog.ErrUnavailable)
 }
 
-// proposeAgainAfter repeats a proposal while it fails with one of the errors. It returns the last
-// outcome, which explains more than the end of ctx would.
-func (s *Group) proposeAgainAfter(ctx context.Context, c catalog.Command, temporary ...error) (r catalog.Result, err error) {
+// repeatAfter repeats a proposal while it fails with one of the errors. It returns the last outcome,
+// which explains more than the end of ctx would.
+func repeatAfter(ctx context.Context, propose func() (catalog.Result, error), temporary ...error) (r catalog.Result, err error) {
 	_ = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
-		r, err = s.Propose(ctx, c)
+		r, err = propose()
 		if slices.ContainsFunc(temporary, func(target error) bool { return errors.Is(err, target) }) {
 			return err
 		}

@@ -24,7 +24,8 @@ func (s *Group) endLease(ctx context.Context, table catalog.TableID) error {
 
 	// Both commands are idempotent, so they are also repeated if an election has hidden their outcome.
 	setLease := func(to catalog.SetPutLease) (catalog.Result, error) {
-		return s.proposeAgainAfter(ctx, to, raftlog.ErrUnavailable, raftlog.ErrUnknown)
+		propose := func() (catalog.Result, error) { return s.Propose(ctx, to) }
+		return repeatAfter(ctx, propose, raftlog.ErrUnavailable, raftlog.ErrUnknown)
 	}
 	revoked, err := setLease(catalog.SetPutLease{Table: table, State: catalog.LeaseRevoked})
 	if err != nil {

@@ -84,16 +84,19 @@ func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
 }
 
 func tabletState(t api.Tablet, replicas int) string {
-	states := map[string]int{}
+	votes, moves := 0, false
 	for _, r := range t.Replicas {
-		states[r.State]++
+		if r.Votes() {
+			votes++
+		}
+		moves = moves || r.State == api.ReplicaJoining || r.State == api.ReplicaLeaving
 	}
 	switch {
 	case t.Leader == "" && !t.Asleep:
 		return api.TabletLeaderless
-	case states[api.ReplicaRunning]+states[api.ReplicaAsleep]+states[api.ReplicaLeaving] < replicas:
+	case votes < replicas:
 		return api.TabletUnderReplicated
-	case states[api.ReplicaJoining]+states[api.ReplicaLeaving] > 0:
+	case moves:
 		return api.TabletMoving
 	case t.Asleep:
 		return api.TabletAsleep

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/live"
@@ -152,6 +153,13 @@ func (q *quorumWatch) FlushError() error {
 
 // Unwrap is for http.ResponseController.
 func (q *quorumWatch) Unwrap() http.ResponseWriter { return q.ResponseWriter }
+
+// throughElections keeps an operator's command from failing only because the catalog elects a leader.
+func throughElections(next feature.Handler) feature.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		return next(w, r.WithContext(system.ThroughElections(r.Context())))
+	}
+}
 
 // raiseLimit is how long a request waits for the format. A new cluster raises it within moments.
 const raiseLimit = 20 * time.Second

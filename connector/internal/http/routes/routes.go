@@ -79,7 +79,7 @@ func New(o Options) *Routes {
 			e.Serve = polled(e.Serve)
 		}
 		if e.Need == access.Admin {
-			e.Serve = s.History.Recording(e.Pattern, e.Operation.Event, e.Serve)
+			e.Serve = s.History.Recording(e.Pattern, e.Operation.Event, throughElections(e.Serve))
 		}
 		checked := func(w http.ResponseWriter, r *http.Request) error {
 			if e.At&feature.Users != 0 && e.Need > access.Public {
