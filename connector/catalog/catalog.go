@@ -161,7 +161,7 @@ func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.applied, c.mu.durable = saved.durable, saved.durable
 	c.mu.manifest = manifest
 	c.mu.entries, c.mu.bytes = 0, 0
-	old := c.view.Swap(saved.state)
+	old := c.view.Swap(saved.state.publish())
 	c.mu.Unlock()
 	old.yieldTo(saved.state)
 }
@@ -274,7 +274,7 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 			err := errors.Join(batch.work.Check()...)
 			assert.That(err == nil, "catalog: state after %d: %v", c.mu.applied.Index, err)
 		}
-		c.view.Store(batch.work)
+		c.view.Store(batch.work.publish())
 	}
 	superseded := batch.work != nil && !batch.work.isMinor()
 	c.mu.needed = c.mu.needed || superseded

@@ -3,6 +3,7 @@ package catalog
 // The state of each node's disks, and what follows from it: which nodes get work, and which tables pause.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -77,6 +78,22 @@ func (d DiskState) isKnown() bool { return d == DiskWell || d == DiskSlow || d =
 // request or chunk of records stops halfway, where it would hold memory that other tables need, and keep its
 // tablets ahead of the checkpoints, so that they could not be dropped.
 func (s *Snapshot) SpaceShortage(table TableID) string {
+	// Any other view may still be changed by its maker.
+	if major := s.lastMajor(); major.published == major {
+		return major.shortages().of(table)
+	}
+	return s.findShortages().of(table)
+}
+
+// shortages has the results of SpaceShortage for all tables of a view.
+type shortages struct {
+	ofAll   string
+	byTable map[TableID]string
+}
+
+func (s shortages) of(table TableID) string { return cmp.Or(s.ofAll, s.byTable[table]) }
+
+func (s *Snapshot) findShortages() shortages {
 	var full []string
 	running := 0
 	for _, n := range s.Nodes {
@@ -88,21 +105,22 @@ func (s *Snapshot) SpaceShortage(table TableID) string {
 		}
 	}
 	if len(full) == 0 {
-		return ""
+		return shortages{}
 	}
 
 	const remedy = "free up space, or add disks or nodes"
 	if 2*len(full) > running {
-		return fmt.Sprintf("most nodes have a full disk (%s): %s", strings.Join(full, ", "), remedy)
+		return shortages{ofAll: fmt.Sprintf("most nodes have a full disk (%s): %s", strings.Join(full, ", "), remedy)}
 	}
+	byTable := map[TableID]string{}
 	for _, t := range s.Tablets {
-		if t.Table == table && s.lacksSpace(t) {
-			full = slices.DeleteFunc(full, func(node string) bool { return !t.hasReplicaOn(node) })
-			return fmt.Sprintf("tablet %d has no quorum without the nodes that have a full disk (%s): %s",
-				t.ID, strings.Join(full, ", "), remedy)
+		if byTable[t.Table] == "" && s.lacksSpace(t) {
+			own := slices.DeleteFunc(slices.Clone(full), func(node string) bool { return !t.hasReplicaOn(node) })
+			byTable[t.Table] = fmt.Sprintf("tablet %d has no quorum without the nodes that have a full disk (%s): %s",
+				t.ID, strings.Join(own, ", "), remedy)
 		}
 	}
-	return ""
+	return shortages{byTable: byTable}
 }
 
 // lacksSpace reports whether an awake tablet has a quorum only with nodes whose disks are full.

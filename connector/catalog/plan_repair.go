@@ -175,22 +175,31 @@ func (h *healer) drain() {
 // counts as long as it votes. Those on down nodes do not, and a node is down 30 seconds after its last response.
 func (s *Snapshot) ReplicaTotals() (under, joining int) {
 	for _, t := range s.Tablets {
-		have := 0
 		for _, r := range t.Replicas {
-			n, ok := s.Node(r.Node)
-			switch {
-			case r.isJoining():
+			if r.isJoining() {
 				joining++
-			case t.IsBehind(r.Member) && !s.IsDropped(t):
-			case r.Voter && ok && n.Incarnation == r.Incarnation && n.State != NodeDown:
-				have++
 			}
 		}
-		if table, ok := s.TableByID(t.Table); ok && have < table.Replicas {
+		if s.IsUnderReplicated(t, Member{}) {
 			under++
 		}
 	}
 	return under, joining
+}
+
+// IsUnderReplicated is the test of ReplicaTotals. It does not count the replica of without, which may be zero.
+func (s *Snapshot) IsUnderReplicated(t *Tablet, without Member) bool {
+	have := 0
+	for _, r := range t.Replicas {
+		n, ok := s.Node(r.Node)
+		runs := ok && n.Incarnation == r.Incarnation && n.State != NodeDown
+		isBehind := t.IsBehind(r.Member) && !s.IsDropped(t)
+		if r.Voter && runs && !isBehind && r.Member != without {
+			have++
+		}
+	}
+	table, ok := s.TableByID(t.Table)
+	return ok && have < table.Replicas
 }
 
 func repairOf(nodes ...*nodeLoad) (b BlockedRepair) {

@@ -2,7 +2,10 @@ package catalog
 
 // How views follow each other, and the cheap views that record direct writes.
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // succession is what a view knows of the views before and after it.
 //
@@ -18,10 +21,23 @@ type succession struct {
 	// These are set in a minor view. major is the last view that was not minor. self tells the view
 	// from a copy, which its maker may have changed.
 	self, major *Snapshot
+
+	// publish sets these. published tells the view from a copy.
+	published *Snapshot
+	shortages func() shortages // computed by the first caller, because each chunk and each write needs them
 }
 
 func newSuccession() succession {
 	return succession{replaced: make(chan struct{}), superseded: make(chan struct{})}
+}
+
+// publish returns a view that will not change any more, so that it can keep what is derived from it.
+func (s *Snapshot) publish() *Snapshot {
+	if !s.isMinor() {
+		s.published = s
+		s.shortages = sync.OnceValue(s.findShortages)
+	}
+	return s
 }
 
 // SameExceptWriters reports whether only direct writes lie between two views, so that they differ at

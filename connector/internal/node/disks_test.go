@@ -72,6 +72,27 @@ func TestFailedDiskTakesOnlyItsTablets(t *testing.T) {
 	})
 }
 
+func TestReplicasLostWithADiskAreCountedInTheMetric(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDiskCluster(t, 3, 3)
+		defer c.StopAll()
+
+		// Without any disk, the node cannot repair them.
+		for depth := range 4 {
+			c.Disks["n1"].Faulty.Add(vfs.Rule{Path: "[ab]/n1" + strings.Repeat("/*", depth), Err: syscall.EIO})
+		}
+		c.ProduceAt(time.Now().UnixMilli())
+		time.Sleep(20 * time.Second)
+		counted := 0.0
+		for _, id := range c.IDs() {
+			counted += c.Metric(id, "nyala_under_replicated_tablets")
+		}
+		if want := c.Nodes["n2"].Cluster.Status(t.Context()).UnderReplicated; want == 0 || int(counted) != want {
+			t.Errorf("got %v under-replicated tablets in the metric, and %d in the status", counted, want)
+		}
+	})
+}
+
 // TestDiskIsNotMounted: with one replica, no other node has the tablets. They wait, and lose
 // nothing.
 func TestDiskIsNotMounted(t *testing.T) {

@@ -5,6 +5,7 @@ package status
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -183,7 +184,8 @@ var (
 		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that were still on the disk.", "from")
 	descTablets = Describe("tablets", "Replicas on this node: running, failed or asleep.", "state")
 	descUnder   = Describe("under_replicated_tablets",
-		"Tablets with too few replicas on running nodes. The catalog's leader counts them; others report 0. Absent without a leader.")
+		"Tablets with too few replicas. The catalog's leader counts those that lack a node, and each node those that lack "+
+			"its own replica, as after a failed disk. Absent without a leader.")
 	descMoving = Describe("moving_replicas",
 		"Replicas being created on another node. The catalog's leader counts them; others report 0. Absent without a leader.")
 	descExpiry = Describe("certificate_expiry_timestamp_seconds",
@@ -193,6 +195,20 @@ var (
 	descWALBytes  = Describe("wal_bytes", "Bytes of write-ahead log segments in use.")
 	descWALPinned = Describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
 )
+
+// weakenedBy counts the tablets that are under-replicated because a running node has lost its replicas of
+// them. The catalog does not know that.
+func weakenedBy(self catalog.Member, own api.Local, view *catalog.Snapshot) (tablets int) {
+	for _, t := range view.ReplicasOn(self) {
+		replica, isOpen := own.Replicas[TabletID(t.ID)]
+		_, lacksFiles := slices.BinarySearch(own.Lacks, uint64(t.ID))
+		isLost := (isOpen && !replica.Votes()) || (!isOpen && lacksFiles)
+		if isLost && view.IsUnderReplicated(t, self) && !view.IsUnderReplicated(t, catalog.Member{}) {
+			tablets++
+		}
+	}
+	return tablets
+}
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
@@ -231,7 +247,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		under, moving = n.catalog.Snapshot().ReplicaTotals()
 	}
 	if n.knowsCatalogLeader() { // otherwise no node counts them, and the sum would be 0
-		gauge(descUnder, float64(under))
+		gauge(descUnder, float64(under+weakenedBy(n.System.Self, l, n.catalog.Snapshot())))
 		gauge(descMoving, float64(moving))
 	}
 	gauge(descMemoryUsed, float64(l.Node.MemoryUsed))
