@@ -4,6 +4,8 @@ package store
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -38,6 +40,10 @@ func (s *state) manifestBody() []byte { return withRowSets(s.saved, s.disks).App
 // emptyManifest returns the manifest of a tablet that has applied nothing.
 func emptyManifest(spec Spec) *manifest.Manifest {
 	m := &manifest.Manifest{Tablet: uint64(spec.ID), SchemaVersion: spec.Schema.Version, Timestamp: spec.Begin, Ledger: &offsets.Ledger{}}
+	for _, source := range slices.SortedFunc(maps.Keys(spec.Skipped), offsets.Source.Compare) {
+		next := spec.Skipped[source]
+		m.Ledger.Advance(offsets.Segment{Source: source, Start: next, Range: offsets.Range{First: next, Next: next}})
+	}
 	for _, f := range spec.Fences {
 		m.Ledger.RaiseFloor(f)
 	}

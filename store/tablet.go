@@ -41,6 +41,8 @@ type Spec struct {
 	History   time.Duration           // how far back reads may look
 	Begin     Timestamp               // all rows are newer, because reads up to this time preceded the tablet's creation
 	Fences    []offsets.SettingsFloor // the initial settings floors
+	// Skipped are the initial positions of its ledger. It treats the records below them as duplicates.
+	Skipped map[offsets.Source]int64
 	// Bulk marks a tablet that may be one of thousands of new ones. Creating it syncs nothing: it has
 	// no manifest until it first writes one, and its log has everything until then.
 	Bulk bool

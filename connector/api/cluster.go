@@ -50,6 +50,9 @@ const NoBackup = "none"
 // GapTabletLost is the reason in nyala.gaps of a replaced tablet that may lack rows.
 const GapTabletLost = "tablet_lost"
 
+// GapTabletReordered is that of a replaced tablet whose rows may have the values of older records.
+const GapTabletReordered = "tablet_reordered"
+
 // LostTablet is a tablet that lost its quorum.
 type LostTablet struct {
 	ID     string `json:"id"`
@@ -58,9 +61,10 @@ type LostTablet struct {
 	Bucket int    `json:"bucket"`
 	Node   string `json:"node"` // the most up-to-date replica; "" if none is left
 	Whole  bool   `json:"whole,omitempty"`
-	// Replaced is set if it has no replica left, and a new tablet takes its place. Gap is set if that may not get
-	// exactly its rows back.
+	// Replaced is set if it has no replica left, and a new tablet takes its place. Unfilled is set if that starts
+	// empty. Gap is set if nyala.gaps will list the tablet, because it may not get exactly its rows back.
 	Replaced bool `json:"replaced,omitempty"`
+	Unfilled bool `json:"unfilled,omitempty"`
 	Gap      bool `json:"gap,omitempty"`
 }
 

@@ -95,6 +95,9 @@ type Verification struct {
 	// LostTablets counts the tablets that a recovery has replaced with a gap. The table may lack rows of theirs that
 	// Kafka does not have, and that no comparison can find.
 	LostTablets int64 `json:"lost_tablets,omitempty"`
+	// ReorderedTablets counts those that were refilled from several partitions. A row may have the values of an
+	// older record than before, which the comparison accepts.
+	ReorderedTablets int64 `json:"reordered_tablets,omitempty"`
 
 	DeletedLetters int64 `json:"deleted_letters,omitempty"` // absent dead letters that may have been deleted, or have expired
 

@@ -28,6 +28,9 @@ type Recover struct {
 	Connectors []Fallen   `json:"connectors,omitempty"`
 	// Empty lists the tablets without a replica that are replaced by empty ones (apply_replace.go).
 	Empty []Replacement `json:"empty,omitempty"`
+	// Copies lists those of Tablets whose survivor is the unfinished copy of a move. Their tables record
+	// them as losses. It needs FeatureReplacedTablets.
+	Copies []Loss `json:"copies,omitempty"`
 	// NextTablet is above every tablet id for which any node has files. A catalog that lost its
 	// latest entries could otherwise reuse those ids.
 	NextTablet TabletID `json:"nextTablet,omitempty"`
@@ -88,6 +91,7 @@ func (cmd Recover) apply(c *change) Result {
 	for _, survivor := range cmd.Tablets {
 		c.recoverTablet(survivor)
 	}
+	c.noteCopies(cmd.Copies)
 
 	c.rewind(cmd.Connectors)
 
@@ -139,6 +143,20 @@ func (c *change) recoverTablet(survivor Survivor) {
 		c.assumeOffloaded()
 	}
 	c.assumeLostEntries(&next)
+}
+
+// noteCopies records that tablets continue from a replica for which no write has waited.
+func (c *change) noteCopies(copies []Loss) {
+	for _, loss := range copies {
+		t, exists := c.view().Tablet(loss.Tablet)
+		if !exists || t.ID == SystemTablet || !c.view().Supports(FeatureReplacedTablets) {
+			continue
+		}
+		table, _ := c.view().TableByID(t.Table)
+		next := *table
+		c.addLoss(&next, loss)
+		c.withTable(&next)
+	}
 }
 
 // assumeLostEntries corrects what the catalog has recorded of the entries that a recovered or replaced

@@ -5,6 +5,7 @@ package catalog
 import (
 	"slices"
 
+	"nyala/offsets"
 	"nyala/store/schema"
 )
 
@@ -21,6 +22,32 @@ type Replacement struct {
 	Part   string   `json:"part"`             // its range and bucket, for people
 	Gap    bool     `json:"gap,omitempty"`    // the refill may not bring back exactly its rows
 	Purged bool     `json:"purged,omitempty"` // the refill may bring back rows that were purged
+	// Reordered is set if the refill may apply the records of a key in another order than the first time.
+	Reordered bool `json:"reordered,omitempty"`
+	// Unfilled makes an empty tablet ignore all records that were processed before. Omitting the rewind
+	// would not do, because other tablets may need one, now or in a later recovery.
+	Unfilled bool `json:"unfilled,omitempty"`
+}
+
+// SkippedRecords are those of a connector that an unfilled tablet ignores.
+type SkippedRecords struct {
+	Connector string     `json:"connector"`
+	Run       uint32     `json:"run,omitempty"`
+	Below     []Position `json:"below"`
+}
+
+// SkippedOffsets returns Skipped as the positions of a ledger.
+func (t *Tablet) SkippedOffsets() map[offsets.Source]int64 {
+	if len(t.Skipped) == 0 {
+		return nil
+	}
+	next := map[offsets.Source]int64{}
+	for _, skipped := range t.Skipped {
+		for _, p := range skipped.Below {
+			next[p.source(skipped.Connector).InRun(skipped.Run)] = p.Next
+		}
+	}
+	return next
 }
 
 // Refill is what a table knows about its replaced tablets.
@@ -129,9 +156,24 @@ func (c *change) replaceByEmpty(list []Replacement) {
 		for _, m := range placed[0].Replicas {
 			next.Replicas = append(next.Replicas, Replica{Member: m, Voter: true})
 		}
+		if r.Unfilled {
+			next.Skipped = c.decidedRecords(table)
+		}
 		s.NextTablet++
 		c.replaceTablet(r, next)
 	}
+}
+
+// decidedRecords lists the records that the connectors of a table have processed at least once.
+func (c *change) decidedRecords(t *Table) (list []SkippedRecords) {
+	for _, k := range c.view().ConnectorsOf(t.Name) {
+		below := positionsOf(c.checkpoints, k.Name)
+		for i, p := range below {
+			below[i].Next = c.view().Decided(p.source(k.Name), p.Next)
+		}
+		list = append(list, SkippedRecords{Connector: k.Name, Run: k.Run, Below: below})
+	}
+	return list
 }
 
 // replaceTablet puts next in the place of a tablet, unless its range or table was dropped.
@@ -168,6 +210,11 @@ func (c *change) replaceTablet(r Replacement, next Tablet) {
 			loss.Directory = s.ColdLocation(before, old.ID)
 		}
 		c.addLoss(&table, loss)
+	}
+	if r.Reordered {
+		c.addLoss(&table, Loss{Tablet: old.ID, Part: r.Part, Reordered: true})
+	}
+	if r.Gap || r.Reordered {
 		table.Refill.Inexact = append(slices.Clip(table.Refill.Inexact), old.ID)
 	} else {
 		table.Refill.Exact = append(slices.Clip(table.Refill.Exact), old.ID)

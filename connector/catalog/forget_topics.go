@@ -64,6 +64,9 @@ func (f ForgottenTopics) without(id offsets.TopicID) ForgottenTopics {
 	return f
 }
 
+// MayHaveFedAfter reports whether records of these topics may have been read after a timestamp.
+func (f ForgottenTopics) MayHaveFedAfter(at Micros) bool { return f.Offsets > 0 && f.Until > at }
+
 // IsForgotten reports whether a source, of any run, is in a topic that its connector has forgotten.
 func (s *Snapshot) IsForgotten(source offsets.Source) bool {
 	k, ok := s.Connector(source.Plain().Connector)
@@ -74,7 +77,7 @@ func (s *Snapshot) IsForgotten(source offsets.Source) bool {
 // Without checkpoints, a recovery can neither read those records again nor list them as missing.
 func (s *Snapshot) ForgottenTopicWarnings(t *Table, after Micros) (warnings []string) {
 	for _, k := range s.ConnectorsOf(t.Name) {
-		if k.Forgotten.Offsets > 0 && k.Forgotten.Until > after {
+		if k.Forgotten.MayHaveFedAfter(after) {
 			warnings = append(warnings, fmt.Sprintf("table %s may lack rows from the topics of connector %s that Kafka had deleted by %s",
 				t.Name, k.Name, timeText(k.Forgotten.Until)))
 		}

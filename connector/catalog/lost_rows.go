@@ -15,8 +15,8 @@ func (s *Snapshot) HasLostAllReplicas(t *Tablet) bool {
 }
 
 // Loss is a rowset that a table has given up, because one of its objects in cold storage was lost, or a
-// replaced tablet whose rows may not all have returned. It has no key or other value of a row, because a
-// purge does not search it.
+// lost tablet whose rows may not all have returned as they were. It has no key or other value of a row,
+// because a purge does not search it.
 type Loss struct {
 	At      Micros    `json:"at"`
 	Tablet  TabletID  `json:"tablet"`  // as of then; a restore or a rebuild has other tablets and objects
@@ -26,6 +26,7 @@ type Loss struct {
 	// A replaced tablet has these instead of Objects and Rows. How many rows it lacks is unknown.
 	Part      string `json:"part,omitempty"`      // as in Replacement
 	Directory string `json:"directory,omitempty"` // where it may have left objects in cold storage
+	Reordered bool   `json:"reordered,omitempty"` // its rows may have the values of older records, instead of being absent
 }
 
 // IsTablet reports whether the loss is that of a replaced tablet.
@@ -94,10 +95,15 @@ func (s *Snapshot) OwnLosses(t *Table) []Loss {
 	})
 }
 
-// LostTablets returns the number of the table's losses that are those of replaced tablets.
-func (t *Table) LostTablets() (tablets int) {
+// LostTablets returns the number of the table's lost tablets that may lack rows.
+func (t *Table) LostTablets() int { return t.countLostTablets(false) }
+
+// ReorderedTablets returns the number of those whose rows may have the values of older records.
+func (t *Table) ReorderedTablets() int { return t.countLostTablets(true) }
+
+func (t *Table) countLostTablets(reordered bool) (tablets int) {
 	for _, l := range t.Losses {
-		if l.IsTablet() {
+		if l.IsTablet() && l.Reordered == reordered {
 			tablets++
 		}
 	}

@@ -261,6 +261,8 @@ type Tablet struct {
 	Recovered *Recovered `json:"recovered,omitempty"`
 	// Replaces is the id of the tablet without a replica whose place it has taken, or 0.
 	Replaces TabletID `json:"replaces,omitempty"`
+	// Skipped is set if it was not refilled: its ledger starts at these offsets. It never changes.
+	Skipped []SkippedRecords `json:"skipped,omitempty"`
 	// Offloaded is set while the tablet may have rowsets in cold storage (cold.go).
 	Offloaded *OffloadPermit `json:"offloaded,omitempty"`
 	// Manifest is the state that its manifest in cold storage describes. NoteManifest writes it.

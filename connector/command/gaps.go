@@ -3,6 +3,7 @@ package command
 // The nyala gaps command.
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,8 +33,9 @@ conditions, use nyala scan nyala.gaps.
 
 The reason rowset_dropped stands for rows that nyala unsafe drop-rowset has given up. Such a line
 names a table and an object instead of a connector and a topic, and LOST counts rows. The reason
-tablet_lost stands for a tablet that nyala unsafe recover has replaced, and may not have refilled
-completely. Its line names the table and the tablet, and the number of lost rows is unknown.`,
+tablet_lost stands for a tablet that may lack rows after nyala unsafe recover, and tablet_reordered
+for one whose rows may have the values of older records. Such a line names the table and the tablet,
+and the number of rows is unknown.`,
 		Args: arguments(),
 	}
 	t := p.target(c)
@@ -69,7 +71,7 @@ completely. Its line names the table and the tablet, and the number of lost rows
 func gapCells(b *batch.Batch, row int) []any {
 	var cells []any
 	for i := range b.Columns {
-		if i == 6 && string(b.Columns[i].Bytes(row)) == api.GapTabletLost {
+		if i == 6 && slices.Contains([]string{api.GapTabletLost, api.GapTabletReordered}, string(b.Columns[i].Bytes(row))) {
 			cells = append(cells, "?")
 		} else if i == 6 {
 			cells = append(cells, count(b.Columns[5].Int(row)-b.Columns[4].Int(row)))

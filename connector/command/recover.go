@@ -39,7 +39,8 @@ command only shows what would be missing without the nodes that are currently un
 Kafka does not have direct writes, so the command prints the time after which they may be lost.
 
 A tablet that has no replica left is replaced, and filled from the newest scheduled backup, or one
-in --from, and then from Kafka. If it may still lack rows, nyala gaps lists it.
+in --from, and then from Kafka. If it may not get the same rows back, nyala gaps lists it. A tablet
+with sums that expire starts empty, because its totals could otherwise become too high.
 
 The recovery is rejected if the nodes show signs of life: in the consumer groups, at their http
 addresses, or to a remaining node. After a fresh loss, that check can take half a minute.
@@ -183,26 +184,34 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 
 // writeReplacements says what becomes of the tablets without a replica.
 func writeReplacements(w io.Writer, r *api.Recovery) {
-	var replaced, gaps int
+	var filled, unfilled, gaps int
 	for _, t := range r.Tablets {
-		if t.Replaced {
-			replaced++
-		}
-		if t.Gap {
-			gaps++
+		if t.Unfilled {
+			unfilled++
+		} else if t.Replaced {
+			filled++
+			if t.Gap {
+				gaps++
+			}
 		}
 	}
-	if replaced == 0 {
+	if unfilled > 0 {
+		fmt.Fprintf(w, "\n%s without a replica will be replaced, and start empty.\n", plural(unfilled, "tablet"))
+	}
+	if filled == 0 {
 		return
 	}
+
 	from, outcome := "Kafka", "That brings all rows back."
 	if r.Backup != "" {
 		from = "backup " + r.Backup + " and from Kafka"
 	}
 	if gaps > 0 {
-		outcome = count(int64(gaps)) + " of them may still lack rows afterwards."
+		outcome = count(int64(gaps)) + " of them may not get the same rows back."
+	} else if unfilled > 0 {
+		outcome = "That brings their rows back."
 	}
-	fmt.Fprintf(w, "\n%s without a replica will be replaced, and filled from %s. %s\n", plural(replaced, "tablet"), from, outcome)
+	fmt.Fprintf(w, "\n%s without a replica will be replaced, and filled from %s. %s\n", plural(filled, "tablet"), from, outcome)
 }
 
 // has returns a count and a noun followed by "has" or "have".

@@ -217,6 +217,7 @@ func (p *program) printVerified(v verified) error {
 		{v.Expired, "rows have expired"},
 		{v.LostRows, "rows were given up with a lost object: see nyala gaps"},
 		{v.LostTablets, "tablets were lost, so the table may lack rows that Kafka does not have: see nyala gaps"},
+		{v.ReorderedTablets, "tablets were refilled from several partitions, so a row may have older values than before: see nyala gaps"},
 		//nyala:noremedy it names a cause
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
@@ -306,6 +307,8 @@ func (v verified) words() string {
 		return "no total could be checked"
 	case v.NothingChecked:
 		return "nothing could be checked"
+	case v.ReorderedTablets > 0:
+		return "exact, except for the order of partitions in a refill"
 	case v.uncheckedTotals() > 0 && v.ByHand > 0:
 		return "exact, except for direct writes and unchecked totals"
 	case v.uncheckedTotals() > 0:

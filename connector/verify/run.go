@@ -180,6 +180,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, rejections: map[recordID]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.result.LostRows, r.result.LostTablets = o.Table.LostRows(), int64(o.Table.LostTablets())
+	r.result.ReorderedTablets = int64(o.Table.ReorderedTablets())
 	r.hash, r.letters, r.expiry = newHasher(o.Table.Schema), newLetterHasher(), newExpiry(o.Table.Schema, o.expired)
 	for i := range o.Table.Schema.Columns {
 		if !slices.Contains(o.Kept, i) && isHashed(&o.Table.Schema.Columns[i]) {

@@ -50,17 +50,22 @@ func (s *Builder) reportLosses(k *catalog.Connector) {
 
 // noteLostRows notes the rows that a table has recently given up.
 func (s *Builder) noteLostRows(t *catalog.Table) {
-	hasRecent := func(isTablet bool) bool {
+	hasRecent := func(isTablet, reordered bool) bool {
 		return slices.ContainsFunc(s.View.OwnLosses(t), func(l catalog.Loss) bool {
-			return l.IsTablet() == isTablet && s.Since(l.At) < lossShown
+			return l.IsTablet() == isTablet && l.Reordered == reordered && s.Since(l.At) < lossShown
 		})
 	}
-	if hasRecent(false) {
+	if hasRecent(false, false) {
 		s.WarnOf(OfTable(t.Name), "table %s has given up %s, whose objects in cold storage were lost: see nyala gaps", t.Name,
 			english.Plural(int(t.LostRows()), "row", ""))
 	}
-	if hasRecent(true) {
+	if hasRecent(true, false) {
 		s.WarnOf(OfTable(t.Name), "table %s may lack rows of %s that had no replica left: see nyala gaps, and %s", t.Name,
 			english.Plural(t.LostTablets(), "tablet", ""), ReplacedRunbook)
+	}
+	if hasRecent(true, true) {
+		s.WarnOf(OfTable(t.Name), "table %s may have the values of older records in %s, because of a refill from several partitions: "+
+			"unless each key has always stayed in one partition, read the topics into a new table with a version_column; see %s",
+			t.Name, english.Plural(t.ReorderedTablets(), "tablet", ""), ReplacedRunbook)
 	}
 }

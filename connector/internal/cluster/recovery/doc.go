@@ -20,4 +20,6 @@
 //     connector's run, and of its oldest settings. So it stops no partition, and sends no record to
 //     another tablet than the first time.
 //   - Unless the plan can show that it gets exactly its rows back, the table records a gap.
+//
+// A tablet whose sums expire is not refilled at all, because its totals could become too high (replace_order.go).
 package recovery

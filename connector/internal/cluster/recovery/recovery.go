@@ -342,10 +342,17 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 		p.addWithoutReplica(view, t, out, reports)
 		return
 	}
-	p.Tablets = append(p.Tablets, out)
+
 	if !view.IsDropped(t) && !out.Whole {
 		p.noteIncomplete(table.ID, max(best.Last, partition.Created))
+		if isCopy(t, from, best) && !catalog.IsHidden(table.Name) && view.Supports(catalog.FeatureReplacedTablets) {
+			out.Gap = true
+			p.command.Copies = append(p.command.Copies, catalog.Loss{Tablet: t.ID, Part: partOf(&out)})
+			p.warnOfTablets("table %s may lose rows of tablets of which only the unfinished copy of a move is left, which nyala gaps "+
+				"will list", table.Name)
+		}
 	}
+	p.Tablets = append(p.Tablets, out)
 	p.command.Tablets = append(p.command.Tablets, catalog.Survivor{Tablet: t.ID, Member: from})
 	if !out.Whole {
 		left := leftTablet{table.Name, partition.Created, map[offsets.Source]int64{}, best.Floors}
@@ -355,6 +362,13 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 		p.left = append(p.left, left)
 		p.checkCopy(table, &left, &out)
 	}
+}
+
+// isCopy reports whether a replica was still joining. No write has waited for it, so it may lag by any time. Its
+// log may have a promotion that the catalog lacks.
+func isCopy(t *catalog.Tablet, m catalog.Member, has replicaState) bool {
+	votes := func(r catalog.Replica) bool { return r.Member == m && r.Voter }
+	return !slices.ContainsFunc(t.Replicas, votes) && !slices.ContainsFunc(has.Members, votes)
 }
 
 // rewindOf returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack

@@ -31,9 +31,11 @@ type emptied struct {
 	connectors []catalog.SavedConnector // the tablet has all records below their checkpoints
 
 	isUnchanged bool // saved has all of it
+	isUnfilled  bool // it gets neither a backup nor its records, because its sums could become too high
+	isReordered bool // the refill may apply the records of a key in another order
 
 	rewinds map[string]*catalog.Fallen // by connector
-	sources int                        // the partitions from which it gets records again
+	rereads bool                       // it gets some record again
 	doubts  []string                   // why it may not get exactly its rows back
 	unread  []string                   // the connectors whose older records only a seek can bring back
 }
@@ -82,19 +84,23 @@ func (r *Recoverer) planReplacements(ctx context.Context, p *recoveryPlan, view 
 		e.rewinds = map[string]*catalog.Fallen{}
 		e.isUnchanged = p.Catalog == "" && e.sleepsAsSaved() // the catalog's lost entries may have woken it
 		if !e.isUnchanged {
+			var input []*connectorLogs
 			for _, k := range view.Feeding(e.table.Name) {
 				if logs[k.Name] == nil {
 					logs[k.Name] = r.listLogs(ctx, k)
 				}
-				e.planRewind(view, k, logs[k.Name])
-				e.checkDeadLetters(view, k, logs[k.Name])
-				e.checkExpiry(logs[k.Name])
+				input = append(input, logs[k.Name])
 			}
+			e.planRefill(view, input)
 			e.checkOtherInput(view, p.Catalog != "")
 			p.checkReplays(view, e)
 			p.noteIncomplete(e.table.ID, e.completeUntil())
 		}
 		p.addReplacement(view, e)
+	}
+
+	if !slices.ContainsFunc(p.emptied, func(e *emptied) bool { return e.backedUp != 0 }) {
+		p.Backup = "" // only unfilled tablets were in it
 	}
 
 	for _, t := range view.Tables {
@@ -104,12 +110,36 @@ func (r *Recoverer) planReplacements(ctx context.Context, p *recoveryPlan, view 
 	return nil
 }
 
+// planRefill decides which records of its connectors the tablet gets again.
+func (e *emptied) planRefill(view *catalog.Snapshot, input []*connectorLogs) {
+	// The tablet lacks its totals rather than have wrong ones. A backup is left out too, because its
+	// rows may have expired since, and the next records would be added to them.
+	mayRevive := e.mayReviveExpired(input)
+	if mayRevive && e.table.Schema.SumColumn() != nil {
+		e.isUnfilled = true
+		e.backedUp, e.saved, e.connectors = 0, nil, nil
+		e.doubt("their totals start again from 0, because a refill would add expired totals to the present ones")
+		return
+	}
+
+	for _, logs := range input {
+		e.planRewind(view, logs.connector, logs)
+		e.checkDeadLetters(view, logs.connector, logs)
+	}
+	if mayRevive {
+		e.doubt("rows that had expired and started again can get values of their older records back, or expire with those")
+	}
+	e.isReordered = e.rereads && dependsOnOrder(e.table, input)
+}
+
 // addReplacement adds a tablet to the command that replaces it.
 func (p *recoveryPlan) addReplacement(view *catalog.Snapshot, e *emptied) {
 	out := &p.Tablets[e.reported]
-	out.Gap = len(e.doubts) > 0
+	out.Gap = len(e.doubts) > 0 || e.isReordered
+	out.Unfilled = e.isUnfilled
 	isFilled := e.saved != nil || len(e.rewinds) > 0
-	replacement := catalog.Replacement{Tablet: e.ID, Part: partOf(out), Gap: out.Gap, Purged: isFilled && e.wasPurged(view)}
+	replacement := catalog.Replacement{Tablet: e.ID, Part: partOf(out), Gap: len(e.doubts) > 0, Purged: isFilled && e.wasPurged(view),
+		Reordered: e.isReordered, Unfilled: e.isUnfilled}
 	if e.saved == nil {
 		p.command.Empty = append(p.command.Empty, replacement)
 		return
@@ -192,15 +222,6 @@ func (e *emptied) checkDeadLetters(view *catalog.Snapshot, k *catalog.Connector,
 	}
 }
 
-// checkExpiry looks for rows that have expired and started again. That depends on when their records were
-// read, so reading them all at once can add the records of the expired row to the new one.
-func (e *emptied) checkExpiry(logs *connectorLogs) {
-	hasExpiry := e.table.Expire.IsSet() || len(e.table.Expired) > 0
-	if hasExpiry && !logs.replacesRows {
-		e.doubt("rows that had expired and started again can get their older records back, which makes a sum too high")
-	}
-}
-
 // planRewind decides from where a connector reads the tablet's records again.
 func (e *emptied) planRewind(view *catalog.Snapshot, k *catalog.Connector, logs *connectorLogs) {
 	rewind := &catalog.Fallen{Connector: k.Name}
@@ -213,7 +234,7 @@ func (e *emptied) planRewind(view *catalog.Snapshot, k *catalog.Connector, logs 
 	}
 
 	// No checkpoint is left of a topic that was deleted long ago.
-	if k.Forgotten.Offsets > 0 && k.Forgotten.Until > since {
+	if k.Forgotten.MayHaveFedAfter(since) {
 		e.doubt("connector %s has read topics that were deleted since", k.Name)
 	}
 
@@ -229,7 +250,7 @@ func (e *emptied) planRewind(view *catalog.Snapshot, k *catalog.Connector, logs 
 		rewind.From = append(rewind.From, catalog.Position{Topic: source.Topic, Partition: source.Partition, Next: min(from, c.Next)})
 	}
 
-	e.sources += sources
+	e.rereads = e.rereads || sources > 0
 	if len(k.Truncations) > 0 && k.Table == e.table.Name && (sources > 1 || len(view.ConnectorsOf(k.Table)) > 1) {
 		e.doubt("connector %s has truncated the table, and may now do so in another order", k.Name)
 	}
@@ -323,10 +344,13 @@ func (p *recoveryPlan) warnOfGaps(view *catalog.Snapshot, t *catalog.Table) {
 		return
 	}
 
-	if gaps[0].backedUp == 0 {
+	if gaps[0].isUnfilled {
+		p.warnOfTablets("the totals of table %s stay too low until their rows expire: correct them with merges, or read the topics "+
+			"into a new table, which has the right totals if there is only one partition, or if no row has ever expired", t.Name)
+	} else if gaps[0].backedUp == 0 {
 		p.warnOfTablets("no backup of table %s is used: if you have one, do not recover yet, but add --from with its location", t.Name)
 	}
-	if t.HasDirectWrites() {
+	if t.HasDirectWrites() && !gaps[0].isUnfilled {
 		p.warnOfTablets("records that are read again can undo writes to table %s, so repeat the lost ones only when its refill has ended",
 			t.Name)
 	}
@@ -341,17 +365,6 @@ func (p *recoveryPlan) warnOfGaps(view *catalog.Snapshot, t *catalog.Table) {
 			p.warnOfTablets("if Kafka still has the older records of table %s, pause connector %s when the refill has ended, and run "+
 				"nyala connector seek %[2]s --to earliest", t.Name, connector)
 		}
-	}
-}
-
-// warnOfOrder warns if the last record of a key may not be the same as the first time. Nothing records in which
-// order the partitions were read, nor whether a key has had records in several.
-func (p *recoveryPlan) warnOfOrder(t *catalog.Table) {
-	hasVersions := t.Schema.VersionColumn() >= 0 || t.Schema.CellVersionsColumn() >= 0
-	mixesSources := slices.ContainsFunc(p.emptied, func(e *emptied) bool { return e.table == t && e.sources > 1 })
-	if mixesSources && !hasVersions && !t.IsSystem() {
-		p.warnOfTablets("table %s has no version column: if the records of one key are in several partitions, its row may get the "+
-			"values of an older record than before", t.Name)
 	}
 }
 

@@ -25,6 +25,9 @@ const searchLimit = 10 * time.Second
 
 // connectorLogs is what a connector has read, and what Kafka has of it.
 type connectorLogs struct {
+	connector *catalog.Connector
+	config    configs.Connector // zero if it was removed
+
 	checkpoints []catalog.Checkpoint
 	begun       map[offsets.Source]int64
 
@@ -32,15 +35,20 @@ type connectorLogs struct {
 	compacted  map[string]time.Duration      // by topic: how long compaction keeps its tombstones
 	unknown    error                         // why Kafka could not be queried
 
-	followsKeys  bool           // the connector has write: changes
-	replacesRows bool           // each of its records replaces the entire row
-	hasRegistry  bool           // it may read schemas from a registry
-	now          catalog.Micros // the timestamp of the query
+	hasRegistry bool           // it may read schemas from a registry
+	now         catalog.Micros // the timestamp of the query
+}
+
+func (l *connectorLogs) followsKeys() bool { return l.config.Write == configs.WriteChanges }
+
+// replacesRows reports whether each of the connector's records replaces the entire row.
+func (l *connectorLogs) replacesRows() bool {
+	return l.followsKeys() || l.config.Write == configs.WriteUpsert
 }
 
 // listLogs returns no partitions for a removed connector, because it reads nothing again.
 func (r *Recoverer) listLogs(ctx context.Context, k *catalog.Connector) *connectorLogs {
-	logs := &connectorLogs{begun: map[offsets.Source]int64{}, partitions: map[offsets.Source]ingest.Log{}}
+	logs := &connectorLogs{connector: k, begun: map[offsets.Source]int64{}, partitions: map[offsets.Source]ingest.Log{}}
 	logs.now = r.Clocks.Times().Timestamp
 	for _, c := range r.Catalog.Checkpoints() {
 		if c.Source.Connector == k.Name {
@@ -51,6 +59,7 @@ func (r *Recoverer) listLogs(ctx context.Context, k *catalog.Connector) *connect
 
 	configured := r.Definition.Connectors()
 	if i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name }); i >= 0 && !k.Removed {
+		logs.config = configured[i]
 		logs.unknown = r.queryLogs(ctx, k, configured[i], logs)
 	}
 	return logs
@@ -75,8 +84,6 @@ func (r *Recoverer) queryLogs(ctx context.Context, k *catalog.Connector, c confi
 	for _, p := range logs.Partitions {
 		out.partitions[p.Source] = p
 	}
-	out.followsKeys = c.Write == configs.WriteChanges
-	out.replacesRows = out.followsKeys || c.Write == configs.WriteUpsert
 	out.compacted, err = logs.TombstonesKept(ctx)
 	return err
 }
@@ -86,7 +93,7 @@ func (r *Recoverer) queryLogs(ctx context.Context, k *catalog.Connector, c confi
 func (l *connectorLogs) isCompactedFor(e *emptied, topic string) bool {
 	kept, isCompacted := l.compacted[topic]
 	lacksTombstones := e.saved != nil && l.now-e.backedUp > catalog.Micros(kept.Microseconds())
-	return isCompacted && (!l.followsKeys || e.table.Schema.Combines() || lacksTombstones)
+	return isCompacted && (!l.followsKeys() || e.table.Schema.Combines() || lacksTombstones)
 }
 
 // findBackup gives the emptied tablets what the most useful backup has of them. A backup that was

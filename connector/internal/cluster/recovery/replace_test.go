@@ -131,19 +131,6 @@ func TestLostTabletIsRefilledFromKafka(t *testing.T) {
 	})
 }
 
-func TestRefillFromSeveralPartitionsWarnsOfTheirOrder(t *testing.T) {
-	withFragile(t, clustertest.Config, func(c *fragile) {
-		c.ingest(0, 10)
-		_, err := c.KafkaAdmin().UpdatePartitions(c.T.Context(), 2, "app")
-		c.Must(err)
-		c.Produce(10, 30)
-		c.AwaitDecided("n1", 30)
-		c.lose()
-		c.wantText(c.recover(), "may get the values of an older record")
-		c.Await("n1", 30)
-	})
-}
-
 func TestWhatKafkaLacksOfALostTabletIsAGap(t *testing.T) {
 	withFragile(t, clustertest.Config, func(c *fragile) {
 		c.ingest(0, 60)
@@ -242,18 +229,6 @@ func TestSumsOfALostTabletAreCountedOnce(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Whether a record starts an expired total again depends on when it is read.
-func TestExpiringSumsOfALostTabletAreNotCalledExact(t *testing.T) {
-	withFragile(t, sumsConfig, func(c *fragile) {
-		c.ingest(0, 30)
-		c.lose()
-		c.wantText(c.recover(), "which makes a sum too high")
-		c.wantText(remedytest.Nyala(c.Cluster, "gaps"), api.GapTabletLost)
-	},
-		"merge: sum}]", "merge: sum}, {name: at, type: timestamp, merge: max}]\n    expire: {column: at, after: 1d}",
-		"write: merge,", "write: merge, add: {at: timestamp},")
 }
 
 func TestSumsOfALostTabletAreNotReadFromBeforeARebuild(t *testing.T) {
@@ -435,7 +410,13 @@ func TestSystemTabletsOfALostNodeAreReplaced(t *testing.T) {
 				if r, err := c.ReplayOn("n1", replay.Request{}); err != nil || r.Letters != 2 {
 					t.Errorf("replay: %+v, %v", r, err)
 				}
-				c.wantNoGap()
+
+				// The node may also have had a tablet of events, whose topic has several partitions.
+				gaps, err := c.Table("n1", schema.GapsTable, "connector", "reason")
+				isOther := func(gap string) bool { return gap != "table events|"+api.GapTabletReordered }
+				if err != nil || slices.ContainsFunc(gaps, isOther) {
+					t.Errorf("got the gaps %q, %v, want no row to be lost", gaps, err)
+				}
 			})
 		})
 	}

@@ -372,7 +372,7 @@ func specOf(view *catalog.Snapshot, t *catalog.Tablet) (store.Spec, error) {
 	return store.Spec{
 		ID: store.ID(t.ID), Table: table.Name, Schema: table.SchemaAt(t.Schema), Bucket: t.Bucket,
 		HasRange: table.Schema.Range != nil, RangeLow: t.Low, RangeHigh: t.High, History: table.History, Begin: int64(partition.Created),
-		Fences: t.Fences, Bulk: table.IsOld(t.Low, partition.Created),
+		Fences: t.Fences, Skipped: t.SkippedOffsets(), Bulk: table.IsOld(t.Low, partition.Created),
 	}, nil
 }
 

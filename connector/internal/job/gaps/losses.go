@@ -70,6 +70,9 @@ func lossRows(view *catalog.Snapshot, t *catalog.Table) *batch.Builder {
 		if l.IsTablet() {
 			what, identity, reason = cmp.Or(l.Directory, l.Part), fmt.Sprint(l.At, l.Tablet), api.GapTabletLost
 		}
+		if l.Reordered {
+			identity, reason = identity+" reordered", api.GapTabletReordered
+		}
 		id := sha256.Sum256([]byte(identity)) // it makes the key unique
 		source := offsets.Source{Connector: fmt.Sprint("table ", t.Name), Topic: offsets.TopicID(id[:16])}
 		ingest.AppendGap(rows, source, what, offsets.Range{Next: l.Rows}, reason, int64(l.At))
