@@ -44,6 +44,7 @@ services:
       --max-cold-bytes 10GiB --log-format json
     ports: ["127.0.0.1:${NYALA_SQL_PORT:-5432}:5432", "127.0.0.1:7490:7490"]
     read_only: true
+    volumes: [sql:/tmp] # for the rows that clients have not read yet
     cap_drop: [ALL]
     security_opt: [no-new-privileges:true]
     mem_limit: 3200m # 3 x concurrency x (1.25 x memory + 128 MiB) for DuckDB, and 512 MiB for the gateway
@@ -84,4 +85,4 @@ services:
       kafka: {condition: service_healthy}
     command: /opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka:9092 --create --if-not-exists --topic app-events --partitions 6
 
-volumes: {n1: {}, n2: {}, n3: {}, kafka: {}}
+volumes: {n1: {}, n2: {}, n3: {}, sql: {}, kafka: {}}

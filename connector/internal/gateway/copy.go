@@ -137,6 +137,9 @@ func (c *session) frameRow(p *portal, row [][]byte) {
 func (w *copier) sendTo(c *session) {
 	c.send(&w.message)
 	w.message.Data = w.message.Data[:0]
+	if cap(w.message.Data) > 4*flushBytes { // the spool accounts for a large row only while it is sent
+		w.message.Data = nil
+	}
 }
 
 func (w *copier) appendHeader(columns []column) {

@@ -237,6 +237,7 @@ func (cur *cursor) close() {
 		cur.result.pause()
 	}
 	cur.release() // before the cancellation, which would kill the engine
+	cur.tokens, cur.query = nil, dialect.Query{}
 	cur.cancel(nil)
 	cur.timeout.Stop()
 	cur.idle.Stop()

@@ -30,7 +30,9 @@ var errSpoolFull = sqlstate.Errorf(sqlstate.DiskFull, "canceling statement, beca
 // releases the engine. The rows are still in the engine's format, because each request for some of
 // them may choose text or binary.
 type result struct {
-	lease   *engine.Lease
+	hasExtraTurn bool
+	abandon      func() // kills the engine, unless it has been released
+
 	spool   *spool.Spool
 	drained chan struct{} // closed when the goroutine has ended
 	outcome error         // io.EOF or the query's error; set before drained is closed
@@ -43,10 +45,10 @@ type result struct {
 // newResult takes over a lease whose query has started.
 func (cur *cursor) newResult(lease *engine.Lease) *result {
 	s := cur.session.server
-	r := &result{lease: lease, spool: s.spools.NewSpool(), drained: make(chan struct{})}
+	r := &result{hasExtraTurn: lease.HasExtraTurn(), abandon: lease.Abandon, spool: s.spools.NewSpool(), drained: make(chan struct{})}
 	go func() {
 		defer close(r.drained)
-		r.outcome = r.drain(s)
+		r.outcome = r.drain(s, lease)
 		lease.Release()
 		if !isTransient(r.outcome) {
 			cur.timeout.Stop() // the client's time no longer costs an engine
@@ -56,18 +58,18 @@ func (cur *cursor) newResult(lease *engine.Lease) *result {
 	return r
 }
 
-func (r *result) drain(s *Server) error {
+func (r *result) drain(s *Server, lease *engine.Lease) error {
 	// sendRow applies the exact limit. A value may be twice as long here as in the binary format.
 	remaining := 2 * s.options.ResultBytes
 	isCrowded := func() bool { return s.pool.Stats().Waiting > 0 }
 	for remaining >= 0 {
-		rows, err := r.lease.Next()
+		rows, err := lease.Next()
 		if err != nil {
 			return err
 		}
 		remaining -= int64(len(rows))
 
-		switch err := r.spool.Write(r.lease.Context(), rows, isCrowded); err {
+		switch err := r.spool.Write(lease.Context(), rows, isCrowded); err {
 		case nil:
 		case spool.ErrClosed:
 			remaining = min(remaining, restBytesMax)
@@ -99,7 +101,7 @@ func (r *result) next(ctx context.Context) (_ [][]byte, err error) {
 
 func (r *result) nextBlock(ctx context.Context) ([]byte, error) {
 	// A query can only start again if its client has none of its rows.
-	if r.lease.HasExtraTurn() {
+	if r.hasExtraTurn {
 		<-r.drained
 		if r.outcome == engine.ErrNeedsTurn {
 			return nil, r.outcome
@@ -123,7 +125,7 @@ func (r *result) pause() {
 // close discards the rows, and waits until the engine is released. Any goroutine may call it.
 func (r *result) close() {
 	r.spool.Close()
-	deadline := time.AfterFunc(restTimeout, r.lease.Abandon)
+	deadline := time.AfterFunc(restTimeout, r.abandon)
 	defer deadline.Stop()
 	<-r.drained
 }

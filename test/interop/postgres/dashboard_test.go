@@ -150,7 +150,7 @@ func TestDashboardsSurviveTheLossOfTheirNode(t *testing.T) {
 }
 
 func TestResultFailsWithTheLastNode(t *testing.T) {
-	g := startGateway(t, startCluster(t, twoTables))
+	g := startGateway(t, startCluster(t, twoTables), "--max-spool", "0") // so that the engine waits for the client
 	var csv strings.Builder
 	for id := range 400_000 {
 		fmt.Fprintf(&csv, "%d,%x\n", id, id*id*id)

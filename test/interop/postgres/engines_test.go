@@ -128,6 +128,28 @@ func TestFullSpoolEndsOnlyAClientThatBlocksOthers(t *testing.T) {
 	rig.Check(t, resume())
 }
 
+func TestLargeResultsNeedNoTemporaryFile(t *testing.T) {
+	cluster, dir := startCluster(t, twoTables), t.TempDir()
+	t.Setenv("TMPDIR", dir+"/missing")
+	g := startGateway(t, cluster)
+	if !strings.Contains(g.log(), "set TMPDIR") {
+		t.Errorf("got no warning at the start:\n%s", g.log())
+	}
+	rig.Check(t, connect(t, g.url()).pauseInLarge()())
+
+	rig.Check(t, os.Mkdir(dir+"/missing", 0o700))
+	connect(t, g.url()).pauseInLarge()
+	g.awaitMetric(running, 0)
+}
+
+func TestTimeLimitEndsWithTheEngine(t *testing.T) {
+	g, c := startWithEvents(t)
+	c.want("set statement_timeout = '2s'", "")
+	c.openCursor("from range(10)")
+	connect(t, g.url()).wantError("set statement_timeout = '2s'; "+busy, "57014", "timeout")
+	rig.Check(t, c.fetchRow())
+}
+
 func TestHealthChecksDoNotWaitForQueries(t *testing.T) {
 	g, c := startWithEvents(t, "--concurrency", "1")
 	occupant := connect(t, g.url())

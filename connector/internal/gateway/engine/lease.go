@@ -167,7 +167,7 @@ func (l *Lease) Next() ([]byte, error) {
 	return block, l.explain(err)
 }
 
-// HasExtraTurn reports whether the statement can end with ErrNeedsTurn. Any goroutine may call it.
+// HasExtraTurn reports whether the statement can end with ErrNeedsTurn.
 func (l *Lease) HasExtraTurn() bool { return l.turn == l.pool.extra }
 
 // Context ends when the engine is killed or released.
@@ -191,6 +191,6 @@ func (l *Lease) Release() {
 		l.pool.putBack(nil)
 	}
 	l.cancel(nil)
-	l.engine = nil // an open cursor keeps its lease
+	l.engine = nil // an open cursor keeps the lease for Abandon
 	<-l.turn
 }

@@ -119,10 +119,14 @@ spec:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
-      {{- if $secret }}
           volumeMounts:
+            - {name: spool, mountPath: /tmp} # for the rows that clients have not read yet
+            {{- if $secret }}
             - {name: tls, mountPath: /etc/nyala-sql, readOnly: true}
+            {{- end }}
       volumes:
+        - {name: spool, emptyDir: {}}
+      {{- if $secret }}
         - name: tls
           projected:
             defaultMode: 288 # 0440
