@@ -7,8 +7,8 @@ CREATE SCHEMA {{$s}};
 -- The range leaves infinity, and the eras that ICU counts differently, to the built-in functions.
 CREATE MACRO {{$s}}.applies(moment, since := '1600-01-01') AS {{.IsTested}}
   AND typeof(moment) = 'TIMESTAMP WITH TIME ZONE'
-  AND current_setting('TimeZone') IN ('UTC', 'Etc/UTC', 'GMT', 'Etc/GMT')
-  AND current_setting('Calendar') = 'gregorian'
+  AND system.main.current_setting('TimeZone') IN ('UTC', 'Etc/UTC', 'GMT', 'Etc/GMT')
+  AND system.main.current_setting('Calendar') = 'gregorian'
   AND try_cast(moment AS TIMESTAMPTZ) BETWEEN since::TIMESTAMPTZ AND '9999-01-01';
 
 -- Casts would use ICU.

@@ -75,6 +75,9 @@ func (q Query) Columns(described []Column) []Column {
 		if known.Type == Numeric && c.Type == Double {
 			columns[i].Type = Numeric
 		}
+		if known.Type == nullType {
+			columns[i].Type = Text
+		}
 		columns[i].Name = strings.TrimSuffix(c.Name, unnamedSuffix)
 	}
 	return columns

@@ -76,9 +76,10 @@ var expressions = [][3]string{
 	{`ts - ts`, `(make_timestamp(epoch_us(ts)) - make_timestamp(epoch_us(ts)))`, ""},
 	{`s ~ '^[[:alpha:]\w]\W[]w]'`, `s ~@ '^[\pL\pL\p{Nd}_][^\pL\p{Nd}_][]w]'`, ""},
 	{`s operator(pg_catalog.~) 'x' collate pg_catalog.default`, `s ~@ 'x'`, ""},
+	{`s not similar to '%(a|b)_.'`, `s !~@ '^(?:.*(?:a|b).\.)$'`, ""},
 	{`substring(s from 'x+')`, `substring_matching((s), ('x+'))`, ""},
 	{`trim(leading 'x' from s)`, `ltrim(s, 'x')`, ""},
-	{`format('id-%s', id)`, `concat('id-', cast(id as varchar), '')`, ""},
+	{`format('id-%s', id)`, `concat('', 'id-', cast(id as varchar))`, ""},
 	{`(select 1) / (select n)`, `(list_transform([row((select 1 as "?column?"), (select n))], lambda once_: ` +
 		`case when struct_extract(once_, 2) <> 0 then struct_extract(once_, 1) // struct_extract(once_, 2) ` +
 		`else zero_divisor(struct_extract(once_, 1), struct_extract(once_, 2)) end)[1])`, `(select 1) / (select n)`},
@@ -101,13 +102,13 @@ var statements = [][2]string{
 	{`from (system.gaps cross join b), nyala.system.gaps`, `from (nyala.system.gaps cross join b), nyala.system.gaps`},
 	{`select "main"."t".* from main.t`, `select "t".* from main.t`},
 	{`from nyala.information_schema.tables`, `from memory.pg_information.tables`},
-	{`from generate_series(1, 2) i, unnest(a) t(x)`, `from generate_series(1, 2) as i(i), unnest(a) as t(x)`},
+	{`from generate_series(a, b) i, unnest(a) t(x)`, `from generate_series(a, b) as i(i), unnest(a) as t(x)`},
 	{`from t tablesample system (50)`, `from t tablesample system (50 percent)`},
 	{`select n name, a: n from t`, `select n as name, n as a from t`},
 	{`with u(k) as (select n from t) from u where k / 2 = 1`, `with u(k) as (select n from t) from u where (k // 2) = 1`},
 	{`with recursive u as (select 1 as k union all select k / 2 as k from u) table u`,
 		`with recursive u as (select 1 as k union all select (k // 2) as k from u) table u`},
-	{`from t where date_trunc('day', ts) = ts`, ""}, // DuckDB skips files only by the built-in function
+	{`from t where date_trunc('day', ts) > ts`, ""}, // DuckDB skips files only by the built-in function
 	{`select date_trunc('day', ts) as d from t where d > ts`, ""},
 	{`select (date_trunc('day', ts)) as ts from t where ts > ts`, `select (@date_trunc('day', ts)) as ts from t where ts > ts`},
 
@@ -161,7 +162,7 @@ func TestParametersGetTheTypesThatPostgreSQLInfers(t *testing.T) {
 
 func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {
 	for text, want := range map[string]sqlstate.Code{
-		`select s similar to 'a%' from t`:            sqlstate.FeatureNotSupported,
+		`select s similar to s from t`:               sqlstate.FeatureNotSupported,
 		`select s->'a' < s->'b' from t`:              sqlstate.FeatureNotSupported,
 		`select s->'a' from t order by 1`:            sqlstate.FeatureNotSupported,
 		`select b'10'`:                               sqlstate.FeatureNotSupported,

@@ -4,6 +4,7 @@ package dialect
 
 import (
 	"slices"
+	"strings"
 )
 
 // call is a function with its adapted arguments.
@@ -99,6 +100,13 @@ func (a *adapter) columnNameOf(function string, inside items) string {
 // ruleFor returns nil if the call needs no more than the conversion of its arguments.
 func (a *adapter) ruleFor(c *call) *value {
 	a.coerceArguments(c)
+
+	// PostgreSQL finds distinct values by sorting them, and people rely on that order.
+	isCollecting := c.name == "string_agg" || c.name == "array_agg" || c.name == "json_agg" || c.name == "jsonb_agg"
+	if isCollecting && strings.EqualFold(c.distinct, "distinct") && c.order == "" && !strings.Contains(c.suffix, "OVER") {
+		c.order = "ORDER BY " + c.first().sql
+	}
+
 	for _, rule := range []func(*call) *value{
 		a.alternativesCall, a.numberCall, a.aggregateCall, a.timeCall, a.textCall, a.patternCall, a.jsonCall, a.arrayCall,
 	} {
@@ -233,7 +241,13 @@ func (a *adapter) readClauses(c *call, r *reader) {
 func (a *adapter) alternativesCall(c *call) *value {
 	switch c.name {
 	case "coalesce", "greatest", "least", "ifnull":
-		return c.as(c.name, a.unify(c.arguments))
+		t := a.unify(c.arguments)
+		if t == Interval && (c.name == "greatest" || c.name == "least") {
+			// Those of DuckDB take a month for more than any number of days.
+			function := map[string]string{"greatest": "list_max", "least": "list_min"}[c.name]
+			return &value{sql: function + "([" + commas(sqlOf(c.arguments)) + "])", typ: t}
+		}
+		return c.as(c.name, t)
 
 	case "nullif":
 		c.arguments = a.comparable(c.arguments)

@@ -219,10 +219,12 @@ func (a *adapter) toText(v *value) *value {
 		return v.wrapped("numeric_text", Text)
 	case !a.isEdition2:
 		break
-	case v.typ.isFloat():
-		return v.wrapped("float_text", Text)
+	case v.typ == Real: // PostgreSQL prints an exponent if there are more digits before the point
+		return v.with("float_text("+v.sql+", 6)", Text)
+	case v.typ == Double:
+		return v.with("float_text("+v.sql+", 15)", Text)
 	case v.typ == Interval:
-		return v.with("replace("+castSQL(v.sql, Text)+", 'month', 'mon')", Text)
+		return v.wrapped("interval_text", Text)
 	case v.typ == Bytes:
 		return v.with(`('\x' || lower(hex(`+v.sql+`)))`, Text)
 	}

@@ -46,8 +46,20 @@ func (a *adapter) compare(left *value, operator string, right *value) *value {
 	if a.isEdition2 && (pair[0].typ == JSON || pair[1].typ == JSON) {
 		pair = a.comparableJSON(pair, operator)
 	}
+
+	// DuckDB turns date_trunc(...) = c into false if it can never return c, even for a null. It keeps the
+	// nulls of the other comparisons.
+	if pair[1].isTruncation && !isOrdering(operator) {
+		slices.Reverse(pair)
+	}
+	if pair[0].isTruncation && pair[1].cost <= repeatableCostMax && !isOrdering(operator) {
+		not := map[bool]string{false: "NOT ", true: ""}[operator[0] == '=']
+		return &value{sql: "(" + pair[0].sql + " " + not + "BETWEEN " + pair[1].sql + " AND " + pair[1].sql + ")", typ: Boolean}
+	}
 	return infix(pair[0], operator, pair[1], Boolean)
 }
+
+func isOrdering(operator string) bool { return operator != "<>" && strings.ContainsAny(operator, "<>") }
 
 // compareRows compares field by field, because DuckDB takes a null in a row for the greatest value.
 func (a *adapter) compareRows(left []*value, operator string, right []*value) *value {
@@ -160,8 +172,18 @@ func (a *adapter) inList(left *value, operator string, list []*value) *value {
 		return a.rowInList(left, operator, list)
 	}
 
-	// Unlike a comparison with one number, a list of them takes the type of a real.
+	if left.isTruncation && len(list) == 1 {
+		return a.compare(left, map[bool]string{false: "<>", true: "="}[operator == "IN"], list[0].grouped()).grouped()
+	}
+
 	all := append([]*value{left}, list...)
+	if slices.ContainsFunc(list, func(v *value) bool { return v.constant == nil && !v.isNull() }) && !left.isUntyped {
+		for i, v := range all { // PostgreSQL compares with each column separately
+			all[i] = a.coerce(v, left.typ)
+		}
+	}
+
+	// Unlike a comparison with one number, a list of them takes the type of a real.
 	if left.typ == Real && len(list) > 1 {
 		a.unify(all)
 	} else {
@@ -226,7 +248,7 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 func (a *adapter) compareEach(left *value, operator string, elements []*value, isAll bool) *value {
 	operands := a.comparable(append([]*value{left}, elements...))
 	for i := 1; i < len(operands) && strings.Trim(operator, "!*") == "~"; i++ {
-		operands[i] = a.pattern(operands[i])
+		operands[i] = a.pattern(operands[i], strings.HasSuffix(operator, "*"))
 	}
 	if len(left.sql)*len(elements) > expressionBytesMax {
 		return a.fail(errTooComplex)

@@ -189,7 +189,7 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 	case operator == "||":
 		return a.concatenate(left, right)
 	case strings.Trim(operator, "!*") == "~":
-		return infix(a.coerce(left, Text), operator, a.pattern(right), Boolean)
+		return infix(a.coerce(left, Text), operator, a.pattern(right, strings.HasSuffix(operator, "*")), Boolean)
 	}
 	if v := a.jsonOperator(left, operator, right); v != nil {
 		return v
@@ -242,8 +242,8 @@ func (a *adapter) predicate(r *reader, left *value) *value {
 	}
 	keyword := rest.at(0)
 	if keyword.Is("similar") && rest.at(1).Is("to") {
-		// DuckDB would take the pattern for a regular expression, in which % and _ are not special.
-		return a.reject("SIMILAR TO is not supported: use LIKE, or ~ with a regular expression")
+		r.rest = rest[2:]
+		return a.similarTo(r, left, not != "")
 	}
 	if !keyword.isAny("between", "in", "like", "ilike", "glob") {
 		return nil

@@ -151,7 +151,7 @@ func (a *adapter) namedTable(r *reader) (sql string, table relation, function st
 	name := parts[len(parts)-1].name()
 
 	if r.peek(0).Is("(") {
-		sql, table = a.tableFunction(sql, name, r.take().inside)
+		sql, table = a.tableFunction(sql, name, r)
 		table.name = name
 		return sql, table, name
 	}
@@ -174,8 +174,8 @@ func (a *adapter) describeTable(sql string) relation {
 	return relation{columns: columns, isOpen: columns == nil}
 }
 
-func (a *adapter) tableFunction(path, name string, inside items) (string, relation) {
-	arguments := a.each(inside)
+func (a *adapter) tableFunction(path, name string, r *reader) (string, relation) {
+	arguments := a.each(r.take().inside)
 	element := Unknown
 	switch {
 	case name == "generate_series" && len(arguments) >= 2:
@@ -185,6 +185,13 @@ func (a *adapter) tableFunction(path, name string, inside items) (string, relati
 	}
 	sql := path + "(" + commas(sqlOf(arguments)) + ")"
 
+	if name == "generate_series" && element == Integer {
+		if r.peek(0).Is("with") { // ORDINALITY cannot follow a subquery
+			element = Bigint
+		} else {
+			sql = "(SELECT CAST(generate_series AS INTEGER) AS generate_series FROM " + sql + ")"
+		}
+	}
 	if element != Unknown {
 		return sql, relation{columns: []Column{{Name: name, Type: element}}}
 	}
@@ -201,6 +208,7 @@ func (a *adapter) tableFunction(path, name string, inside items) (string, relati
 }
 
 // seriesArguments converts the arguments of generate_series, and returns the type of its values.
+// The caller must cast them if that is Integer, because DuckDB returns bigints.
 func (a *adapter) seriesArguments(arguments []*value) Type {
 	bounds := arguments[:2]
 	common, isTyped := typeInCommon(bounds)
@@ -230,6 +238,8 @@ func (a *adapter) seriesArguments(arguments []*value) Type {
 	}
 
 	switch {
+	case common == Integer && a.isEdition2:
+		return Integer
 	case common.isInteger():
 		return Bigint
 	case common.isMoment():

@@ -9,6 +9,9 @@ import (
 // jsonOperator returns nil for an operator that is not one of JSON.
 func (a *adapter) jsonOperator(document *value, operator string, step *value) *value {
 	t := map[string]Type{"->": JSON, "#>": JSON, "->>": Text, "#>>": Text, "?": Boolean}[operator]
+	if (operator == "@>" || operator == "<@") && document.typ == JSON {
+		return a.reject("%s is not supported for JSON: compare a value, as in props->>'plan' = 'pro'", operator)
+	}
 	if t == Unknown {
 		return nil
 	}
@@ -42,8 +45,7 @@ func (a *adapter) checkOrdered(t Type) {
 
 // comparableJSON prepares two operands, of which at least one is JSON.
 func (a *adapter) comparableJSON(pair []*value, operator string) []*value {
-	isEquality := operator == "=" || operator == "<>" || operator == "!="
-	if !isEquality || pair[0].typ.isNumber() || pair[1].typ.isNumber() {
+	if isOrdering(operator) || pair[0].typ.isNumber() || pair[1].typ.isNumber() {
 		a.checkOrdered(JSON)
 	}
 	return []*value{pair[0].wrapped("json", JSON), pair[1].wrapped("json", JSON)} // without their spaces

@@ -102,7 +102,7 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 	case t.Element() != Unknown && strings.HasPrefix(text, "{"):
 		return a.arrayConstant(text, t.Element())
 	}
-	return &value{sql: castSQL(v.sql, t), typ: t, constant: &text}
+	return &value{sql: castSQL(v.sql, t), typ: t, constant: &text, hasOneUnit: t == Interval && oneUnitPattern.MatchString(text)}
 }
 
 func invalidInput(typeName, text string) error {

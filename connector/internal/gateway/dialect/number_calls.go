@@ -108,6 +108,8 @@ func (a *adapter) aggregateCall(c *call) *value {
 		return c.as(c.name, a.resultOf(c, c.name))
 	case c.is(1, "sum") && x.typ == Interval:
 		return a.sumOfIntervals(c)
+	case c.is(1, "avg") && x.typ == Interval && c.distinct == "": // DuckDB's own is off by microseconds
+		return infix(a.sumOfIntervals(c), "/", c.as("count", Bigint), Interval).grouped()
 	case c.is(1, "sum", "avg") && x.typ.isNumber():
 		return a.sumOrAverage(c)
 	case !a.isEdition2:

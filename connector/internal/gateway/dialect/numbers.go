@@ -75,7 +75,14 @@ func (a *adapter) coerceNumber(v, other *value) *value {
 }
 
 // grouped puts a value in parentheses.
-func (v *value) grouped() *value { return v.with("("+v.sql+")", v.typ) }
+func (v *value) grouped() *value {
+	if v.isUntyped {
+		return v
+	}
+	grouped := *v
+	grouped.sql = "(" + v.sql + ")"
+	return &grouped
+}
 
 // widened adds digits to a decimal, as far as DuckDB does: it keeps a narrow one narrow.
 func widened(t Type, digits int) Type {

@@ -109,11 +109,7 @@ func (a *adapter) parentheses(inside items) *value {
 	if len(values) != 1 {
 		return &value{sql: "(" + commas(sqlOf(values)) + ")", name: "row", fields: values}
 	}
-	v := *values[0]
-	if !v.isUntyped {
-		v.sql = "(" + v.sql + ")"
-	}
-	return &v
+	return values[0].grouped()
 }
 
 // subquery returns a query in parentheses.

@@ -3,6 +3,9 @@ package dialect
 // Regular expressions, which DuckDB reads in RE2's syntax.
 
 import (
+	"cmp"
+	"fmt"
+	"regexp/syntax"
 	"strings"
 )
 
@@ -12,31 +15,38 @@ var letterClasses = map[string]string{
 }
 
 // pattern translates a constant regular expression.
-func (a *adapter) pattern(v *value) *value {
+func (a *adapter) pattern(v *value, ignoresCase bool) *value {
 	v = a.coerce(v, Text)
 	if v.constant == nil {
 		return v
 	}
 
-	var translated strings.Builder
-	inBrackets := false
-	for rest := v.text(); rest != ""; {
-		piece := firstPiece(rest, inBrackets)
-		rest = rest[len(piece):]
-
+	translated := translatePieces(v.text(), func(piece string, inBrackets bool) string {
 		switch {
-		case inBrackets && letterClasses[piece] != "":
-			piece = letterClasses[piece]
-		case inBrackets:
-			inBrackets = piece != "]"
-		case piece[0] == '[':
-			inBrackets = true
-		default:
-			piece = a.escapeOutsideBrackets(piece)
+		case !inBrackets:
+			return a.escapeOutsideBrackets(piece)
+		case ignoresCase && (piece == "[:upper:]" || piece == "[:lower:]"):
+			return letterClasses["[:alpha:]"]
 		}
-		translated.WriteString(piece)
+		return cmp.Or(letterClasses[piece], piece)
+	})
+	return a.coerce(quoted(translated), Text)
+}
+
+func translatePieces(pattern string, translate func(piece string, inBrackets bool) string) string {
+	var translated strings.Builder
+	for inBrackets := false; pattern != ""; {
+		piece := firstPiece(pattern, inBrackets)
+		pattern = pattern[len(piece):]
+		translated.WriteString(translate(piece, inBrackets))
+
+		if inBrackets {
+			inBrackets = piece != "]"
+		} else {
+			inBrackets = piece[0] == '['
+		}
 	}
-	return a.coerce(quoted(translated.String()), Text)
+	return translated.String()
 }
 
 // firstPiece returns an escape, a class such as [:alpha:], the opening of brackets, or a byte.
@@ -75,23 +85,68 @@ func (a *adapter) patternCall(c *call) *value {
 	if !strings.HasPrefix(c.name, "regexp_") || len(c.arguments) < 2 {
 		return nil
 	}
-	content := a.coerce(c.first(), Text)
-
-	switch {
-	case c.name == "regexp_replace" && (len(c.arguments) == 3 || len(c.arguments) == 4):
+	if c.name == "regexp_replace" && (len(c.arguments) == 3 || len(c.arguments) == 4) {
 		return a.replaceMatches(c)
-	case c.is(2, "regexp_like"):
-		return infix(content.grouped(), "~", a.pattern(c.arguments[1]).grouped(), Boolean).grouped()
-	case c.is(2, "regexp_substr"):
-		return content.with("(regexp_extract_all("+content.sql+", "+a.pattern(c.arguments[1]).sql+", 0, 's')[1])", Text)
-	case c.is(2, "regexp_count"):
-		return content.with("len(regexp_extract_all("+content.sql+", "+a.pattern(c.arguments[1]).sql+", 0, 's'))", Bigint).castTo(Integer)
-	case c.is(2, "regexp_split_to_array", "regexp_split_to_table"):
-		c.arguments = []*value{content, a.pattern(c.arguments[1])}
-	case c.name == "regexp_matches" && a.isEdition2:
-		return a.reject("regexp_matches is not supported: test for a match with ~, or get it with substring(x FROM pattern)")
 	}
+	if c.name == "regexp_matches" && a.isEdition2 {
+		return a.reject("regexp_matches is not supported: test for a match with ~, or get it with regexp_match")
+	}
+	if !c.is(2, "regexp_like", "regexp_match", "regexp_substr", "regexp_count", "regexp_split_to_array", "regexp_split_to_table") {
+		return nil
+	}
+
+	content, pattern := a.coerce(c.first(), Text), a.pattern(c.arguments[1], false)
+	matches := content.with("regexp_extract_all("+content.sql+", "+pattern.sql+", 0, 's')", Text.array())
+	switch c.name {
+	case "regexp_like":
+		return infix(content.grouped(), "~", pattern.grouped(), Boolean).grouped()
+	case "regexp_match":
+		return a.firstMatch(content, pattern)
+	case "regexp_substr":
+		return matches.with("("+matches.sql+"[1])", Text)
+	case "regexp_count":
+		return matches.wrapped("len", Bigint).castTo(Integer)
+	}
+	c.arguments = []*value{content, pattern}
 	return nil
+}
+
+// firstMatch returns the groups of a pattern's first match, or the match itself if it has none.
+func (a *adapter) firstMatch(content, pattern *value) *value {
+	parsed, err := syntax.Parse(pattern.text(), syntax.Perl)
+	if err != nil || (pattern.constant == nil && !pattern.isNull()) {
+		return a.reject("regexp_match needs a constant pattern in RE2's syntax: use substring(x FROM pattern)")
+	}
+
+	return a.repeat(func(x []string) string {
+		var groups []string
+		for group := min(1, parsed.MaxCap()); group <= parsed.MaxCap(); group++ {
+			groups = append(groups, fmt.Sprintf("regexp_extract_all(%s, %s, %d, 's')[1]", x[0], x[1], group))
+		}
+		return "CASE WHEN " + x[0] + " ~@ " + x[1] + " THEN [" + commas(groups) + "] END"
+	}, Text.array(), content, pattern)
+}
+
+// similarPieces has what differs between a pattern of SIMILAR TO and a regular expression.
+var similarPieces = map[string]string{"%": ".*", "_": ".", ".": `\.`, "^": `\^`, "$": `\$`, "(": "(?:"}
+
+// similarTo reads a pattern. DuckDB would take it for a regular expression, in which % and _ are not special.
+func (a *adapter) similarTo(r *reader, content *value, isNegated bool) *value {
+	pattern := a.coerce(a.expression(r, likeLevel), Text)
+	if (pattern.constant == nil && !pattern.isNull()) || r.peek(0).Is("escape") {
+		return a.reject("SIMILAR TO needs a constant pattern without ESCAPE: use LIKE, or ~ with a regular expression")
+	}
+
+	if pattern.constant != nil {
+		translated := translatePieces(pattern.text(), func(piece string, inBrackets bool) string {
+			if inBrackets {
+				return piece
+			}
+			return cmp.Or(similarPieces[piece], piece)
+		})
+		pattern = a.pattern(quoted("^(?:"+translated+")$"), false)
+	}
+	return infix(a.coerce(content, Text), map[bool]string{false: "~", true: "!~"}[isNegated], pattern, Boolean)
 }
 
 // replacements has the escapes of regexp_replace's third argument that differ.
@@ -101,7 +156,7 @@ func (a *adapter) replaceMatches(c *call) *value {
 	for i, v := range c.arguments {
 		c.arguments[i] = a.coerce(v, Text)
 	}
-	c.arguments[1] = a.pattern(c.arguments[1])
+	c.arguments[1] = a.pattern(c.arguments[1], len(c.arguments) == 4 && strings.Contains(c.arguments[3].text(), "i"))
 	if replacement := c.arguments[2]; replacement.constant != nil {
 		c.arguments[2] = quoted(replacements.Replace(replacement.text()))
 	}

@@ -54,10 +54,14 @@ func (a *adapter) query(s items, defineItself func(relation)) (sql string, resul
 			result = relation{isOpen: true}
 		}
 	}
-	return spaced(texts...), result.withoutNulls()
+	if a.subqueries > 0 || !a.isEdition2 {
+		result = result.withoutNulls()
+	}
+	return spaced(texts...), result
 }
 
-// nullType is the type of a column of SELECT that has a literal NULL, until its set operation has been read.
+// nullType is the type of a column of SELECT that has a literal NULL, until a set operation or the
+// client needs another.
 const nullType Type = "NULL"
 
 func united(first, second relation) relation {

@@ -55,6 +55,8 @@ CREATE MACRO memory.main.substring_from_start
     WHEN start + size > 1 THEN substring(content, 1, start + size - 1)
     WHEN start + size <= 1 THEN left(content, 0)
   END;
+CREATE MACRO memory.main.literal_of(content) AS
+  coalesce(if(contains(content, '\'), 'E''', '''') || replace(replace(content, '\', '\\'), '''', '''''') || '''', 'NULL');
 CREATE MACRO memory.main.initcap(content) AS list_aggregate(
   list_transform(regexp_extract_all(content, '[\pL\p{Nd}]+|[^\pL\p{Nd}]*'), lambda word_: upper(word_[1]) || lower(word_[2:])),
   'string_agg', '');
@@ -68,6 +70,8 @@ CREATE MACRO memory.main.equals_any(sought, elements) AS CASE
   WHEN list_contains(elements, sought) THEN true
   WHEN sought IS NOT NULL AND list_count(elements) = len(elements) THEN false
 END;
+CREATE MACRO memory.main.joined_text(elements, separator) AS
+  if(elements IS NULL OR separator IS NULL, NULL, coalesce(array_to_string(elements, separator), ''));
 CREATE MACRO memory.main.joined_arrays(one, other) AS if(one IS NULL AND other IS NULL, NULL, list_concat(one, other));
 CREATE MACRO memory.main.array_lower(elements, dimension) AS if(array_length(elements, dimension) > 0, 1, NULL);
 CREATE MACRO memory.main.array_upper(elements, dimension) AS nullif(array_length(elements, dimension), 0)::INT;
@@ -90,6 +94,15 @@ CREATE MACRO memory.main.interval_micros(span) AS epoch_us(span) + year(span) * 
 CREATE MACRO memory.main.months_of(span) AS year(span) * 12 + month(span);
 CREATE MACRO memory.main.micros_of(span) AS epoch_us(span - date_trunc('day', span));
 CREATE MACRO memory.main.interval_of(months, days, micros) AS to_months(months::INT) + to_days(days::INT) + to_microseconds(micros::BIGINT);
+CREATE MACRO memory.main.add_days(moment, months, days) AS CASE
+  WHEN months <> 0 THEN moment + to_months(months::INT) + to_days(days::INT)
+  WHEN days <> 0 THEN moment + to_days(days::INT)
+  ELSE moment
+END;
+CREATE MACRO memory.main.add_in_order(moment, span) AS if(isfinite(moment),
+  make_timestamptz(epoch_us(memory.main.add_days(moment, memory.main.months_of(span), day(span))) + memory.main.micros_of(span)), moment);
+CREATE MACRO memory.main.interval_text(span) AS regexp_replace(regexp_replace(replace(span::TEXT, 'month', 'mon'),
+  '-1 (year|mon|day)\b', '\0s', 'g'), '-\d+ [a-z]+ \b', '\0+', 'g');
 CREATE MACRO memory.main.make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
   memory.main.interval_of(years::INT * 12 + months::INT, weeks::INT * 7 + days::INT,
     (hours::BIGINT * 60 + mins::BIGINT) * 60000000 + (secs::DOUBLE * 1e6)::BIGINT);
@@ -134,12 +147,16 @@ CREATE MACRO memory.main.without_exponent(printed) AS list_transform(
   [regexp_extract(printed, '^\s*([-+]?)(\d*)\.?(\d*)[eE]([-+]?\d{1,3})\s*$', ['sign', 'whole', 'fraction', 'exponent'])],
   lambda parts_: if(parts_['whole'] || parts_['fraction'] = '', printed, parts_['sign'] ||
     memory.main.shift_point(parts_['whole'] || parts_['fraction'], strlen(parts_['whole']) + try_cast(parts_['exponent'] AS INT))))[1];
-CREATE MACRO memory.main.float_text(number) AS list_transform([number::TEXT], lambda printed_: CASE
+CREATE MACRO memory.main.whole_digits(printed) AS strpos(printed, '.') - 1 - (printed[1] = '-')::INT;
+CREATE MACRO memory.main.with_exponent(printed) AS printf('%se+%02d',
+  rtrim(regexp_replace(rtrim(replace(printed, '.', ''), '0'), '\d', '\0.'), '.'), memory.main.whole_digits(printed) - 1);
+CREATE MACRO memory.main.float_text(number, whole_digits_max) AS list_transform([number::TEXT], lambda printed_: CASE
+  WHEN memory.main.whole_digits(printed_) > whole_digits_max THEN memory.main.with_exponent(printed_)
   WHEN printed_ LIKE '%.0' THEN printed_[:-3]
   WHEN contains(printed_, 'n') THEN if(contains(printed_, 'a'), 'NaN', replace(printed_, 'inf', 'Infinity'))
   ELSE printed_
 END)[1];
-CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.float_text(number)],
+CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.float_text(number, 16)],
   lambda digits_: if(contains(digits_, 'e'), memory.main.without_exponent(digits_), digits_))[1];
 CREATE MACRO memory.main.without_fraction(printed) AS
   if(contains(printed, '.'), error('invalid input syntax for type integer: "' || printed || '"'), printed);

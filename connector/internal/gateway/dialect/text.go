@@ -3,6 +3,8 @@ package dialect
 // The functions of text, bytes and arrays.
 
 import (
+	"cmp"
+	"regexp"
 	"strings"
 )
 
@@ -16,6 +18,9 @@ func (a *adapter) concatenate(left, right *value) *value {
 		return a.concatenateArrays(left, right)
 	case left.typ == Unknown || right.typ == Unknown:
 		return infix(left, "||", right, Unknown)
+	case left.typ == Text && right.typ == Text && left.constant != nil && right.constant != nil:
+		// Patterns are translated only if they are constant.
+		return a.coerce(quoted(a.coerce(left, Text).text()+a.coerce(right, Text).text()), Text)
 	}
 	return infix(a.toText(left), "||", a.toText(right), Text)
 }
@@ -57,6 +62,8 @@ func (a *adapter) textCall(c *call) *value {
 		return c.as("octet_length", Bigint).castTo(Integer)
 	case c.is(2, "encode", "decode"):
 		return a.encoding(c.name, x, c.arguments[1])
+	case c.is(1, "upper") && a.isEdition2: // DuckDB has a capital for this letter, and PostgreSQL has none
+		return x.with("replace(upper("+x.sql+"), 'ẞ', 'ß')", Text)
 	case c.is(1, "to_hex") && a.isEdition2:
 		return c.as(c.name, Text).wrapped("lower", Text)
 	}
@@ -74,23 +81,34 @@ func (a *adapter) printed(v *value) *value {
 	return a.toText(v)
 }
 
-// format fills a constant pattern that has only %s itself, because the catalog's macro is slow.
+var formatPiece = regexp.MustCompile(`(?s)%.?|[^%]+`)
+
+// format fills a constant pattern itself, because the catalog's macro is slow.
 func (a *adapter) format(c *call) *value {
 	pattern := c.first()
 	if pattern.constant == nil || !isPostgresFormat(pattern.text()) {
 		return nil
 	}
-	for i, v := range c.arguments {
-		c.arguments[i] = a.printed(v)
-	}
 
-	pieces := strings.Split(pattern.text(), "%s")
-	if len(pieces) > len(c.arguments) || strings.Contains(strings.Join(pieces, ""), "%") {
-		return nil
-	}
-	texts := []string{quoted(pieces[0]).sql}
-	for i, piece := range pieces[1:] {
-		texts = append(texts, c.arguments[i+1].sql, quoted(piece).sql)
+	texts, rest := []string{"''"}, c.arguments[1:]
+	for _, piece := range formatPiece.FindAllString(pattern.text(), -1) {
+		if piece[0] != '%' || piece == "%%" {
+			texts = append(texts, quoted(strings.Replace(piece, "%%", "%", 1)).sql)
+			continue
+		}
+		if len(rest) == 0 || (piece != "%s" && piece != "%I" && piece != "%L") {
+			return a.reject("format supports only %%s, %%I, %%L and %%%%, with an argument for each of the first three")
+		}
+
+		text := a.printed(rest[0]).castTo(Text)
+		rest = rest[1:]
+		switch piece {
+		case "%I":
+			text = a.macro("quote_ident", Text, text)
+		case "%L":
+			text = a.macro("literal_of", Text, text)
+		}
+		texts = append(texts, text.sql)
 	}
 	return &value{sql: "concat(" + commas(texts) + ")", typ: Text}
 }
@@ -109,7 +127,7 @@ func (a *adapter) substring(c *call) *value {
 	// In release 0.6.0, a parameter was always a position.
 	isPosition := start.parameter > 0 && integerPattern.MatchString(start.text()) && !a.isEdition2
 	if len(c.arguments) == 2 && start.typ == Text && !isPosition {
-		return a.macro("substring_matching", Text, content, a.pattern(start))
+		return a.macro("substring_matching", Text, content, a.pattern(start, false))
 	}
 
 	c.arguments[0] = content
@@ -152,6 +170,8 @@ func (a *adapter) arrayCall(c *call) *value {
 		return c.as(c.name, x.typ.array())
 	case !a.isEdition2:
 		return nil
+	case c.is(2, "array_to_string") && x.typ.Element() != Unknown: // DuckDB returns null if all elements are null
+		return a.macro("joined_text", Text, x, a.coerce(c.arguments[1], Text))
 	case c.is(2, "array_length"):
 		return c.as("array_upper", Integer)
 	case c.is(2, "string_to_array"):
@@ -159,7 +179,7 @@ func (a *adapter) arrayCall(c *call) *value {
 	case c.is(2, "generate_series"), c.is(3, "generate_series"):
 		// Outside FROM, DuckDB returns a list instead of rows.
 		t := a.seriesArguments(c.arguments)
-		return c.as(c.name, t.array()).wrapped("unnest", t)
+		return c.as(c.name, Unknown).wrapped("unnest", Unknown).castTo(cmp.Or(t, Bigint))
 	}
 	return nil
 }

@@ -155,7 +155,7 @@ var toCharPattern = regexp.MustCompile(
 
 // toChar translates a constant pattern for a date or a time.
 func (a *adapter) toChar(moment, pattern *value) *value {
-	if pattern.sql == castSQL("NULL", Text) {
+	if pattern.isNull() {
 		return pattern
 	}
 	if pattern.constant == nil || !moment.typ.isMoment() {

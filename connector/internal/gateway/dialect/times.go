@@ -45,6 +45,9 @@ func (a *adapter) momentConstant(text string, t Type) *value {
 	return &value{sql: castSQL(Quote(text), t), typ: t, constant: &text}
 }
 
+// oneUnitPattern matches an interval that has only months, only days, or only a time.
+var oneUnitPattern = regexp.MustCompile(`^[-+]?\d+ *[a-zA-Z]+$`)
+
 var intervalUnits = setOf("year years month months day days hour hours minute minutes second seconds week weeks quarter quarters " +
 	"millisecond milliseconds microsecond microseconds decade decades century centuries millennium millennia")
 
@@ -57,9 +60,9 @@ func (a *adapter) intervalLiteral(r *reader) *value {
 	if unit := r.peek(0); unit.Kind == Word && intervalUnits[unit.Value()] {
 		r.take()
 		if first.Kind != String {
-			return &value{sql: "(INTERVAL (" + a.coerce(amount, Integer).sql + ") " + unit.Text + ")", typ: Interval}
+			return &value{sql: "(INTERVAL (" + a.coerce(amount, Integer).sql + ") " + unit.Text + ")", typ: Interval, hasOneUnit: true}
 		}
-		return &value{sql: "(INTERVAL " + amount.sql + " " + unit.Text + ")", typ: Interval}
+		return &value{sql: "(INTERVAL " + amount.sql + " " + unit.Text + ")", typ: Interval, hasOneUnit: true}
 	}
 	return a.cast(amount, typeName{name: "interval", typ: Interval})
 }
@@ -79,9 +82,14 @@ func (a *adapter) timeArithmetic(left *value, operator string, right *value) *va
 	case operator == "/" && left.typ == Interval && a.isEdition2:
 		return a.unlessZero(left, "/", right, Interval)
 	case operator == "*" || operator == "/":
-		return infix(left, operator, right, Interval)
+		v := infix(left, operator, right, Interval)
+		v.hasOneUnit = operator == "*" && (left.hasOneUnit || right.hasOneUnit) && (left.typ.isInteger() || right.typ.isInteger())
+		return v
 	case left.typ == Interval && right.typ == Interval:
 		return infix(left, operator, right, Interval)
+	case left.typ == Timestamptz && right.typ == Interval && !right.hasOneUnit:
+		// For a negative interval, DuckDB adds the hours first, and the months last.
+		return a.macro("add_in_order", Timestamptz, left, right.with(strings.TrimPrefix(operator, "+")+"("+right.sql+")", Interval))
 	case left.typ.isMoment() && right.typ == Interval:
 		return infix(left, operator, right, commonType(left.typ, Timestamp))
 	case left.typ == Date && right.typ.isInteger(): // DuckDB's series have bigints, which it cannot add to a date

@@ -170,8 +170,11 @@ func (a *adapter) unify(values []*value) Type {
 	// A quoted number may have brought more decimals. Where the digits are too many, DuckDB would
 	// silently drop decimals instead of failing for a large value.
 	common, _ = typeInCommon(values)
-	if precision, scale := common.digits(); common.isDecimal() && precision == wideDigits && scale > 0 {
-		for i, v := range values {
+	precision, scale := common.digits()
+	mayLoseDecimals := common.isDecimal() && precision == wideDigits && scale > 0
+	for i, v := range values {
+		// DuckDB would also keep a smallint beside an integer literal small.
+		if mayLoseDecimals || (v.typ == Smallint && common == Integer) {
 			values[i] = v.castTo(common)
 		}
 	}

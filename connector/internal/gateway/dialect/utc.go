@@ -22,12 +22,14 @@ func (a *adapter) timeMacroCall(c *call) *value {
 func (a *adapter) withTimeMacro(c *call, t Type) *value {
 	isCostly := slices.ContainsFunc(c.arguments, func(v *value) bool { return v.cost > 0 })
 	skipsFiles := isTruncation(c.name) && (a.scope.isFilter || a.filtersByTruncation)
-	if isCostly || skipsFiles {
-		return c.as(c.name, t)
-	}
 
-	a.cost++
-	return c.as(utctime.Schema+"."+c.name, t)
+	v := c.as(c.name, t)
+	if !isCostly && !skipsFiles {
+		a.cost++
+		v = c.as(utctime.Schema+"."+c.name, t)
+	}
+	v.isTruncation = isTruncation(c.name)
+	return v
 }
 
 func (a *adapter) toDate(v *value) *value {

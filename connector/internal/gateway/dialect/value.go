@@ -30,8 +30,10 @@ type value struct {
 	isUntyped bool    // a null, quoted literal or argument, whose context decides its type
 	parameter int     // the number of such an argument, or 0
 
-	isNeverZero bool   // it is such a constant, or nullif has replaced its zeros
-	oidType     string // such as regclass, if the value is an OID that prints as a name
+	isNeverZero  bool   // it is such a constant, or nullif has replaced its zeros
+	hasOneUnit   bool   // it is an interval of only months, only days, or only a time
+	isTruncation bool   // it is a result of date_trunc
+	oidType      string // such as regclass, if the value is an OID that prints as a name
 
 	fields   []*value // of a row
 	elements []*value // of an array that lists them; not nil if it is empty
@@ -64,6 +66,9 @@ func (v *value) castTo(t Type) *value {
 	converted.isNeverZero = v.isNeverZero && t == Double
 	return converted
 }
+
+// isNull reports whether a value is the null of a literal or an argument.
+func (v *value) isNull() bool { return v.sql == "NULL" || v.sql == castSQL("NULL", v.typ) }
 
 // text returns the text of a constant, and "" for other values.
 func (v *value) text() string {

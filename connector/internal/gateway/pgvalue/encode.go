@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -102,7 +103,7 @@ func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
 			return bytes.Replace(value, []byte("."), []byte("0."), 1), nil
 		}
 	case pgtype.IntervalOID:
-		return bytes.Replace(value, []byte("month"), []byte("mon"), 1), nil
+		return intervalText(value), nil
 	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.TextArrayOID:
 		return c.arrayText(oid, value)
 	}
@@ -121,6 +122,20 @@ func floatText(oid uint32, value []byte) []byte {
 		}
 	}
 	return bytes.TrimSuffix(value, []byte(".0"))
+}
+
+var (
+	minusOnePattern      = regexp.MustCompile(`-1 (year|mon|day)\b`)
+	afterNegativePattern = regexp.MustCompile(`-\d+ [a-z]+ \b`)
+)
+
+// intervalText follows PostgreSQL, which has a plural for -1, and a plus sign after a negative part.
+func intervalText(value []byte) []byte {
+	value = bytes.Replace(value, []byte("month"), []byte("mon"), 1)
+	if bytes.IndexByte(value, '-') < 0 {
+		return value
+	}
+	return afterNegativePattern.ReplaceAll(minusOnePattern.ReplaceAll(value, []byte("${0}s")), []byte("${0}+"))
 }
 
 var shortBooleans = strings.NewReplacer("true", "t", "false", "f")

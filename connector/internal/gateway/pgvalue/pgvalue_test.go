@@ -33,7 +33,7 @@ func TestValuesHavePostgreSQLsSpelling(t *testing.T) {
 		{"TIMESTAMP", "-1", "1969-12-31 23:59:59.999999"},
 		{"TIMESTAMP WITH TIME ZONE", "0", "1970-01-01 05:30:00+05:30"},
 		{"TIMESTAMP WITH TIME ZONE", "-infinity", "-infinity"},
-		{"INTERVAL", "-1 year -2 months 3 days -00:00:05", "-1 year -2 mons 3 days -00:00:05"},
+		{"INTERVAL", "-1 year -2 months 3 days -00:00:05", "-1 years -2 mons +3 days -00:00:05"},
 		{"STRUCT(a DOUBLE[])", `{"NaN\"":[NaN,-Infinity]}`, `{"NaN\"":["NaN","-Infinity"]}`},
 		{"VARCHAR[]", `["a,b",null,""]`, `{"a,b",NULL,""}`},
 		{"BOOLEAN[]", `["true"]`, `{t}`},
