@@ -166,6 +166,8 @@ func (a *adapter) convert(v *value, t typeName) *value {
 		return a.toInteger(v, to)
 	case to == Double && v.typ != Numeric:
 		return v.toDouble()
+	case to == Real:
+		return v.toReal()
 	case to == Text:
 		return a.toVarchar(v, t)
 	case to == JSON && v.typ.isNested():

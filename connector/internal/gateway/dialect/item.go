@@ -79,9 +79,14 @@ func (s items) at(i int) item {
 	return s[i]
 }
 
-// isKeyword reports whether an item is one of some keywords, and not a name that is spelled like it.
+// isKeyword reports whether an item is one of some keywords, and not a name that is spelled like it
+// or a part of IS DISTINCT FROM.
 func (s items) isKeyword(i int, keywords ...string) bool {
-	return s.at(i).isAny(keywords...) && !s.at(i-1).isAny("as", ".")
+	if !s.at(i).isAny(keywords...) {
+		return false
+	}
+	isDistinctFrom := s[i].Is("from") && s.at(i-1).Is("distinct") && s.at(i-2).isAny("is", "not")
+	return !isDistinctFrom && !s.at(i-1).isAny("as", ".")
 }
 
 // cut splits a level at the first of some keywords. after starts with that keyword, or is empty.

@@ -104,6 +104,14 @@ func (v *value) toDouble() *value {
 	return v.castTo(Double)
 }
 
+// toReal converts a decimal in two steps, because DuckDB's own cast does not find the nearest real.
+func (v *value) toReal() *value {
+	if v.typ.isDecimal() {
+		v = v.castTo(Double)
+	}
+	return v.castTo(Real)
+}
+
 // numeric rounds a DOUBLE to 15 digits.
 func (a *adapter) numeric(float *value) *value {
 	v := a.macro("significant", Numeric, float)
@@ -117,7 +125,8 @@ const narrowScaleMax = 5
 
 func multiplyDecimals(left, right *value) *value {
 	// Milliseconds since 1970 fit in a narrow decimal if their three last zeros are left out.
-	if n, ok := right.wholeNumber(); ok && n > 0 && left.denominator > 0 && left.denominator%n == 0 && isPowerOfTen(left.denominator) {
+	n, isWhole := right.wholeNumber()
+	if isWhole && isPowerOfTen(n) && isPowerOfTen(left.denominator) && n <= left.denominator {
 		return fraction(left.with(left.numerator, Bigint), left.denominator/n)
 	}
 

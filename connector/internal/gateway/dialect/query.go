@@ -155,11 +155,10 @@ func clausesOf(s items) []clause {
 }
 
 func lengthOfClauseKeyword(s items, i int) int {
-	isDistinctFrom := s[i].Is("from") && s.at(i-1).Is("distinct") && s.at(i-2).isAny("is", "not")
 	switch {
 	case s.isKeyword(i, "group", "order") && s.at(i+1).Is("by"):
 		return 2
-	case s.isKeyword(i, "select", "from", "where", "having", "window", "qualify", "limit", "offset", "fetch") && !isDistinctFrom:
+	case s.isKeyword(i, "select", "from", "where", "having", "window", "qualify", "limit", "offset", "fetch"):
 		return 1
 	}
 	return 0

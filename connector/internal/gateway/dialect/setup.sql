@@ -156,7 +156,7 @@ CREATE MACRO memory.main.float_text(number, whole_digits_max) AS list_transform(
   WHEN contains(printed_, 'n') THEN if(contains(printed_, 'a'), 'NaN', replace(printed_, 'inf', 'Infinity'))
   ELSE printed_
 END)[1];
-CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.float_text(number, 16)],
+CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.float_text(number + 0e0, 16)],
   lambda digits_: if(contains(digits_, 'e'), memory.main.without_exponent(digits_), digits_))[1];
 CREATE MACRO memory.main.without_fraction(printed) AS
   if(contains(printed, '.'), error('invalid input syntax for type integer: "' || printed || '"'), printed);

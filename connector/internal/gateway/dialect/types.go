@@ -122,7 +122,7 @@ func commonType(x, y Type) Type {
 }
 
 func commonNumber(x, y Type) Type {
-	for _, t := range []Type{Double, Numeric, Real} {
+	for _, t := range []Type{Double, Real, Numeric} {
 		if x == t || y == t {
 			return t
 		}
@@ -176,6 +176,9 @@ func (a *adapter) unify(values []*value) Type {
 		// DuckDB would also keep a smallint beside an integer literal small.
 		if mayLoseDecimals || (v.typ == Smallint && common == Integer) {
 			values[i] = v.castTo(common)
+		}
+		if common == Real {
+			values[i] = v.toReal()
 		}
 	}
 	return common

@@ -79,6 +79,9 @@ func floatAsNumeric(value []byte) []byte {
 	if name, ok := nonFinite[string(value)]; ok {
 		return []byte(name)
 	}
+	if string(value) == "-0.0" {
+		return []byte("0")
+	}
 	if bytes.IndexByte(value, 'e') < 0 {
 		return bytes.TrimSuffix(value, []byte(".0"))
 	}
