@@ -42,12 +42,19 @@ func TestRepeatableReadKeepsItsInstantOrFails(t *testing.T) {
 	c.want("rollback; set default_transaction_isolation = serializable", "")
 	c.want("begin; "+both, "3|1")
 
+	// The copy that a rebuild makes has no history.
+	rebuilt := strings.Replace(twoTables, "primary_key: [id]}", "primary_key: [id], hash: {buckets: 2}}", 1)
+	cluster.Define(t, rebuilt)
+	cluster.Nyala(t, "apply", cluster.Config, "--rebuild", "--yes")
+	c.wantError(both, "40001", "rebuilt")
+	c.want("rollback and chain; "+both, "3|1")
+
 	// Another table takes the name.
-	withoutSalaries, _, _ := strings.Cut(twoTables, "  - {name: salaries")
+	withoutSalaries, _, _ := strings.Cut(rebuilt, "  - {name: salaries")
 	cluster.Define(t, withoutSalaries)
 	cluster.Nyala(t, "apply", cluster.Config, "--yes")
 	cluster.Nyala(t, "table", "drop", "salaries", "--yes")
-	cluster.Define(t, twoTables)
+	cluster.Define(t, rebuilt)
 	cluster.Nyala(t, "apply", cluster.Config, "--yes")
 	fresh.await(both, "3|0")
 	c.wantError(both, "40001", "run the transaction again")
