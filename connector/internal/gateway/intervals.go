@@ -24,8 +24,11 @@ func (c *session) isoColumnsOf(p *portal) (columns []int) {
 
 // isoInterval converts "1 year 2 days 03:00:00.5" to "P1Y2DT3H0.5S". Null stays null.
 func isoInterval(text []byte) []byte {
+	if text == nil {
+		return nil
+	}
 	var v pgtype.Interval
-	if text == nil || v.Scan(string(text)) != nil {
+	if err := v.Scan(string(text)); err != nil {
 		return text
 	}
 	out := []byte("P")

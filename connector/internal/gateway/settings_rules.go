@@ -61,7 +61,10 @@ var settingRules = map[string]settingRule{
 	"session_authorization": {},
 }
 
-var isolationLevels = []string{"read committed", "read uncommitted", "repeatable read", "serializable"}
+var (
+	repeatableLevels = []string{"repeatable read", "serializable"}
+	isolationLevels  = append([]string{"read committed", "read uncommitted"}, repeatableLevels...)
+)
 
 // reportedSettings are sent to the client after the login, and whenever they change.
 var reportedSettings = []string{

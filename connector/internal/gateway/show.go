@@ -77,7 +77,8 @@ func settingCallsIn(s dialect.Statement) (calls settingCalls) {
 			break
 		}
 	}
-	if r.end() != nil || !slices.ContainsFunc(calls, func(call settingCall) bool { return len(call.arguments) > 1 }) {
+	isChange := slices.ContainsFunc(calls, func(call settingCall) bool { return len(call.arguments) > 1 })
+	if err := r.end(); err != nil || !isChange {
 		return nil
 	}
 	return calls

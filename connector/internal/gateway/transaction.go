@@ -42,7 +42,7 @@ func (c *session) hasBlock() bool { return c.transaction.isBlock || c.hasManySta
 func (c *session) nextSnapshot() *relay.Snapshot {
 	t := &c.transaction
 	t.hasQueried = true
-	if level := c.settings.current[isolation]; level != "repeatable read" && level != "serializable" {
+	if !slices.Contains(repeatableLevels, c.settings.current[isolation]) {
 		return c.timeline.NewSnapshot(false)
 	}
 	if t.snapshot == nil {
