@@ -24,11 +24,8 @@ func queryTokens(text string) (dialect.Statement, error) {
 	if !slices.ContainsFunc(queryStarts, tokens.At(0).Is) { // DESCRIBE would take any other word for a table
 		return nil, dialect.SyntaxError(tokens.At(0))
 	}
-	for i, t := range tokens {
-		if t.Is("at") && tokens.At(i+1).Is("(") && tokens.At(i+2).Is("timestamp") {
-			return nil, sqlstate.Errorf(sqlstate.FeatureNotSupported, "AT (TIMESTAMP) is not supported, because it can silently return "+
-				`older rows or none: add the time to the table's name, as in "events@2026-11-20T10:00:00Z"`)
-		}
+	if err := tokens.Check(); err != nil {
+		return nil, sqlstate.Errorf(sqlstate.FeatureNotSupported, "%v", err)
 	}
 	return tokens, nil
 }

@@ -7,14 +7,9 @@ package sqlshell
 // No type of DuckDB 1.5 avoids that, not even VARIANT. So the statements are searched for such lookups.
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net/url"
-	"regexp"
-	"slices"
 	"strings"
 
 	"nyala/connector/api"
@@ -29,93 +24,11 @@ type jsonTable struct {
 	maps    []string // of type map<string,json>
 }
 
-// prepareJSON checks the lookups of a QUERY, or else of standard input. It returns the statements that
-// create the views, and the input for DuckDB. The prompt cannot be checked, so it gets no views.
-func (s *Shell) prepareJSON(ctx context.Context) (views string, stdin io.Reader, _ error) {
-	var query string
-	if s.Query != nil {
-		query = *s.Query
-	}
-	tables, err := s.jsonTables(ctx, query)
-
-	stdin = s.Stdin
-	switch {
-	case err != nil || len(tables) == 0:
-		return "", stdin, err
-	case s.ShowsPrompt:
-		fmt.Fprintln(s.Stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
-		return "", stdin, nil
-	case s.Query == nil && stdin != nil:
-		stdin = &checkedScript{in: bufio.NewReader(stdin), unnamed: slices.Clone(tables), warnings: s.Stderr}
-	default:
-		err = checkLookups(query, namedTables(query, tables), s.Stderr)
-	}
-	return jsonViews(tables, s.Format == "ndjson"), stdin, err
-}
-
-// checkLookups rejects a lookup that is certainly compared as JSON, and warns of the others.
-func checkLookups(script string, tables []jsonTable, warnings io.Writer) error {
-	for _, l := range comparedLookups(script, tables) {
-		if l.isCertain {
-			return UsageError(l.advice())
-		}
-		fmt.Fprintln(warnings, "warning:", l.advice())
-	}
-	return nil
-}
-
-func namedTables(script string, tables []jsonTable) []jsonTable {
-	return slices.DeleteFunc(slices.Clone(tables), func(t jsonTable) bool { return !mayName(script, t.name) })
-}
-
-// checkedScript passes a script on, and checks each statement first. It does not wait for the end, because
-// the program that writes the script may wait for a result.
-type checkedScript struct {
-	in             *bufio.Reader
-	named, unnamed []jsonTable // by the statements so far, which may have created views of them
-	warnings       io.Writer
-	checked        bytes.Buffer
-}
-
-// Read implements io.Reader.
-func (s *checkedScript) Read(p []byte) (int, error) {
-	if s.checked.Len() == 0 {
-		statement, err := s.nextStatement()
-		if err != nil && err != io.EOF {
-			return 0, err
-		}
-		s.named = append(s.named, namedTables(statement, s.unnamed)...)
-		s.unnamed = slices.DeleteFunc(s.unnamed, func(t jsonTable) bool { return mayName(statement, t.name) })
-		if err := checkLookups(statement, s.named, s.warnings); err != nil {
-			return 0, err
-		}
-		s.checked.WriteString(statement)
-	}
-	return s.checked.Read(p)
-}
-
-// nextStatement reads up to a line that ends with a semicolon, or is a dot command.
-func (s *checkedScript) nextStatement() (string, error) {
-	var statement strings.Builder
-	for {
-		line, err := s.in.ReadString('\n')
-		statement.WriteString(line)
-		if err != nil || strings.HasSuffix(strings.TrimSpace(line), ";") || dotCommand.MatchString(line) {
-			return statement.String(), err
-		}
-	}
-}
-
-// jsonTables lists the tables with JSON values that a query may name, or all if it is empty. Creating a
-// view loads its table, so a query should not get the others.
-func (s *Shell) jsonTables(ctx context.Context, query string) (tables []jsonTable, _ error) {
-	names, err := s.tableNames(ctx)
-	if err != nil {
-		return nil, err
-	}
-
+// jsonTables returns those of the named tables that have JSON values. It omits those that a QUERY does not name,
+// because creating a view loads its table.
+func (s *Shell) jsonTables(ctx context.Context, names []string, query piece) (tables []jsonTable, _ error) {
 	for _, name := range names {
-		if query != "" && !mayName(query, name) {
+		if s.Query != nil && !mayName(query.sql, name) {
 			continue
 		}
 		var detail api.TableDetail
@@ -141,10 +54,6 @@ func (s *Shell) jsonTables(ctx context.Context, query string) (tables []jsonTabl
 func isMapOfJSON(c api.ExportColumn) bool {
 	parsed, err := api.ParseColumns([]api.ExportColumn{c}) // a type of a newer release is not one
 	return err == nil && parsed[0].Type.Kind == schema.Map && parsed[0].Element().Type.Kind == schema.JSON
-}
-
-func mayName(script, table string) bool {
-	return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(table) + `(\W|$)`).MatchString(script)
 }
 
 // jsonViews returns statements that shadow each table that has json columns with a view of the same

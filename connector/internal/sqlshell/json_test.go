@@ -1,9 +1,7 @@
 package sqlshell
 
 import (
-	"bufio"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -62,39 +60,27 @@ var lookupScripts = map[string]string{
 	"where props['a'] is null group by props":         "",
 	"where geo['zip'] > 1 and myprops.a > 1":          "",
 	"where a = 'props.a > 1' -- props.a > 1":          "",
+
+	`where a = E'it\'s' and props.n > 1 and b <> 'b'`:   "props.n true",
+	`where a = $$it's$$ and props.n > 1 and b <> 'b'`:   "props.n true",
+	`where /* /* */ ' */ props.n>-1 and b <> 'b'`:       "props.n true",
+	`where a = $q$ props.n > 1 $q$ or "a""props".n > 1`: "",
+	`where props . n = $$pro$$`:                         "props . n true",
+	`order by "X"`:                                      "props['x'] true",
+	`, query_table('other') where geo['zip'] > 1`:       "geo['zip'] true",
 }
 
 func TestComparedLookupsAreFound(t *testing.T) {
 	for clause, want := range lookupScripts {
 		script := "select props['x'] as x, props.y, id from events e " + clause
-		found := comparedLookups(script, namedTables(script, propertyTables))
+		query, err := queryPiece(script)
+		if err != nil {
+			t.Fatal(err)
+		}
+		named := slices.DeleteFunc(slices.Clone(propertyTables), func(t jsonTable) bool { return !mayName(query.sql, t.name) })
+		found := comparedLookups(query.sql, named)
 		if got := strings.Trim(fmt.Sprint(found), "[{}]"); got != want {
 			t.Errorf("%s: got %s, want %s", clause, got, want)
 		}
 	}
-}
-
-// The script's writer has not finished, so a check that waited for its end would block.
-func TestScriptIsCheckedStatementByStatement(t *testing.T) {
-	const allowed = "create view v as\nselect props from events;\n"
-	in, out := io.Pipe()
-	defer out.Close()
-	go io.WriteString(out, allowed+"select max(\nprops['n']) from v;\n")
-	got, err := io.ReadAll(&checkedScript{in: bufio.NewReader(in), unnamed: slices.Clone(propertyTables), warnings: io.Discard})
-	if string(got) != allowed || !strings.Contains(fmt.Sprint(err), "props['n'] is JSON") {
-		t.Errorf("got %q, %v", got, err)
-	}
-}
-
-func FuzzComparedLookups(f *testing.F) {
-	for clause := range lookupScripts {
-		f.Add("from events " + clause)
-	}
-	f.Fuzz(func(t *testing.T, script string) {
-		for _, l := range comparedLookups(script, propertyTables) {
-			if !strings.Contains(script, l.text) || l.text == "" {
-				t.Errorf("%q: got the lookup %q", script, l.text)
-			}
-		}
-	})
 }

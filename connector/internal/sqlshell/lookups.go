@@ -5,10 +5,11 @@ package sqlshell
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"nyala/connector/internal/gateway/dialect"
 )
 
 // lookup is a place in a script that reads a JSON value.
@@ -22,19 +23,7 @@ func (l lookup) advice() string {
 		"or (%[1]s->>'$') for text", l.text)
 }
 
-const (
-	sqlString = `'(?:[^']|'')*'`
-	sqlWord   = `(?:[\pL\pN_]+|"[^"]*")`
-)
-
 var (
-	// sqlToken matches a comment, a string, a name with its lookups, or an operator.
-	sqlToken = regexp.MustCompile(`--.*|(?s:/\*.*?\*/)|` + sqlString + `|` +
-		sqlWord + `(?:\.` + sqlWord + `|\[\s*` + sqlString + `\s*\])*|::|->>?|[<>=!]+|\S`)
-	// plainConstant matches the start of a number, or of text that is not a JSON string, object or array.
-	plainConstant = regexp.MustCompile(`^(?:[-.\d]|'[^"{\[])`)
-
-	sqlClauses   = strings.Fields("select from where group having qualify window order limit union except intersect ;")
 	sqlKeywords  = strings.Fields("select distinct where having qualify on by and or not when then else")
 	textTypes    = strings.Fields("varchar text string json")
 	orderingOps  = strings.Fields("< <= > >= between like ilike")
@@ -45,63 +34,6 @@ var (
 	orderingByCalls = strings.Fields("arg_min arg_max argmin argmax min_by max_by")
 )
 
-// token is a word or an operator of a script, with its surroundings.
-type token struct {
-	text       string // in lower case
-	start, end int    // in the script
-	opener     int    // the index of the parenthesis that encloses it, or -1
-	inCase     int    // likewise for CASE
-	closer     int    // for an opening parenthesis or CASE, the index of its partner
-	clause     string // one of sqlClauses, or empty at the start of a parenthesis
-	item       int    // one more than the commas before it in that clause
-}
-
-type tokens []token
-
-func tokensOf(script string) (all tokens) {
-	levels := []token{{opener: -1}} // the surroundings inside each open parenthesis
-	inCase := -1
-	for _, at := range sqlToken.FindAllStringIndex(script, -1) {
-		text := strings.ToLower(script[at[0]:at[1]])
-		if strings.HasPrefix(text, "--") || strings.HasPrefix(text, "/*") {
-			continue
-		}
-		if last := len(levels) - 1; text == ")" && last > 0 {
-			all[levels[last].opener].closer = len(all)
-			levels = levels[:last]
-		}
-		level := &levels[len(levels)-1]
-		if slices.Contains(sqlClauses, text) {
-			level.clause, level.item = text, 1
-		} else if text == "," {
-			level.item++
-		}
-		all = append(all, token{text: text, start: at[0], end: at[1],
-			opener: level.opener, clause: level.clause, item: level.item, inCase: inCase})
-		last := len(all) - 1
-		switch {
-		case text == "(":
-			levels = append(levels, token{opener: last})
-		case text == "case":
-			inCase = last
-		case text == "end" && inCase >= 0:
-			all[inCase].closer = last
-			inCase = all[inCase].inCase
-		}
-	}
-	return all
-}
-
-// at returns the text of token i, or "" outside the script.
-func (t tokens) at(i int) string {
-	if i < 0 || i >= len(t) {
-		return ""
-	}
-	return t[i].text
-}
-
-func (t tokens) isAny(i int, texts ...string) bool { return slices.Contains(texts, t.at(i)) }
-
 // expression is the tokens from first to last.
 type expression struct{ first, last int }
 
@@ -111,7 +43,7 @@ func (t tokens) callOf(e expression) string {
 	if opener < 0 || !t.isAny(e.first-1, "(", ",", "distinct") || !t.isAny(e.last+1, ")", ",", "as") {
 		return ""
 	}
-	return t.at(opener - 1)
+	return t.nameAt(opener - 1)
 }
 
 // widen returns the largest expression around a JSON value that still has the text of one.
@@ -173,12 +105,18 @@ func (t tokens) isCompared(e expression) bool {
 	return isOrdered || isEquated || isInList || isOrderedByCall
 }
 
-// isConstant reports whether a plainConstant starts at token i, possibly in parentheses.
+// isConstant reports whether a number starts at token i, or a text that is not a JSON string, object or array.
+// It may be in parentheses.
 func (t tokens) isConstant(i int) bool {
 	for t.at(i) == "(" {
 		i++
 	}
-	return plainConstant.MatchString(t.at(i))
+	text := t.at(i)
+	if text == "" {
+		return false
+	}
+	isPlainText := t[i].kind == dialect.String && !strings.ContainsAny(text[1:2], `"{[`)
+	return text == "-" || t[i].kind == dialect.Number || isPlainText
 }
 
 // isSorted reports whether e is a complete item of ORDER BY.
@@ -194,9 +132,9 @@ func (t tokens) selectedAs(e expression) (alias string, others []string) {
 	}
 	next := e.last + 1
 	if t.at(next) == "as" {
-		alias = t.at(next + 1)
+		alias = t.nameAt(next + 1)
 	} else if !t.isAny(next, ",", "from") && t.isAny(next+1, ",", "from") {
-		alias = t.at(next)
+		alias = t.nameAt(next)
 	} else if !t.isAny(next, ",", "from") {
 		return "", nil
 	}
@@ -205,9 +143,9 @@ func (t tokens) selectedAs(e expression) (alias string, others []string) {
 
 // lookupFinder searches the statements of a script, one at a time.
 type lookupFinder struct {
-	script string
+	script dialect.Statement
 	tokens
-	column    *regexp.Regexp    // matches a name that starts at a JSON column, and captures that and the next character
+	columns   []string          // the JSON columns, in lower case
 	relations map[string]bool   // the names in FROM, which a word before a dot may also mean
 	selected  map[string]lookup // by its alias or position, as ORDER BY names it
 	aliases   map[string]lookup
@@ -216,18 +154,17 @@ type lookupFinder struct {
 }
 
 // comparedLookups returns the lookups that a script compares or sorts without a cast.
-func comparedLookups(script string, tables []jsonTable) (found []lookup) {
-	var names []string
-	for _, t := range tables {
-		for _, name := range slices.Concat(t.columns, t.maps) {
-			names = append(names, regexp.QuoteMeta(strings.ToLower(name)))
-		}
-	}
-	if names == nil {
+func comparedLookups(script dialect.Statement, tables []jsonTable) []lookup {
+	if len(tables) == 0 {
 		return nil
 	}
-	f := &lookupFinder{script: script, tokens: tokensOf(script),
-		column: regexp.MustCompile(`^(?:` + sqlWord + `\.)*?"?(` + strings.Join(names, "|") + `)"?([.\[]|$)`)}
+	f := &lookupFinder{script: script, tokens: tokensOf(script)}
+	for _, t := range tables {
+		for _, name := range slices.Concat(t.columns, t.maps) {
+			f.columns = append(f.columns, strings.ToLower(name))
+		}
+	}
+
 	for first := 0; first < len(f.tokens); {
 		end := first + 1
 		for end < len(f.tokens) && f.at(end-1) != ";" {
@@ -247,16 +184,16 @@ func (f *lookupFinder) search(first, end int) {
 	for i, t := range f.tokens[first:end] {
 		f.isGrouped = f.isGrouped || t.text == "group"
 		if t.clause == "from" && !f.isAny(first+i-1, "on", "and", "or", "=") {
-			f.relations[t.text] = true
+			f.relations[f.nameAt(first+i)] = true
 		}
 	}
 	for i := first; i < end; i++ {
 		e := expression{i, i}
 		if l, ok := f.lookupAt(i); ok {
 			f.check(l, f.widen(e))
-		} else if l, ok := f.selected[f.at(i)]; ok && f.isSorted(e) {
+		} else if l, ok := f.selected[f.nameAt(i)]; ok && f.isSorted(e) {
 			f.check(l, e)
-		} else if l, ok := f.aliases[f.at(i)]; ok && f.at(i-1) != "as" {
+		} else if l, ok := f.aliases[f.nameAt(i)]; ok && f.at(i-1) != "as" {
 			f.check(lookup{text: l.text}, f.widen(e)) // outside ORDER BY, a column of that name comes first
 		}
 	}
@@ -264,15 +201,16 @@ func (f *lookupFinder) search(first, end int) {
 
 // lookupAt returns the lookup that starts at token i.
 func (f *lookupFinder) lookupAt(i int) (_ lookup, ok bool) {
-	match := f.column.FindStringSubmatch(f.at(i))
-	if match == nil {
+	path := f.tokens[i].path
+	column := slices.IndexFunc(path, func(name string) bool { return slices.Contains(f.columns, name) })
+	if column < 0 {
 		return lookup{}, false
 	}
-	column, next := match[1], match[2]
 
 	// With a dot or a bracket, the token is the complete lookup. The column alone needs an arrow or a call.
 	e := expression{i, i}
-	if next == "" {
+	hasDot := column < len(path)-1
+	if !hasDot && !f.tokens[i].hasSubscript() {
 		switch {
 		case f.at(i+1) == "->" && i+2 < len(f.tokens):
 			e.last = i + 2
@@ -283,8 +221,8 @@ func (f *lookupFinder) lookupAt(i int) (_ lookup, ok bool) {
 		}
 	}
 
-	mayBeRelation := next == "." && f.relations[column]
-	return lookup{text: f.script[f.tokens[e.first].start:f.tokens[e.last].end], isCertain: !mayBeRelation}, true
+	mayBeRelation := hasDot && f.relations[path[column]]
+	return lookup{text: f.script[f.tokens[e.first].start:f.tokens[e.last].end].String(), isCertain: !mayBeRelation}, true
 }
 
 // check reports l if e, which has its value, is compared or sorted. Groups are mostly sorted by their

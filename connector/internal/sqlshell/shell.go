@@ -4,6 +4,7 @@ package sqlshell
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"regexp"
 	"slices"
 	"syscall"
 
@@ -78,12 +78,29 @@ func (s *Shell) Run(ctx context.Context) error {
 	if err := s.checkCatalog(ctx); err != nil {
 		return err
 	}
-	views, stdin, err := s.prepareJSON(ctx)
+	names, err := s.tableNames(ctx)
 	if err != nil {
 		return err
 	}
-	macros, err := s.timeMacros(ctx)
+	var statements piece // of the QUERY
+	if s.Query != nil {
+		if statements, err = queryPiece(*s.Query); err != nil {
+			return err
+		}
+	}
+	tables, err := s.jsonTables(ctx, names, statements)
 	if err != nil {
+		return err
+	}
+
+	// The prompt cannot be checked, so it gets no views.
+	if s.ShowsPrompt && tables != nil {
+		fmt.Fprintln(s.Stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
+		tables = nil
+	}
+	views := jsonViews(tables, s.Format == "ndjson")
+	checks := &checker{unnamed: tables, warnings: s.Stderr}
+	if err := checks.check(statements); err != nil {
 		return err
 	}
 
@@ -91,13 +108,13 @@ func (s *Shell) Run(ctx context.Context) error {
 	if s.Client.Token != "" { // CREATE SECRET prints a row
 		attach = silently(attach...)
 	}
-	cmd := exec.Command(s.Program, slices.Concat(attach, macros, formatArguments[s.Format])...)
+	cmd := exec.Command(s.Program, slices.Concat(attach, s.timeMacros(ctx, statements, names), formatArguments[s.Format])...)
 	cmd.Env = append(os.Environ(), "NYALA_TOKEN="+s.Client.Token)
-	cmd.Stdin = stdin
+	cmd.Stdin = s.Stdin
 	cmd.Stdout, cmd.Stderr = s.Stdout, s.Stderr
 
 	if !s.ShowsPrompt {
-		return s.runBatch(cmd)
+		return s.runBatch(cmd, checks)
 	}
 	if s.Format == query.SafeCSV { // the prompt's output cannot be rewritten
 		return UsageError(fmt.Sprintf("--format %s needs a QUERY, or statements from a file or a pipe", s.Format))
@@ -153,50 +170,65 @@ func (s *Shell) attachStatement() string {
 }
 
 // runBatch runs DuckDB on the query, or on standard input if there is none.
-func (s *Shell) runBatch(cmd *exec.Cmd) (err error) {
+func (s *Shell) runBatch(cmd *exec.Cmd, checks *checker) error {
 	if s.Width > 0 { // DuckDB sees a pipe
 		cmd.Args = append(cmd.Args, "-cmd", fmt.Sprint(".maxwidth ", s.Width))
 	}
 
-	var csv *csvWriter
-	if s.Format == "csv" || s.Format == query.SafeCSV {
-		if csv, err = s.rewriteCSV(cmd); err != nil {
+	hasScript := s.Query == nil && cmd.Stdin != nil
+	isCSV := s.Format == "csv" || s.Format == query.SafeCSV
+	if hasScript && !isCSV {
+		return runScript(cmd, checks)
+	}
+
+	// The marker for null is an argument, so the complete script must be known before DuckDB starts.
+	if hasScript {
+		var script bytes.Buffer
+		if err := checks.pass(&script, cmd.Stdin); err != nil {
 			return err
 		}
+		cmd.Stdin = &script
+	}
+	csv := &csvWriter{out: cmd.Stdout, safe: s.Format == query.SafeCSV}
+	if isCSV {
+		cmd.Stdout = csv
+	}
+	if isCSV && !checks.sawCommand { // a dot command could write the marker to a file
+		csv.null = rand.Text()
+		cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
 	}
 	if s.Query != nil {
 		cmd.Args = append(cmd.Args, "-bail", "-c", *s.Query)
 	}
 
-	if err = runAttached(cmd); err == nil && csv != nil {
-		err = csv.flush()
+	if err := runAttached(cmd); err != nil || !isCSV {
+		return err
 	}
-	return err
+	return csv.flush()
 }
 
-// dotCommand matches a command of DuckDB's shell, such as .mode or .output.
-var dotCommand = regexp.MustCompile(`(?m)^\s*\.[a-z]`)
-
-// rewriteCSV passes the output of cmd through a csvWriter, and returns that writer.
-func (s *Shell) rewriteCSV(cmd *exec.Cmd) (_ *csvWriter, err error) {
-	// The marker for null is an argument, so the complete script must be known before DuckDB starts.
-	var script []byte
-	if s.Query != nil {
-		script = []byte(*s.Query)
-	} else if cmd.Stdin != nil {
-		if script, err = io.ReadAll(cmd.Stdin); err != nil {
-			return nil, err
-		}
-		cmd.Stdin = bytes.NewReader(script)
+// runScript runs DuckDB on the checked statements of cmd.Stdin. Package exec would copy them too, but then it
+// would wait for the end of a script even after DuckDB has exited.
+func runScript(cmd *exec.Cmd, checks *checker) error {
+	script := cmd.Stdin
+	cmd.Stdin = nil
+	pipe, err := cmd.StdinPipe()
+	if err != nil {
+		return err
 	}
+	passed := make(chan error, 1)
+	go func() {
+		passed <- checks.pass(pipe, script)
+		_ = pipe.Close() // fails only if DuckDB has exited
+	}()
 
-	csv := &csvWriter{out: cmd.Stdout, safe: s.Format == query.SafeCSV}
-	cmd.Stdout = csv
-	if !dotCommand.Match(script) { // a dot command could write the marker to a file
-		csv.null = rand.Text()
-		cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
+	err = runAttached(cmd)
+	select {
+	case rejected := <-passed:
+		return cmp.Or(rejected, err)
+	default:
+		return err
 	}
-	return csv, nil
 }
 
 // runAttached runs a program on this process's terminal. The terminal delivers Ctrl-C to the

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"nyala/connector/api"
@@ -74,5 +75,51 @@ func TestErrorsOfTheUserDifferFromThoseOfDuckDB(t *testing.T) {
 	s.Query = new("select max(props.revenue) from events")
 	if err := s.Run(t.Context()); !errors.As(err, new(UsageError)) {
 		t.Errorf("a comparison of JSON: got %v", err)
+	}
+}
+
+func TestChecksOfTheGatewayAreWarnings(t *testing.T) {
+	const statement = "from events at (timestamp => now());\n"
+	for _, query := range []*string{new(statement), nil} {
+		s, _ := newShell(t, "cat")
+		var stderr strings.Builder
+		s.Query, s.Stdin, s.Stderr = query, strings.NewReader(statement), &lockedWriter{to: &stderr}
+		if err := s.Run(t.Context()); err != nil || !strings.Contains(stderr.String(), "warning: AT (TIMESTAMP)") {
+			t.Errorf("got %q, %v", &stderr, err)
+		}
+	}
+}
+
+// lockedWriter stands for a file, to which DuckDB and the checks can write at once.
+type lockedWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (w *lockedWriter) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(b)
+}
+
+func TestRunEndsWithDuckDBWhileTheScriptIsOpen(t *testing.T) {
+	s, _ := newShell(t, "read line")
+	in, out := io.Pipe()
+	defer out.Close()
+	go io.WriteString(out, ".quit\n")
+	s.Stdin = in
+	if err := s.Run(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRejectedStatementOfAScriptIsAnError(t *testing.T) {
+	for _, format := range []string{"table", "csv"} {
+		s, stdout := newShell(t, "cat")
+		s.Format = format
+		s.Stdin = strings.NewReader("select $$it's$$, max(props.revenue) from events where name <> 'b';\n")
+		if err := s.Run(t.Context()); !errors.As(err, new(UsageError)) || stdout.Len() > 0 {
+			t.Errorf("%s: got %q, %v", format, stdout, err)
+		}
 	}
 }

@@ -11,8 +11,9 @@
 //   - A macro repeats its arguments. That changes the result of a volatile argument, runs a subquery
 //     several times, and takes exponential time for nested calls.
 //
-// A macro can detect neither, so the statement's text decides. The gateway has the text, and names a
-// macro where it is safe. At DuckDB's prompt, only DuckDB has the text, so shell.sql decides there.
+// A macro can detect neither, so the statement's text decides. The gateway names a macro in each call
+// where it is safe. Package sqlshell must not change the text, so it shadows a function if all its calls
+// are safe (shell.sql).
 //
 // Overloads for timestamptz would be simpler than typeof. But DuckDB also chooses them for any
 // aggregate, window or alias, and so would turn max(day) from a date into a timestamptz.

@@ -4,7 +4,6 @@ package utctime
 
 import (
 	"embed"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -36,53 +35,32 @@ func Setup(duckdbVersion string) string {
 	return script{Schema: Schema, IsTested: duckdbVersion == testedVersion, Parts: partFunctions}.render("fast.sql")
 }
 
-// MayHelp reports whether a query names a function that SetupShell replaces. It also rules out
-// named arguments, whose names a built-in function ignores and a macro does not, and the user's own
-// macros and files, whose calls the text does not show.
-func MayHelp(query string) bool {
-	if regexp.MustCompile(`(?i):=|=>|\b(macro|function|attach|import)\b|\.read\b`).MatchString(query) {
-		return false
-	}
-	return regexp.MustCompile(`(?i)\b(extract|` + strings.Join(functions, "|") + `)\s*\(`).MatchString(query)
-}
-
-// SetupShell returns statements after which calls use the macros without naming them, in statements
-// that read only the given tables. The statements print nothing, and must follow USE nyala.main. A
-// version that is not tested gets none.
-func SetupShell(duckdbVersion string, tables []string) string {
+// SetupShell returns statements after which all calls of some functions use their macros, without naming them.
+// The statements print nothing, and must follow USE nyala.main. A version that is not tested gets none.
+func SetupShell(duckdbVersion string, shadowed []string) string {
 	if duckdbVersion != testedVersion {
 		return ""
 	}
-	s := script{Schema: "nyala_utc.fast", IsTested: true, Parts: partFunctions, Functions: strings.Join(functions, "|")}
-	for _, table := range tables {
-		if len(s.Tables) < tablesBytesMax {
-			s.Tables += " " + strings.ReplaceAll(strings.ToLower(table), "'", "''")
-		}
-	}
-	return s.render("shell.sql")
+	return script{Schema: "nyala_utc.fast", IsTested: true, Parts: partFunctions, Shadowed: shadowed}.render("shell.sql")
 }
-
-// tablesBytesMax keeps the statements within the 128 KiB that Linux allows for an argument.
-const tablesBytesMax = 64 << 10
 
 //go:embed *.sql
 var templates embed.FS
 
 // script is the input of the templates.
 type script struct {
-	Schema    string
-	IsTested  bool
-	Parts     []string
-	Functions string // separated by |
-	Tables    string // separated by spaces
+	Schema   string
+	IsTested bool
+	Parts    []string
+	Shadowed []string // the functions of SetupShell
 }
 
-// render returns a template's statements without their comments.
+// render returns a template's statements.
 func (s script) render(name string) string {
 	var text strings.Builder
 	t := template.New("").Funcs(template.FuncMap{"words": strings.Fields})
 	if err := template.Must(t.ParseFS(templates, "*.sql")).ExecuteTemplate(&text, name, s); err != nil {
 		panic(err)
 	}
-	return regexp.MustCompile(`(?m)^\s*--.*\n`).ReplaceAllString(text.String(), "")
+	return text.String()
 }

@@ -3,7 +3,6 @@ package utctime
 // Tests of which sessions get the macros. test/interop/engines runs them.
 
 import (
-	"slices"
 	"strings"
 	"testing"
 )
@@ -20,17 +19,7 @@ func TestUntestedVersionsKeepTheirFunctions(t *testing.T) {
 }
 
 func TestShellSetupFitsInAnArgument(t *testing.T) {
-	if got := len(SetupShell(testedVersion, slices.Repeat([]string{"events"}, 100_000))); got == 0 || got >= 128<<10 {
+	if got := len(SetupShell(testedVersion, functions)); got == 0 || got >= 128<<10 {
 		t.Errorf("got %d bytes, want less than 128 KiB", got)
-	}
-}
-
-func TestOnlyQueriesWithPositionalCallsGetMacros(t *testing.T) {
-	for query, want := range map[string]bool{
-		"select EXTRACT (dow from ts)": true, "select today(), day": false, `select time_bucket(w, ts, "offset" := o)`: false,
-	} {
-		if got := MayHelp(query); got != want {
-			t.Errorf("%s: got %t, want %t", query, got, want)
-		}
 	}
 }

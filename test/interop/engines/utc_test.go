@@ -9,7 +9,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,31 +38,61 @@ func startForSQL(t testing.TB) *rig.Cluster {
 	return c.Cluster
 }
 
-// shellResults returns the output of each statement in one session of nyala sql. That of a failed one is "".
-//
-// The session has the macros whatever its statements are, like one at the prompt. nyala sql sees only a file that
-// names a function of time, and does not recognize .rea as an abbreviation of .read.
-func shellResults(t testing.TB, c *rig.Cluster, prelude string, statements []string) (results []string, stderr string) {
-	const separator = "<next>\n"
-	script := prelude
+// separator precedes the output of each statement of a script.
+const separator = "<next>\n"
+
+// scriptFile writes a script that prints its search path, and then runs the statements.
+func scriptFile(t testing.TB, prelude string, statements []string) string {
+	script := ".mode list\n.bail off\nselect current_setting('search_path');\n" + prelude
 	for _, statement := range statements {
 		script += "\n.print " + separator + statement + ";"
 	}
-	const start = ".mode list\n.bail off\nselect current_setting('search_path') as \"hour()\";\n"
-	dir := t.TempDir()
-	rig.Check(t, os.WriteFile(filepath.Join(dir, "statements.sql"), []byte(script+"\n"), 0o600))
-	rig.Check(t, os.WriteFile(filepath.Join(dir, "start.sql"), []byte(start+".rea statements.sql\n"), 0o600))
-	stdin := rig.Must(os.Open(filepath.Join(dir, "start.sql")))
+	path := filepath.Join(t.TempDir(), "statements.sql")
+	rig.Check(t, os.WriteFile(path, []byte(script+"\n"), 0o600))
+	return path
+}
+
+// runScript runs nyala sql on a file. It returns the output before the first statement, and that of each
+// statement. That of a failed one is "".
+func runScript(t testing.TB, cmd *exec.Cmd, path string, statements int) (start string, results []string, stderr string) {
+	stdin := rig.Must(os.Open(path))
 	defer stdin.Close()
 	var errors strings.Builder
-	cmd := c.Any().CLI().Command(t.Context(), "sql")
-	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, stdin, &errors
+	cmd.Dir, cmd.Stdin, cmd.Stderr = filepath.Dir(path), stdin, &errors
 	out, err := cmd.Output()
 	results = strings.Split(string(out), separator)
-	if len(results) != len(statements)+1 || !strings.HasSuffix(results[0], "nyala_utc.main\n") {
-		t.Fatalf("got %q and then %d results, want the macros and %d: %v\n%s", results[0], len(results)-1, len(statements), err, &errors)
+	if len(results) != statements+1 {
+		t.Fatalf("got %d results, want %d: %v\n%s", len(results)-1, statements, err, &errors)
 	}
-	return results[1:], errors.String()
+	return results[0], results[1:], errors.String()
+}
+
+// scriptResults returns the output of each statement of a script, for which nyala sql chooses the macros.
+func scriptResults(t testing.TB, c *rig.Cluster, prelude string, statements []string) (results []string, stderr string) {
+	_, results, stderr = runScript(t, c.Any().CLI().Command(t.Context(), "sql"), scriptFile(t, prelude, statements), len(statements))
+	return results, stderr
+}
+
+// timeFunctions are those that have a macro.
+const timeFunctions = "date_trunc datetrunc date_part datepart strftime time_bucket epoch second minute hour day dayofmonth dayofweek " +
+	"weekday isodow dayofyear dayname week weekofyear yearweek month monthname last_day quarter year isoyear"
+
+// shellResults is scriptResults for a session that has all macros, whatever its statements are. nyala sql sees a script
+// that calls each function, but a wrapper gives DuckDB the statements instead.
+func shellResults(t testing.TB, c *rig.Cluster, prelude string, statements []string) (results []string, stderr string) {
+	dir := t.TempDir()
+	wrapper := fmt.Sprintf("#!/bin/sh\nexec '%s' \"$@\" < '%s'\n", rig.Must(exec.LookPath("duckdb")), scriptFile(t, prelude, statements))
+	rig.Check(t, os.WriteFile(filepath.Join(dir, "duckdb"), []byte(wrapper), 0o700))
+	calls := filepath.Join(dir, "calls.sql")
+	rig.Check(t, os.WriteFile(calls, []byte("select "+strings.ReplaceAll(timeFunctions, " ", "(), ")+"();\n"), 0o600))
+
+	cmd := c.Any().CLI().Command(t.Context(), "sql")
+	cmd.Env = append(cmd.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+	start, results, stderr := runScript(t, cmd, calls, len(statements))
+	if !strings.HasSuffix(start, "nyala_utc.main\n") {
+		t.Fatalf("got the search path %q, want the macros\n%s", start, stderr)
+	}
+	return results, stderr
 }
 
 // randomTimes returns a query with the columns id and ts. Many of its times are next to the start of a day or a year.
@@ -149,26 +181,32 @@ func timeStatements(forms []string) (all []string) {
 	return all
 }
 
+// sessionStatements run with all macros.
 var sessionStatements = []string{
-	"prepare p as select date_trunc($1, ts), hour($2), time_bucket($3, ts) from events order by id; " +
-		"execute p('day', time '01:00', '1 day')",
 	"prepare q as select date_trunc('day', ts) from events order by id; execute q",
 	"set TimeZone = 'Asia/Kathmandu'; execute q",
 	"select date_trunc('day', ts), hour(ts), time_bucket('1 day', ts), strftime(ts, '%H') from events order by id",
 	"set TimeZone = 'UTC'; set Calendar = 'hebrew'; select year(ts) from events where id = 6",
-	"set Calendar = 'gregorian'; set disable_timestamptz_casts = true; select year(date '2020-01-01') from events",
-	"reset disable_timestamptz_casts; select ts.hour(), time_bucket('1 day', ts, origin := date '2020-01-01') from events order by id",
+	"set Calendar = 'gregorian'; select ts.hour() from events order by id",
 	"set integer_division = true; select epoch(ts), hour(ts) from events order by id",
-	"set old_implicit_casting = true; select strftime('%Y', ts) from events order by id; reset old_implicit_casting",
-	"select date_trunc('day', ts) from (select *, 1 code_, 1 alias_, 1 code, 1 as system, 1 nyala_utc, 1 unit from events) order by id",
+	"select date_trunc('day', ts) from (select *, 1 a, 1 b, 1 as system, 1 nyala_utc, 1 unit from events) order by id",
 	"pivot events on quarter(ts) using count(*) group by id order by id",
-	"attach 'own.db'; create table own.t (ts timestamp check (year(ts) > 0), y int default month(date '2020-03-01'), h as (hour(ts))); " +
-		"create index i on own.t (day(ts)); insert into own.t (ts) values ('2020-01-02 03:00'); from own.t",
-	"create view own.v as select date_trunc('day', ts) from own.t; create macro own.m(a) as strftime(date_trunc('day', a), '%d'); " +
-		"detach own; attach 'own.db'; select own.m(ts), hour(ts) from events order by id",
+	"create table memory.t (ts timestamp check (year(ts) > 0), y int default month(date '2020-03-01'), h as (hour(ts))); " +
+		"create index i on memory.t (day(ts)); insert into memory.t (ts) values ('2020-01-02 03:00'); from memory.t",
 	"create temp macro quarter(x) as 'fiscal'; select quarter(ts) from events",
 	"show databases",
-	"use own.main; select *, m(date '2020-01-02') from v; select sql from duckdb_views() where not internal",
+}
+
+// unsuitedScripts would fail or differ with the macros, so nyala sql must notice that.
+var unsuitedScripts = []string{
+	"prepare p as select date_trunc($1, ts), hour($2), time_bucket($3, ts) from events order by id; " +
+		"execute p('day', time '01:00', '1 day')",
+	"set disable_timestamptz_casts = true; select year(date '2020-01-01') from events",
+	"select ts.hour(), time_bucket('1 day', ts, origin := date '2020-01-01') from events order by id",
+	"set old_implicit_casting = true; select strftime('%Y', ts) from events order by id",
+	"attach 'own.db'; create view own.v as select date_trunc('day', now()) < now(); " +
+		"create macro own.m(a) as strftime(date_trunc('day', a), '%d'); " +
+		"use own.main; select *, m(date '2020-01-02') from v; select sql from duckdb_views() where not internal",
 }
 
 func differentLine(got, want string) string {
@@ -188,19 +226,33 @@ func TestTimeMacrosEqualBuiltInFunctions(t *testing.T) {
 		statements = append(statements, fmt.Sprintf("select ts, %s, typeof(%[1]s) from events order by id", expression))
 	}
 	mayFail := len(statements)
-	statements = append(append(statements, timeStatements(usualForms)...), sessionStatements...)
-	table := "create temp table events as " + randomTimes() + ";" // a live table cannot hold infinity
-	got, errors := shellResults(t, c, table, statements)
-	want, _ := shellResults(t, c, withoutMacros+table, statements)
-	for i, statement := range statements {
-		if want[i] == "" && i >= mayFail {
-			t.Errorf("%s: fails without the macros", statement)
-		} else if got[i] != want[i] {
-			t.Errorf("seed %d: %s: %s", *utcSeed, statement, differentLine(got[i], want[i]))
+	unsuited := slices.Clone(unsuitedScripts)
+	for _, statement := range timeStatements(usualForms) {
+		if strings.Contains(statement, "random()") || strings.Contains(statement, "ts))))))") {
+			unsuited = append(unsuited, statement)
+		} else {
+			statements = append(statements, statement)
 		}
 	}
-	if t.Failed() {
-		t.Log(errors)
+
+	compare := func(run func(testing.TB, *rig.Cluster, string, []string) ([]string, string), statements []string, mayFail int) {
+		table := "create temp table events as " + randomTimes() + ";" // a live table cannot hold infinity
+		got, errors := run(t, c, table, statements)
+		want, _ := run(t, c, withoutMacros+table, statements)
+		for i, statement := range statements {
+			if want[i] == "" && i >= mayFail {
+				t.Errorf("%s: fails without the macros", statement)
+			} else if got[i] != want[i] {
+				t.Errorf("seed %d: %s: %s", *utcSeed, statement, differentLine(got[i], want[i]))
+			}
+		}
+		if t.Failed() {
+			t.Fatal(errors)
+		}
+	}
+	compare(shellResults, append(statements, sessionStatements...), mayFail)
+	for _, script := range unsuited {
+		compare(scriptResults, []string{script}, 0)
 	}
 }
 
@@ -239,11 +291,13 @@ func TestTimeMacrosAreUsedAndKeepFilters(t *testing.T) {
 		explain + "select " + hour + " from recent",
 		explain + "from events where is_recent(event_time)",
 	}
-	own := "create temp view recent as from events where " + hour + since + "; create temp macro is_recent(event_time) as " + hour + since
-	plans, errors := shellResults(t, c, own+";", filtered)
-	for i, plan := range plans {
-		if !strings.Contains(plan, "event_time>='2026-11-20 11:00:00+00'") {
-			t.Errorf("%s does not scan a range:\n%s%s", filtered[i], plan, errors)
+	// The text of a query does not show what ~/.duckdbrc defines.
+	own := "set TimeZone = 'UTC'; create temp table events (event_time timestamptz); create temp view recent as from events where " +
+		hour + since + "; create temp macro is_recent(event_time) as " + hour + since + "; drop table events;\n"
+	rig.Check(t, os.WriteFile(filepath.Join(os.Getenv("HOME"), ".duckdbrc"), []byte(own), 0o600))
+	for _, query := range filtered {
+		if plan := c.Nyala(t, "sql", query); !strings.Contains(plan, "event_time>='2026-11-20 11:00:00+00'") {
+			t.Errorf("%s does not scan a range:\n%s", query, plan)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"nyala/test/internal/rig"
 	"nyala/test/internal/self"
@@ -41,7 +42,15 @@ var nullColumns = []nullColumn{
 
 // nullTable returns the definition of the table, with a copy of nullColumns for each prefix.
 func nullTable(prefixes ...string) string {
-	text := "tables:\n  - name: t\n    primary_key: [id]\n    hash: {buckets: 1}\n    columns:\n      - {name: id, type: int64}\n"
+	text := `tables:
+  - name: t
+    primary_key: [day, id]
+    hash: {buckets: 1}
+    range: {column: day, every: 1d}
+    columns:
+      - {name: day, type: timestamp}
+      - {name: id, type: int64}
+`
 	for _, prefix := range prefixes {
 		for _, c := range nullColumns {
 			text += fmt.Sprintf("      - {name: %s%s, nullable: true, %s}\n", prefix, c.name, c.typ)
@@ -78,10 +87,12 @@ func TestORSelectsNullsFromAllFiles(t *testing.T) {
 	cluster.AwaitHealthy(t)
 	rows := 0
 	put := func(hasValues ...bool) {
+		// Each call has a range of its own, so that no compaction combines their files.
+		day := time.Now().AddDate(0, 0, -rows).Format(time.RFC3339)
 		var body strings.Builder
 		for _, hasValue := range hasValues {
 			rows++
-			fmt.Fprintf(&body, `{"id":%d`, rows)
+			fmt.Fprintf(&body, `{"day":%q,"id":%d`, day, rows)
 			for _, c := range nullColumns {
 				if hasValue {
 					fmt.Fprintf(&body, `,%q:%s`, c.name, c.json)

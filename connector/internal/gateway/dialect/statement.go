@@ -3,6 +3,7 @@ package dialect
 // Statements, and their parameters.
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 )
@@ -27,6 +28,21 @@ func Split(text string) (statements []Statement, _ error) {
 		start = i + 1
 	}
 	return statements, nil
+}
+
+// Tokenize returns all tokens of a text, including the semicolons between its statements.
+func Tokenize(text string) (Statement, error) { return tokenize(text) }
+
+// Check returns why DuckDB may silently give a wrong result for a statement on live tables, or nil. Both the
+// gateway and nyala sql call it.
+func (s Statement) Check() error {
+	for i, t := range s {
+		if t.Is("at") && s.At(i+1).Is("(") && s.At(i+2).Is("timestamp") {
+			return errors.New("AT (TIMESTAMP) can silently return older rows of a live table, or none: " +
+				`add the time to the table's name, as in "events@2026-11-20T10:00:00Z"`)
+		}
+	}
+	return nil
 }
 
 // At returns a token, or the zero Token if the index is outside the statement.
