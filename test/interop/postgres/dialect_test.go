@@ -81,7 +81,7 @@ func isSameValue(a, b string) bool {
 func TestDialectPageIsTrue(t *testing.T) {
 	const examples = `select %s from (select timestamptz '2026-07-04 10:00:01.5+00' as ts,
 		'{"a": 9, "b": 120, "c": 1.4, "/d": 1}'::%s as props) example`
-	ours := connect(t, startGateway(t, startCluster(t, twinTables)).url())
+	ours := connect(t, startGateway(t, startCluster(t, twinTables), "--edition", "2").url())
 	theirs := superuser(t, rig.StartPostgres(t), "postgres")
 	jsonTypes := map[*client]string{ours: "text", theirs: "jsonb"}
 	evaluate := func(c *client, cell string) string {

@@ -63,7 +63,8 @@ var expressions = [][3]string{
 	{`id / n`, `case when (n) <> 0 then (id) // (n) else zero_divisor((id), (n)) end`, `id / n`},
 	{`id % nullif(n, 0)`, `(id % nullif(n, 0))`, `id % nullif(n, 0)`},
 	{`x / 2`, `(x / cast(2 as double))`, `x / cast(2 as double)`},
-	{`price / 2`, `significant(((cast(price as double) / cast(2 as double))))`, `price / 2`},
+	{`price / 4`, `(price * cast('0.25' as decimal(2,2)))`, `price / 4`},
+	{`price / 3`, `significant(((cast(price as double) / cast(3 as double))))`, `price / 3`},
 	{`id * w`, `cast(id as double) * cast(w as double)`, ""},
 	{`sum(n)`, `cast(sum(n) as bigint)`, `sum(n)`},
 	{`n::numeric`, `cast(n as decimal(18,0))`, ""},
@@ -111,6 +112,9 @@ var statements = [][2]string{
 	{`from t where date_trunc('day', ts) > ts`, ""}, // DuckDB skips files only by the built-in function
 	{`select date_trunc('day', ts) as d from t where d > ts`, ""},
 	{`select (date_trunc('day', ts)) as ts from t where ts > ts`, `select (@date_trunc('day', ts)) as ts from t where ts > ts`},
+	{`select sum(price) as s from t union all select 0.125 as s order by 1 limit 1`, `select cast(#1 as decimal(38,3)) as "s" from ` +
+		`(select sum(price) as s from t) union all select cast(#1 as decimal(38,3)) as "s" from ` +
+		`(select cast('0.125' as decimal(3,3)) as s) order by 1 limit 1`},
 
 	// DuckDB's own syntax.
 	{`select * exclude (n) replace (s || 'x' as s), columns('a.*') + 1, #1 from t`,
@@ -128,9 +132,9 @@ func TestStatementsKeepWhatNeedsNoAdaptation(t *testing.T) {
 }
 
 func TestAGroupKeyAppearsUnchangedInsideOtherExpressions(t *testing.T) {
-	key := `significant(((CAST(price AS DOUBLE) / CAST(2 AS DOUBLE))))`
-	for _, groups := range []string{"price / 2", "1", "half", "rollup (s, (price / 2))"} {
-		got := adapted(t, "select price / 2 as half, round(price / 2, 1) from t group by "+groups, options(2)).SQL
+	key := `significant(((CAST(price AS DOUBLE) / CAST(3 AS DOUBLE))))`
+	for _, groups := range []string{"price / 3", "1", "third", "rollup (s, (price / 3))"} {
+		got := adapted(t, "select price / 3 as third, round(price / 3, 1) from t group by "+groups, options(2)).SQL
 		if selected, _, _ := strings.Cut(got, " FROM "); strings.Count(selected, key) != 2 {
 			t.Errorf("by %s: got %s, want %s twice", groups, got, key)
 		}
@@ -226,8 +230,8 @@ func TestColumnsAreNamedAsInPostgreSQL(t *testing.T) {
 }
 
 func TestAQuotientStaysANumericThroughSubqueries(t *testing.T) {
-	query := adapted(t, `select * from (select price / 2 as half, x from t union all select null, 1) u`, options(2))
-	if got := fmt.Sprint(query.Columns([]Column{{"half", Double}, {"x", Double}})); got != "[{half NUMERIC} {x DOUBLE}]" {
+	query := adapted(t, `select * from (select price / 3 as third, x from t union all select null, 1) u`, options(2))
+	if got := fmt.Sprint(query.Columns([]Column{{"third", Double}, {"x", Double}})); got != "[{third NUMERIC} {x DOUBLE}]" {
 		t.Errorf("got %s, want a numeric and a float", got)
 	}
 }

@@ -3,7 +3,10 @@ package dialect
 // Comparisons, with IS, BETWEEN, IN, ANY and ALL.
 
 import (
+	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -47,6 +50,10 @@ func (a *adapter) compare(left *value, operator string, right *value) *value {
 		pair = a.comparableJSON(pair, operator)
 	}
 
+	if v := compareUnrounded(pair[0], operator, pair[1]); v != nil {
+		return v
+	}
+
 	// DuckDB turns date_trunc(...) = c into false if it can never return c, even for a null. It keeps the
 	// nulls of the other comparisons.
 	if pair[1].isTruncation && !isOrdering(operator) {
@@ -57,6 +64,22 @@ func (a *adapter) compare(left *value, operator string, right *value) *value {
 		return &value{sql: "(" + pair[0].sql + " " + not + "BETWEEN " + pair[1].sql + " AND " + pair[1].sql + ")", typ: Boolean}
 	}
 	return infix(pair[0], operator, pair[1], Boolean)
+}
+
+// compareUnrounded moves the bound of a comparison by half of its fifteenth digit, which saves rounding
+// each row's Numeric. It returns nil unless the bound is a constant of fewer digits.
+func compareUnrounded(left *value, operator string, right *value) *value {
+	bound, err := strconv.ParseFloat(right.text(), 64)
+	precision, _ := right.typ.digits()
+	if left.typ != Numeric || left.float == "" || !isOrdering(operator) || err != nil || precision >= 15 {
+		return nil
+	}
+
+	half := math.Pow(10, math.Floor(math.Log10(math.Abs(bound)))-14) / 2 // 0 for a bound of 0
+	if operator == ">=" || operator == "<" {
+		half = -half
+	}
+	return &value{sql: fmt.Sprintf("%s %s %.17e", left.toDouble().sql, operator, bound+half), typ: Boolean}
 }
 
 func isOrdering(operator string) bool { return operator != "<>" && strings.ContainsAny(operator, "<>") }
@@ -142,7 +165,11 @@ func (a *adapter) between(r *reader, left *value, not string, isSymmetric bool) 
 	if !r.accept("and") {
 		return &value{sql: left.sql + " " + not + "BETWEEN " + low.sql}
 	}
-	x := a.comparable([]*value{left, low, a.expression(r, likeLevel)})
+	high := a.expression(r, likeLevel)
+	if !left.isUntyped { // PostgreSQL compares with each bound separately
+		low, high = a.coerce(low, left.typ), a.coerce(high, left.typ)
+	}
+	x := a.comparable([]*value{left, low, high})
 	a.checkOrdered(x[0].typ)
 
 	if !isSymmetric {

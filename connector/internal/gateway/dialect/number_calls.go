@@ -47,7 +47,7 @@ func (a *adapter) roundToWhole(function string, x *value) *value {
 		}
 		return floor.castTo(whole)
 	case x.typ == Numeric:
-		return x.wrapped(function, Double).castTo(whole)
+		return a.wholeOfScaled(function, x, 0).castTo(whole)
 	case x.typ.isDecimal() && x.typ != Hugeint:
 		precision, _ := x.typ.digits()
 		return x.wrapped(function, Decimal(precision, 0))
@@ -61,6 +61,27 @@ func (a *adapter) roundToWhole(function string, x *value) *value {
 		return a.macro("round_to_even", Double, x.toDouble())
 	}
 	return x.toDouble().wrapped(function, Double)
+}
+
+// wholeOfScaled applies round, trunc, floor or ceil to a Numeric that is multiplied by a power of ten.
+func (a *adapter) wholeOfScaled(function string, x *value, decimals int64) *value {
+	scaled := x.toDouble()
+	if decimals > 0 {
+		scaled = scaled.with(fmt.Sprintf("(%s) * 1e%d", scaled.sql, decimals), Double)
+	}
+
+	// Any 15 digits are possible in a float, whereas the error of a few operations on numerics is tiny.
+	switch {
+	case x.isOfFloat && function == "round" && x.cost <= 1: // which counts only the cast, so x is cheap to repeat
+		return a.macro("round_significant", Double, scaled)
+	case x.isOfFloat:
+		return a.numeric(scaled).wrapped(function, Double)
+	case function == "round" || function == "trunc":
+		return scaled.wrapped("nudged_outwards", Double).wrapped(function, Double)
+	case function == "floor":
+		return a.macro("nudged_up", Double, scaled).wrapped(function, Double)
+	}
+	return a.macro("nudged_down", Double, scaled).wrapped(function, Double)
 }
 
 // exactScaleMax is the highest scale to which a Numeric is rounded as a decimal. More decimals would
@@ -84,8 +105,8 @@ func (a *adapter) roundToScale(function string, x, decimals *value) *value {
 		}
 		return x.with(fmt.Sprintf("%s(%s, %d)", function, x.sql, scale), Decimal(precision, max(0, min(int(scale), had))))
 	case isConstant && scale >= 0 && scale <= exactScaleMax:
-		scaled := a.numeric(x.with(fmt.Sprintf("(%s) * 1e%d", x.toDouble().sql, scale), Double))
-		return scaled.with(fmt.Sprintf("%s(%s) / 1e%d", function, scaled.sql, scale), Double).castTo(Decimal(wideDigits, int(scale)))
+		whole := a.wholeOfScaled(function, x, scale)
+		return whole.with(fmt.Sprintf("%s / 1e%d", whole.sql, scale), Double).castTo(Decimal(wideDigits, int(scale)))
 	}
 
 	return a.numeric(a.repeat(func(x []string) string {
@@ -100,6 +121,9 @@ func (a *adapter) aggregateCall(c *call) *value {
 	switch {
 	case c.is(1, "every"):
 		return c.as("bool_and", Boolean)
+	case c.is(1, "min", "max") && x.typ == Numeric && x.float != "": // rounding keeps the order, so once is enough
+		c.arguments[0] = x.toDouble()
+		return a.numeric(c.as(c.name, Double))
 	case c.is(1, "min", "max"):
 		a.checkOrdered(x.typ)
 	case c.is(1, "percentile_cont") && c.sorted != nil && (c.sorted.typ.isNumber() || c.sorted.typ == Unknown):
@@ -128,11 +152,16 @@ func (a *adapter) sumOrAverage(c *call) *value {
 	if x.typ == Numeric {
 		// As in numeric_sum, the digits that count depend on the size of the terms, not of the result.
 		term := x.toDouble().sql
-		if strings.EqualFold(c.distinct, "distinct") {
+		size := "abs(" + term + ")"
+		switch {
+		case strings.EqualFold(c.distinct, "distinct"):
 			term = x.sql
+		case x.terms[0] != "":
+			term = x.terms[0] + " + " + x.terms[1]
+			size = "abs(" + x.terms[0] + ") + abs(" + x.terms[1] + ")"
 		}
 		a.cost++
-		sql := "round(" + c.write("f"+c.name, term) + ", last_digit(" + c.write(c.name, "abs("+term+")") + "))"
+		sql := "round(" + c.write("f"+c.name, term) + ", last_digit(" + c.write(c.name, size) + "))"
 		return &value{sql: sql, typ: Numeric}
 	}
 

@@ -12,6 +12,7 @@ package dialect
 import (
 	"fmt"
 	"math"
+	"math/big"
 	"strconv"
 
 	"nyala/connector/internal/gateway/sqlstate"
@@ -51,10 +52,8 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 		return a.remainder(left, right, common)
 	case common == Numeric && operator == "*":
 		return a.numeric(infix(left.toDouble().grouped(), "*", right.toDouble().grouped(), Double))
-	case common == Numeric && operator == "-":
-		return a.macro("numeric_sum", Numeric, left.toDouble(), right.with("-("+right.toDouble().sql+")", Double))
 	case common == Numeric:
-		return a.macro("numeric_sum", Numeric, left.toDouble(), right.toDouble())
+		return a.addNumerics(left.toDouble(), operator, right.toDouble())
 	case common.isDecimal() && operator == "*":
 		return multiplyDecimals(left, right)
 	case common.isDecimal():
@@ -119,6 +118,13 @@ func (a *adapter) numeric(float *value) *value {
 	return v
 }
 
+func (a *adapter) addNumerics(left *value, operator string, right *value) *value {
+	right = right.with(operator+"("+right.sql+")", Double)
+	v := a.macro("numeric_sum", Numeric, left, right)
+	v.terms = [2]string{left.grouped().sql, right.grouped().sql}
+	return v
+}
+
 // narrowScaleMax is the highest scale at which a product stays a narrow decimal, and so has 13 digits
 // before its point. The product of an amount and a quantity is fast, and that of several rates fits.
 const narrowScaleMax = 5
@@ -168,6 +174,9 @@ func (a *adapter) divide(left, right *value, common Type) *value {
 		return a.unlessZero(left, "/", right, common)
 	}
 
+	if product := a.timesReciprocal(left, right); product != nil {
+		return product
+	}
 	quotient := a.numeric(a.unlessZero(left.toDouble(), "/", right.toDouble(), Double))
 
 	// The floor of a time's seconds divided by 300 needs 16 digits, and is faster with integers.
@@ -179,6 +188,26 @@ func (a *adapter) divide(left, right *value, common Type) *value {
 		}
 	}
 	return quotient
+}
+
+// timesReciprocal turns price / 4 into price * 0.25, which is exact and faster. It returns nil unless the
+// divisor is a constant with such a reciprocal, and the product is a narrow decimal.
+func (a *adapter) timesReciprocal(left, right *value) *value {
+	divisor, isConstant := new(big.Rat).SetString(right.text())
+	if !isConstant || !right.typ.isExact() || !left.typ.isExact() || divisor.Sign() == 0 {
+		return nil
+	}
+	decimals, isExact := divisor.Inv(divisor).FloatPrec()
+	if !isExact {
+		return nil
+	}
+
+	reciprocal := a.decimalConstant(divisor.FloatString(decimals))
+	leftPrecision, _ := left.typ.digits()
+	if precision, _ := reciprocal.typ.digits(); leftPrecision+precision > narrowDigits {
+		return nil
+	}
+	return multiplyDecimals(left, reciprocal).grouped()
 }
 
 var errDivision = sqlstate.Errorf(sqlstate.FeatureNotSupported, "cannot determine whether the operands of / are integers, "+
@@ -235,13 +264,15 @@ func (a *adapter) toNumeric(v *value) *value {
 	case v.typ.isNumeric():
 		return v
 	case v.typ == Double:
-		return a.numeric(v)
+		converted = a.numeric(v)
+		converted.isOfFloat = true
+		return converted
 	case v.typ == Real && a.isEdition2:
 		return a.macro("significant_of_real", Numeric, v.toDouble())
 	case v.typ == Real: // release 0.6.0 has kept all the digits with which a real is printed
 		return v.with(castSQL(castSQL(v.sql, Text), Double), Numeric)
 	case v.typ == Bigint:
-		converted = v.castTo(Decimal(19, 0))
+		converted = v.castTo(Hugeint)
 	case v.typ.isInteger():
 		converted = v.castTo(Decimal(narrowDigits, 0))
 	default:
@@ -262,8 +293,7 @@ func (a *adapter) toDecimal(v *value, to Type) *value {
 		return v.castTo(to)
 	}
 
-	_, scale := to.digits()
-	if v.typ == Real {
+	if v.typ.isFloat() {
 		v = a.toNumeric(v)
 	}
 	if !v.typ.isNumber() {
@@ -271,11 +301,17 @@ func (a *adapter) toDecimal(v *value, to Type) *value {
 	}
 
 	// DuckDB's own cast would round 0.285 to 0.28, and invent digits after the fifteenth.
+	precision, scale := to.digits()
+	rounded := func(v *value) string {
+		return castSQL(fmt.Sprintf("%s / 1e%d", a.wholeOfScaled("round", v, int64(scale)).sql, scale), to)
+	}
+	if precision <= 15 {
+		return v.with(rounded(v), to)
+	}
 	return a.repeat(func(x []string) string {
-		rounded := fmt.Sprintf("round(significant(%s * 1e%d)) / 1e%[2]d", x[0], scale)
-		printed := "numeric_text(significant(" + x[0] + "))"
-		return fmt.Sprintf("CASE WHEN abs(%s) < 1e%d THEN %s ELSE list_transform([%s], lambda digits_: %s)[1] END",
-			x[0], 15-scale, castSQL(rounded, to), printed, parseDecimal("digits_", to))
+		small := rounded(&value{sql: x[0], typ: Double, shortcuts: shortcuts{isOfFloat: true}})
+		large := "list_transform([numeric_text(significant(" + x[0] + "))], lambda digits_: " + parseDecimal("digits_", to) + ")[1]"
+		return fmt.Sprintf("CASE WHEN abs(%s) < 1e%d THEN %s ELSE %s END", x[0], 15-scale, small, large)
 	}, to, v.toDouble())
 }
 

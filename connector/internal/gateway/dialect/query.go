@@ -1,6 +1,6 @@
 package dialect
 
-// Whole queries: WITH, the set operations, and the clauses of a SELECT.
+// Whole queries: WITH, and the clauses of a SELECT.
 
 import (
 	"fmt"
@@ -28,62 +28,21 @@ func (a *adapter) query(s items, defineItself func(relation)) (sql string, resul
 	defer a.enter()()
 
 	r := &reader{s}
-	var texts []string
+	var with string
 	if r.accept("with") {
-		texts = append(texts, "WITH", a.with(r))
+		with = "WITH " + a.with(r)
 	}
 
-	for isFirst := true; !r.isDone(); isFirst = false {
-		part, rest := r.rest.cut(setOperations...)
-		text, columns := a.selection(part)
-		texts = append(texts, text)
-
-		if isFirst {
-			result = columns
-		} else {
-			result = united(result, columns)
-		}
-		if isFirst && defineItself != nil {
-			defineItself(columns)
-		}
-
-		r.rest = rest
-		texts = append(texts, r.take().Text, r.takeAll("all", "distinct"))
-		if r.accept("by", "name") {
-			texts = append(texts, "BY NAME")
-			result = relation{isOpen: true}
-		}
+	if _, others := r.rest.cut(setOperations...); others != nil {
+		sql, result = a.setOperation(r, defineItself)
+	} else {
+		sql, result = a.selection(r.rest)
 	}
+
 	if a.subqueries > 0 || !a.isEdition2 {
-		result = result.withoutNulls()
+		result = result.withoutLiterals()
 	}
-	return spaced(texts...), result
-}
-
-// nullType is the type of a column of SELECT that has a literal NULL, until a set operation or the
-// client needs another.
-const nullType Type = "NULL"
-
-func united(first, second relation) relation {
-	first.columns = slices.Clone(first.columns)
-	for i, c := range first.columns {
-		switch other := second.typeAt(i); {
-		case c.Type == nullType:
-			first.columns[i].Type = other
-		case other != nullType:
-			first.columns[i].Type = commonType(c.Type, other)
-		}
-	}
-	return first
-}
-
-func (r relation) withoutNulls() relation {
-	for i, c := range r.columns {
-		if c.Type == nullType {
-			r.columns[i].Type = Integer // as in DuckDB
-		}
-	}
-	return r
+	return spaced(with, sql), result
 }
 
 // with reads the named queries after WITH.
@@ -112,7 +71,7 @@ func (a *adapter) with(r *reader) string {
 		}
 
 		define := func(result relation) {
-			result = result.renamed(names).withoutNulls()
+			result = result.renamed(names).withoutLiterals()
 			result.name = name
 			scope.named = append(scope.named, result)
 		}

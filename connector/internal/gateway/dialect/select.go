@@ -69,7 +69,10 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		sql = castSQL(sql, v.typ)
 	}
 	column := Column{Name: cmp.Or(v.name, unnamed), Type: v.typ}
-	if v.isUntyped && v.constant == nil && v.parameter == 0 {
+	switch {
+	case v.isUntyped && v.constant != nil:
+		column.Type = quotedType
+	case v.isUntyped && v.parameter == 0:
 		column.Type = nullType
 	}
 

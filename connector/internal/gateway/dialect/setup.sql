@@ -118,14 +118,34 @@ CREATE MACRO memory.main.floor_quotient(dividend, divisor) AS dividend // diviso
 CREATE MACRO memory.main.truncate_locally(moment, unit) AS if(isfinite(moment), make_timestamptz(epoch_us(moment) -
   ((epoch_us(moment) + if(unit > 60000000, date_part('timezone', moment) * 1000000, 0)) % unit + unit) % unit), moment);
 
--- Numbers. numbers.go explains the 15 digits. last_digit returns the number of decimals that a number with 15 digits has.
-CREATE MACRO memory.main.last_digit(number) AS coalesce(14 - try_cast(floor(log10(abs(number) + 1e-290)) AS INT), 0);
-CREATE MACRO memory.main.significant(number) AS round(number, memory.main.last_digit(number)) + 0e0;
-CREATE MACRO memory.main.round_to_even(number) AS if(abs(number) < 1e15, number::BIGINT::DOUBLE, round(number));
-CREATE MACRO memory.main.significant_of_real(number) AS list_transform([row(number, memory.main.last_digit(number) - 9)],
-  lambda x_: round(memory.main.round_to_even(x_[1] * pow(10, x_[2])) / pow(10, x_[2]), x_[2]))[1];
+-- Numbers. numbers.go explains the 15 digits. last_digit returns the number of decimals that a number with 15 digits has. It is written
+-- for speed: ln is faster than log10, and the cast rounds. A number within 1e-12 of the next power of ten counts as that power.
+CREATE MACRO memory.main.last_digit(number) AS
+  coalesce(try_cast(14.4999999999995e0 - ln(abs(number) + 1e-290) * 0.4342944819032518e0 AS INT), 0);
+CREATE MACRO memory.main.significant(number) AS round(number, memory.main.last_digit(number));
+-- Only a number that is nearly a half depends on its fifteenth digit.
+CREATE MACRO memory.main.round_significant(number) AS
+  if(round(number * 1.00000000000001e0) = round(number), round(number), round(memory.main.significant(number)));
+-- These move a number by four units in its last place, so that 2.9999999999999996 reaches 3, but no number of 15 digits passes the next.
+CREATE MACRO memory.main.nudged_outwards(number) AS number * 1.0000000000000009e0;
+CREATE MACRO memory.main.nudged_up(number) AS number + abs(number) * 9e-16;
+CREATE MACRO memory.main.nudged_down(number) AS number - abs(number) * 9e-16;
+-- A float has no fraction from 2^52 on, so adding 1.5 times that rounds a smaller one to the even number.
+CREATE MACRO memory.main.small_to_even(number) AS number + 6755399441055744e0 - 6755399441055744e0;
+CREATE MACRO memory.main.round_to_even(number) AS if(abs(number) < 1e15, memory.main.small_to_even(number), round(number));
+-- A real has 6 digits. Comparisons find the usual magnitudes faster than a logarithm.
+CREATE MACRO memory.main.round_by(number, scale) AS memory.main.small_to_even(number * scale) / scale;
+CREATE MACRO memory.main.significant_of_real(number) AS CASE
+  WHEN abs(number) BETWEEN 1e3 AND 1e4 THEN memory.main.round_by(number, 1e2)
+  WHEN abs(number) BETWEEN 1e2 AND 1e3 THEN memory.main.round_by(number, 1e3)
+  WHEN abs(number) BETWEEN 1e1 AND 1e2 THEN memory.main.round_by(number, 1e4)
+  WHEN abs(number) BETWEEN 1e0 AND 1e1 THEN memory.main.round_by(number, 1e5)
+  WHEN abs(number) BETWEEN 1e-1 AND 1e0 THEN memory.main.round_by(number, 1e6)
+  WHEN abs(number) < 1e6 THEN memory.main.round_by(number, pow(10, memory.main.last_digit(number) - 9))
+  ELSE coalesce(try_cast(printf('%.5e', number) AS DOUBLE), number)
+END;
 -- The error of a sum depends on the size of its terms, even if they nearly cancel each other.
-CREATE MACRO memory.main.numeric_sum(one, other) AS round(one + other, memory.main.last_digit(abs(one) + abs(other))) + 0e0;
+CREATE MACRO memory.main.numeric_sum(one, other) AS round(one + other, memory.main.last_digit(abs(one) + abs(other)));
 CREATE MACRO memory.main.zero_divisor(dividend, divisor) AS if(dividend IS NULL OR divisor IS NULL, NULL, error('division by zero'));
 CREATE MACRO memory.main.numeric_remainder(dividend, divisor) AS if(divisor <> 0,
   memory.main.numeric_sum(dividend, -divisor * trunc(memory.main.significant(dividend / divisor))),

@@ -43,8 +43,10 @@ type value struct {
 
 // shortcuts are other forms of a value, from which the next operator gets the same result faster.
 type shortcuts struct {
-	float  string // a DOUBLE that has not been rounded to 15 digits
-	micros string // the length of an interval that is a difference of timestamps
+	float     string    // a DOUBLE that has not been rounded to 15 digits
+	isOfFloat bool      // that DOUBLE comes from a float of the statement, and not from numerics
+	terms     [2]string // the DOUBLEs whose sum a Numeric is
+	micros    string    // the length of an interval that is a difference of timestamps
 
 	// The value is exactly numerator / denominator, if the latter is not 0. The numerator is an integer.
 	numerator   string
