@@ -7,10 +7,10 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
+	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/pgcatalog"
 	"nyala/connector/internal/gateway/relay"
 )
@@ -89,15 +89,20 @@ func (e *engine) reset(ctx context.Context) bool {
 	return err == nil && fmt.Sprint(rows) == e.settings
 }
 
-// seeding matches a call of setseed, or of a function that runs computed SQL.
-var seeding = regexp.MustCompile(`\b(setseed|query|query_table)[^\w,]*\(`)
+// seeding has setseed, and the functions that run computed SQL.
+var seeding = map[string]bool{"setseed": true, "query": true, "query_table": true}
 
 // noteSeed keeps the engine from being used again if a statement may call setseed. Setting another
 // seed would be cheaper. But a seed has only 32 bits, so statements would sometimes get the same UUIDs.
 func (e *engine) noteSeed(sql string) {
 	sql = strings.ToLower(sql)
-	if strings.Contains(sql, "setseed") || strings.Contains(sql, "query") { // much faster than the pattern
-		e.isSeeded = e.isSeeded || seeding.MatchString(sql)
+	if !strings.Contains(sql, "setseed") && !strings.Contains(sql, "query") { // much faster than tokenizing
+		return
+	}
+	tokens, err := dialect.Tokenize(sql)
+	e.isSeeded = e.isSeeded || err != nil
+	for i, t := range tokens {
+		e.isSeeded = e.isSeeded || (tokens.At(i+1).Is("(") && seeding[t.Value()])
 	}
 }
 
