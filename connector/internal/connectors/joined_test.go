@@ -15,7 +15,7 @@ import (
 // could not apply such an entry, each has its own.
 func TestNodesShareEntries(t *testing.T) {
 	const nodes, tablets, bursts, burst = 6, 2, 10, 120
-	for _, upgraded := range []bool{true, false} {
+	for _, upgraded := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.NewOf(t, nodes, 3, 1, clustertest.Config,
 				kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(nodes, "app"))

@@ -139,7 +139,7 @@ func TestRefillFromSeveralPartitionsIsNotCalledExact(t *testing.T) {
 
 		printed := c.recover()
 		if strings.Contains(printed, "brings all rows back") {
-			c.T.Errorf("got %s, want no promise", printed)
+			c.T.Errorf("want no promise in: %s", printed)
 		}
 		c.wantText(printed, "values of older records")
 		c.wantText(remedytest.Nyala(c.Cluster, "gaps"), "table events", "?  tablet_reordered")
