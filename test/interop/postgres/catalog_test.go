@@ -84,8 +84,9 @@ func TestClientsListTheSameTablesAsInPostgreSQL(t *testing.T) {
 	})
 	t.Run("the differences that the manual lists", func(t *testing.T) {
 		c := connect(t, twinURL(w.gateway))
-		c.want("select indkey[0], indkey[1] from pg_index where indrelid = 'events'::regclass", "NULL|2")
-		c.want("select 'events'::regclass, pg_table_size('events')", "1608350398|NULL")
+		c.want("select 'events'::regclass::oid, pg_table_size('events')", "1608350398|NULL")
+		c.want("select (indkey::int2[])[1], pg_stat_get_numscans(indexrelid) from pg_index where indrelid = 'events'::regclass", "2|NULL")
+		c.want("select abbrev from pg_timezone_names where name = 'Europe/Berlin'", "NULL")
 	})
 	t.Run("JDBC", func(t *testing.T) {
 		w.wantSameOutput(t, func(address string) string {

@@ -72,6 +72,7 @@ func (q Query) Columns(described []Column) []Column {
 		if isAligned {
 			known = q.result.columns[i]
 		}
+		columns[i].Type = asDescribed(known.Type, c.Type)
 		if known.Type == Numeric && c.Type == Double {
 			columns[i].Type = Numeric
 		}

@@ -35,6 +35,7 @@ func FuzzAdapt(f *testing.F) {
 	for _, s := range statements {
 		f.Add(s[0], "1.5", false)
 	}
+	f.Add("select indkey[$1], indclass[:1], $1::regclass::text from pg_index where indkey = $1 or $1 = any(indclass)", "1", true)
 
 	const marker = "argument_marker"
 	f.Fuzz(func(t *testing.T, text, argument string, isEdition2 bool) {

@@ -108,7 +108,7 @@ func (a *adapter) ruleFor(c *call) *value {
 	}
 
 	for _, rule := range []func(*call) *value{
-		a.alternativesCall, a.numberCall, a.aggregateCall, a.timeCall, a.textCall, a.patternCall, a.jsonCall, a.arrayCall,
+		a.systemCall, a.alternativesCall, a.numberCall, a.aggregateCall, a.timeCall, a.textCall, a.patternCall, a.jsonCall, a.arrayCall,
 	} {
 		if v := rule(c); v != nil {
 			return v

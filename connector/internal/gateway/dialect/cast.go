@@ -29,9 +29,12 @@ var typeAliases = map[string]string{
 }
 
 var typesByName = map[string]Type{
-	"bool": Boolean, "int2": Smallint, "int4": Integer, "int8": Bigint, "oid": Bigint, "float4": Real, "float8": Double,
+	"bool": Boolean, "int2": Smallint, "int4": Integer, "int8": Bigint, "float4": Real, "float8": Double,
 	"numeric": Numeric, "text": Text, "varchar": Text, "bpchar": Text, "name": Text, "bytea": Bytes, "uuid": UUID, "json": JSON,
 	"jsonb": JSON, "date": Date, "time": Time, "timestamp": Timestamp, "timestamptz": Timestamptz, "interval": Interval,
+
+	"oid": OID, "char": Char, "int2vector": Int2Vector, "oidvector": OIDVector,
+	"regclass": regclass, "regnamespace": regnamespace, "regproc": regproc, "regtype": regtype,
 }
 
 // readTypeName consumes the words and the modifiers of a type. It leaves typ to its caller.
@@ -72,8 +75,8 @@ func (a *adapter) typeName(r *reader) typeName {
 		t.typ = Decimal(min(t.modifiers[0], wideDigits), append(t.modifiers, 0)[1])
 	case t.typ == Double && len(t.modifiers) > 0 && t.modifiers[0] <= 24:
 		t.typ = Real
-	case isCatalogType(t.name):
-		t.typ = Text
+	case t.typ.IsReference() && r.peek(0).Is("["):
+		t.typ = Text // the names
 	case t.typ == Unknown || (t.typ == Timestamp && len(t.modifiers) > 0 && t.modifiers[0] < 6):
 		// If DuckDB does not know the type either, the cast reports that.
 		written := r.since(start).String()
@@ -92,7 +95,7 @@ func (a *adapter) typeName(r *reader) typeName {
 func (a *adapter) typedLiteral(r *reader) *value {
 	ahead := &reader{r.rest}
 	t := readTypeName(ahead)
-	if ahead.peek(0).Kind != String || (typesByName[t.name] == Unknown && !isCatalogType(t.name) && t.name != "timetz") {
+	if ahead.peek(0).Kind != String || (typesByName[t.name] == Unknown && t.name != "timetz") {
 		return nil
 	}
 
@@ -143,8 +146,10 @@ func (a *adapter) convert(v *value, t typeName) *value {
 	switch {
 	case t.isTry:
 		return v.with("TRY_"+castSQL(v.sql, to), to)
-	case isCatalogType(t.name) && !t.isArray:
-		return a.castForCatalog(v, t.name)
+	case to.IsReference():
+		return a.toReference(v, to)
+	case v.typ.isSystem() && to != Text:
+		v = v.plain()
 	case v.isUntyped && to.isInteger() && !a.isEdition2 && v.constant != nil:
 		return a.coerce(v, to).castTo(to)
 	case v.isUntyped:
@@ -195,10 +200,6 @@ func (a *adapter) toInteger(v *value, to Type) *value {
 }
 
 func (a *adapter) toVarchar(v *value, t typeName) *value {
-	if v.oidType != "" {
-		return a.castForCatalog(v, v.oidType)
-	}
-
 	text := a.toText(v)
 	length := t.modifiers
 	if t.name == "bpchar" && length == nil && v.constant == nil {
@@ -215,6 +216,8 @@ func (a *adapter) toText(v *value) *value {
 	switch {
 	case v.isUntyped:
 		return a.coerce(v, Text)
+	case v.typ.isSystem() && v.typ.Element() == Unknown:
+		return systemText(v)
 	case v.typ.isNested():
 		return v.wrapped("to_json", JSON).castTo(Text)
 	case v.typ == Numeric:

@@ -1,12 +1,8 @@
 package dialect
 
-// The names and casts of PostgreSQL's system tables.
+// The names of PostgreSQL's system tables.
 
-import (
-	"slices"
-
-	"nyala/connector/internal/gateway/pgcatalog"
-)
+import "nyala/connector/internal/gateway/pgcatalog"
 
 // UsesCatalog reports whether a statement needs PostgreSQL's system tables, or the functions that belong to them.
 func (s Statement) UsesCatalog() bool {
@@ -22,7 +18,7 @@ func (s Statement) UsesCatalog() bool {
 func (s Statement) namesCatalog(i int) bool {
 	name, next := s[i].name(), s.At(i+1)
 	switch {
-	case isCatalogType(name) && (s.At(i-1).isAny("::", "as") || next.Kind == String):
+	case Type(name).IsReference() && (s.At(i-1).isAny("::", "as") || next.Kind == String):
 		return true
 	case next.Is("."):
 		return name == "information_schema"
@@ -43,19 +39,4 @@ func (a *adapter) firstName(t Token, isQualifier bool) string {
 		return pgcatalog.InformationSchema
 	}
 	return t.Text
-}
-
-func isCatalogType(name string) bool {
-	return slices.Contains([]string{"regclass", "regtype", "regnamespace", "regproc"}, name)
-}
-
-// castForCatalog turns a name into its OID, or an OID into its name. DuckDB has no type that compares as a
-// number and prints as a name.
-func (a *adapter) castForCatalog(v *value, typeName string) *value {
-	v = a.coerce(v, Text)
-	converted := v.wrapped(typeName, a.typeOf(calling(typeName), v))
-	if v.typ == Text && typeName != "regproc" {
-		converted.oidType = typeName
-	}
-	return converted
 }

@@ -248,7 +248,7 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 		return &value{sql: a.coerce(left, result.typeAt(0)).sql + " " + operatorText(operator) + quantifier + sql, typ: Boolean}
 	}
 
-	array := a.coerce(a.whole(inside), left.typ.array())
+	array := a.coerce(a.whole(inside), left.typ.array()).asArray()
 	left = a.coerce(left, array.typ.Element())
 	isIn := operator == "=" && !isAll
 	isNotIn := (operator == "<>" || operator == "!=") && isAll

@@ -10,7 +10,8 @@
 //	expression.go, operand.go, call.go the grammar of expressions
 //	types.go, literal.go, cast.go      types, and conversions between them
 //	compare.go, numbers.go, times.go,  the rules, which use the macros of setup.sql
-//	text.go, json.go, catalog.go
+//	text.go, json.go
+//	catalog.go, system_types.go        PostgreSQL's system tables
 //
 // The adapter is not a validator. Statements may also use DuckDB's own syntax, so it copies the
 // tokens that it does not understand, and their type is unknown. It asks DuckDB for the columns of

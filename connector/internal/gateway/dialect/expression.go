@@ -185,7 +185,7 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 	case level == comparisonLevel:
 		return a.compare(left, operator, right)
 	case level != otherLevel:
-		return a.arithmetic(left, operator, right)
+		return a.arithmetic(left.plain(), operator, right.plain())
 	case operator == "||":
 		return a.concatenate(left, right)
 	case strings.Trim(operator, "!*") == "~":

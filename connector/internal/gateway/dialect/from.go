@@ -5,6 +5,8 @@ package dialect
 import (
 	"slices"
 	"strings"
+
+	"nyala/connector/internal/gateway/pgcatalog"
 )
 
 // afterTable has the keywords that can follow a table, and so are not its alias.
@@ -121,7 +123,7 @@ func readAlias(r *reader, table relation, function string) (string, relation) {
 	var names items
 	if r.peek(0).Is("(") {
 		names = r.take().inside
-	} else if slices.Contains([]string{"generate_series", "unnest", "string_to_array"}, function) {
+	} else if slices.Contains([]string{"generate_series", "generate_subscripts", "unnest", "string_to_array"}, function) {
 		names = items{alias}
 	}
 
@@ -158,6 +160,9 @@ func (a *adapter) namedTable(r *reader) (sql string, table relation, function st
 	if named, ok := a.scope.findNamed(name); ok && len(parts) == 1 {
 		return sql, named, ""
 	}
+	if pgcatalog.HasRelation(name) && len(parts) == 1 {
+		return sql, systemTable(name), ""
+	}
 
 	// An earlier version of the table may have other columns.
 	described := sql
@@ -180,8 +185,10 @@ func (a *adapter) tableFunction(path, name string, r *reader) (string, relation)
 	switch {
 	case name == "generate_series" && len(arguments) >= 2:
 		element = a.seriesArguments(arguments)
+	case name == "generate_subscripts" && len(arguments) == 2 && arguments[1].text() == "1":
+		return subscriptSeries(arguments[0]), relation{columns: []Column{{Name: name, Type: Integer}}}
 	case name == "unnest" && len(arguments) == 1 && !arguments[0].typ.Element().isNested():
-		element = arguments[0].typ.Element()
+		element = arguments[0].asArray().typ.Element()
 	}
 	sql := path + "(" + commas(sqlOf(arguments)) + ")"
 

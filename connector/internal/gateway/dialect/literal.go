@@ -85,6 +85,12 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 	switch {
 	case t == Text:
 		return &value{sql: v.sql, typ: Text, constant: v.constant}
+	case t == Char:
+		return &value{sql: v.sql, typ: Char, constant: v.constant}
+	case t.IsReference():
+		return a.toReference(v, t)
+	case t.isVector():
+		return v.with(castSQL(Quote("["+commas(strings.Fields(text))+"]"), t), t)
 	case t.isNumeric():
 		return a.decimalConstant(text)
 	case t.isInteger() && !integerPattern.MatchString(text):

@@ -289,6 +289,10 @@ func (a *adapter) member(r *reader, left *value) *value {
 
 // subscript returns an element or a slice of an array, or a value of a map.
 func (a *adapter) subscript(left *value, inside items) *value {
+	if left.typ.isVector() && len(inside) > 0 {
+		return a.vectorSubscript(left, inside)
+	}
+
 	v := &value{name: left.name}
 	if _, slice := inside.cut(":"); slice != nil || len(inside) == 0 {
 		v.sql, v.typ = left.sql+"["+a.loose(inside, Integer)+"]", left.typ

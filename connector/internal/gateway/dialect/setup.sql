@@ -4,6 +4,7 @@ SET preserve_identifier_case = false;
 
 CREATE MACRO memory.main.version() AS 'PostgreSQL 15.0 (Nyala with DuckDB ' || system.main.version() || ')';
 CREATE MACRO memory.main.current_database() AS 'nyala';
+CREATE MACRO memory.main.pg_advisory_unlock_all() AS ''; -- asyncpg's pool calls it after each use, so it must not load the catalog
 CREATE MACRO memory.main.current_catalog() AS 'nyala';
 CREATE MACRO memory.main.current_schemas(implicit) AS
   if(implicit, ['pg_catalog'], []) || regexp_extract_all(system.main.current_setting('search_path'), 'nyala\."?(\w+)', 1);

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Type is a type as DuckDB describes it, such as DECIMAL(12,2) or VARCHAR[], or else Numeric or Unknown.
+// Type is a type as DuckDB describes it, such as DECIMAL(12,2) or VARCHAR[], or else Numeric, Unknown or a type of
+// system_types.go.
 type Type string
 
 // The types that the rules distinguish.
@@ -65,7 +66,7 @@ func (t Type) sql() string {
 	if rest, ok := strings.CutPrefix(string(t), string(Numeric)); ok {
 		return string(Double) + rest
 	}
-	return string(t)
+	return string(t.plain())
 }
 
 func (t Type) isInteger() bool { return slices.Contains(integerTypes, t) }
@@ -109,6 +110,8 @@ func commonType(x, y Type) Type {
 	switch {
 	case x == y:
 		return x
+	case x.isSystem() || y.isSystem():
+		return commonSystemType(x, y)
 	case x.isNumber() && y.isNumber():
 		return commonNumber(x, y)
 	case x.isMoment() && y.isMoment() && (x == Timestamptz || y == Timestamptz):

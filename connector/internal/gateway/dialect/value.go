@@ -30,10 +30,9 @@ type value struct {
 	isUntyped bool    // a null, quoted literal or argument, whose context decides its type
 	parameter int     // the number of such an argument, or 0
 
-	isNeverZero  bool   // it is such a constant, or nullif has replaced its zeros
-	hasOneUnit   bool   // it is an interval of only months, only days, or only a time
-	isTruncation bool   // it is a result of date_trunc
-	oidType      string // such as regclass, if the value is an OID that prints as a name
+	isNeverZero  bool // it is such a constant, or nullif has replaced its zeros
+	hasOneUnit   bool // it is an interval of only months, only days, or only a time
+	isTruncation bool // it is a result of date_trunc
 
 	fields   []*value // of a row
 	elements []*value // of an array that lists them; not nil if it is empty

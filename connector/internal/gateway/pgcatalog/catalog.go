@@ -13,8 +13,11 @@ import (
 	"sync"
 )
 
-// InformationSchema is the engine's name for information_schema.
-const InformationSchema = "memory.pg_information"
+// The engine's names for pg_catalog and information_schema.
+const (
+	Schema            = "memory.pg"
+	InformationSchema = "memory.pg_information"
+)
 
 var (
 	//go:embed postgres.sql
@@ -57,7 +60,7 @@ const Reset = "RESET VARIABLE pg_settings;\n"
 // SearchPath returns the schemas that a statement searches before the cluster's.
 func SearchPath(usesCatalog bool) string {
 	if usesCatalog {
-		return "memory.pg,memory.main"
+		return Schema + ",memory.main"
 	}
 	return "memory.main"
 }

@@ -16,7 +16,6 @@ CREATE MACRO memory.pg.pg_is_in_recovery() AS false;
 CREATE MACRO memory.pg.pg_backend_pid() AS 0;
 CREATE MACRO memory.pg.pg_my_temp_schema() AS 0;
 CREATE MACRO memory.pg.pg_is_other_temp_schema(id) AS false;
-CREATE MACRO memory.pg.pg_advisory_unlock_all() AS '';
 
 -- An engine cannot change its session, so a call within a query succeeds only if the setting already has the value.
 CREATE MACRO memory.pg.set_config(setting, wanted, is_local) AS if(
@@ -50,7 +49,6 @@ CREATE MACRO memory.pg.format(pattern, a := NULL, b := NULL, c := NULL, d := NUL
   memory.pg_private.format_pieces(regexp_extract_all(pattern, '%.?|[^%]+'), [a::TEXT, b::TEXT, c::TEXT, d::TEXT]);
 
 -- Types. The modifier of numeric(p,s) is (p << 16) + s + 4.
-CREATE TYPE memory.pg.int2vector AS SMALLINT[];
 CREATE MACRO memory.pg.format_type(id, modifier) AS getvariable('pg_type_names')[id::INT] ||
   if(id::INT = 1700 AND modifier > 4, printf('(%d,%d)', (modifier - 4) >> 16, (modifier - 4) & 65535), '');
 
@@ -70,25 +68,20 @@ CREATE MACRO memory.pg_private.name_of(id) AS getvariable('pg_relation_names')[i
 CREATE MACRO memory.pg.pg_table_is_visible(id) AS
   memory.pg_private.on_search_path(memory.pg_private.name_of(id)['relname']) IS NOT DISTINCT FROM id::INT;
 
--- Casts to regclass and its like become these calls. DuckDB has no type that compares as a number and prints as a name, so they
--- turn a name into its OID, and an OID into its name.
+-- A reference such as regclass is stored as its OID. The dialect calls these to turn a name into its OID, and an OID into its name.
 CREATE MACRO memory.pg_private.existing(kind, word, id) AS
-  coalesce(try_cast(word AS INT), id, error(kind || ' "' || word || '" does not exist'));
-CREATE MACRO memory.pg_private.unnamed(id) AS if(id = 0, '-', id::TEXT);
-CREATE MACRO memory.pg.regclass
-  (word TEXT) AS memory.pg_private.existing('relation', word, memory.pg.to_regclass(word)),
-  (id BIGINT) AS coalesce(
-    if(memory.pg.pg_table_is_visible(id), '', memory.pg_private.name_of(id)['nspname'] || '.') || memory.pg_private.name_of(id)['quoted'],
-    memory.pg_private.unnamed(id));
-CREATE MACRO memory.pg.regtype
-  (word TEXT) AS memory.pg_private.existing('type', word, memory.pg.to_regtype(word)),
-  (id BIGINT) AS coalesce(getvariable('pg_type_names')[id::INT], memory.pg_private.unnamed(id));
-CREATE MACRO memory.pg.regnamespace
-  (word TEXT) AS memory.pg_private.existing('schema', word, memory.pg.to_regnamespace(word)),
-  (id BIGINT) AS coalesce(getvariable('pg_schema_names')[id::INT], memory.pg_private.unnamed(id));
-CREATE MACRO memory.pg.regproc
-  (word TEXT) AS memory.pg_private.existing('function', word, if(word = '-', 0, memory.pg.to_regproc(word))),
-  (id BIGINT) AS coalesce(getvariable('pg_function_names')[id::INT], memory.pg_private.unnamed(id));
+  coalesce(try_cast(word AS INT), id, if(word = '-', 0, NULL), error(kind || ' "' || word || '" does not exist'));
+CREATE MACRO memory.pg.regclass(word) AS memory.pg_private.existing('relation', word, memory.pg.to_regclass(word));
+CREATE MACRO memory.pg.regtype(word) AS memory.pg_private.existing('type', word, memory.pg.to_regtype(word));
+CREATE MACRO memory.pg.regnamespace(word) AS memory.pg_private.existing('schema', word, memory.pg.to_regnamespace(word));
+CREATE MACRO memory.pg.regproc(word) AS memory.pg_private.existing('function', word, memory.pg.to_regproc(word));
+
+CREATE MACRO memory.pg_private.or_number(word, id) AS coalesce(word, if(id = 0, '-', id::TEXT));
+CREATE MACRO memory.pg.regclass_name(id) AS memory.pg_private.or_number(
+  if(memory.pg.pg_table_is_visible(id), '', memory.pg_private.name_of(id)['nspname'] || '.') || memory.pg_private.name_of(id)['quoted'], id);
+CREATE MACRO memory.pg.regtype_name(id) AS memory.pg_private.or_number(getvariable('pg_type_names')[id::INT], id);
+CREATE MACRO memory.pg.regnamespace_name(id) AS memory.pg_private.or_number(getvariable('pg_schema_names')[id::INT], id);
+CREATE MACRO memory.pg.regproc_name(id) AS memory.pg_private.or_number(getvariable('pg_function_names')[id::INT], id);
 
 -- Tables and their primary keys.
 CREATE MACRO memory.pg_private.key_list(id) AS '(' || list_aggregate(getvariable('pg_key_columns')[id::INT], 'string_agg', ', ') || ')';

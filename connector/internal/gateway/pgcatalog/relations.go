@@ -22,22 +22,24 @@ type Column struct {
 	notNull bool
 }
 
-// Columns returns the columns of a relation in pg_catalog or information_schema, or nil if it does
-// not exist. The caller must not change them.
-func Columns(schema, relation string) []Column { return relations()[schema+"."+relation] }
+// StoredAs returns the column's type as DuckDB describes it.
+func (c Column) StoredAs() string { return storedAs[c.Type] }
+
+// Columns returns the columns of a relation in pg_catalog, or nil if it does not exist. The caller must not change them.
+func Columns(relation string) []Column { return relations()["pg_catalog."+relation] }
 
 // HasRelation reports whether pg_catalog has a table or view.
-func HasRelation(name string) bool { return Columns("pg_catalog", name) != nil }
+func HasRelation(name string) bool { return Columns(name) != nil }
 
 // storedAs has the DuckDB type for each type of a column. An OID and a reference such as regproc are numbers. A vector is a
 // list, whose subscripts start at 1 in DuckDB, although they start at 0 in PostgreSQL.
 var storedAs = map[string]string{
-	"bool": "bool", "int2": "int2", "int4": "int4", "int8": "int8", "float4": "float4", "float8": "float8",
-	"numeric": "decimal(38,0)", "timestamptz": "timestamptz", "interval": "interval",
-	"text": "text", "varchar": "text", "name": "text", "char": "text",
-	"oid": "int4", "regproc": "int4", "regtype": "int4",
-	"int2vector": "int2[]", "oidvector": "int4[]",
-	"_int2": "int2[]", "_oid": "int4[]", "_text": "text[]",
+	"bool": "BOOLEAN", "int2": "SMALLINT", "int4": "INTEGER", "int8": "BIGINT", "float4": "FLOAT", "float8": "DOUBLE",
+	"numeric": "DECIMAL(38,0)", "timestamptz": "TIMESTAMP WITH TIME ZONE", "interval": "INTERVAL",
+	"text": "VARCHAR", "varchar": "VARCHAR", "name": "VARCHAR", "char": "VARCHAR",
+	"oid": "INTEGER", "regproc": "INTEGER", "regtype": "INTEGER",
+	"int2vector": "SMALLINT[]", "oidvector": "INTEGER[]",
+	"_int2": "SMALLINT[]", "_oid": "INTEGER[]", "_text": "VARCHAR[]",
 }
 
 // defaults has the values of the columns that cannot be null, so that load.sql can omit most of them.
@@ -89,7 +91,7 @@ var tableDefinitions = sync.OnceValue(func() map[string]string {
 
 		parts := make([]string, len(columns))
 		for i, c := range columns {
-			parts[i] = fmt.Sprintf("%q %s", c.Name, storedAs[c.Type])
+			parts[i] = fmt.Sprintf("%q %s", c.Name, c.StoredAs())
 			if c.notNull && defaults[c.Type] != "" {
 				parts[i] += " DEFAULT " + defaults[c.Type]
 			}

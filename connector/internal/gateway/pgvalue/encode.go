@@ -46,6 +46,13 @@ func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) 
 	switch t.OID {
 	case pgtype.TextOID:
 		return value, nil
+	case pgtype.QCharOID:
+		if len(value) == 0 && format == pgtype.BinaryFormatCode {
+			return []byte{0}, nil
+		}
+		return value[:min(1, len(value))], nil
+	case int2VectorOID, oidVectorOID:
+		return c.encodeVector(t.OID, format, value)
 	case pgtype.JSONOID:
 		return quoteNonFinite(value), nil
 	case pgtype.DateOID, pgtype.TimestampOID, pgtype.TimestamptzOID:
@@ -107,7 +114,7 @@ func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
 		}
 	case pgtype.IntervalOID:
 		return intervalText(value), nil
-	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.TextArrayOID:
+	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.OIDArrayOID, pgtype.TextArrayOID:
 		return c.arrayText(oid, value)
 	}
 	return value, nil
@@ -152,6 +159,28 @@ func (c *Codec) arrayText(oid uint32, value []byte) ([]byte, error) {
 		return nil, err
 	}
 	return c.types.Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, elements, nil)
+}
+
+// encodeVector converts numbers with spaces between them. In the binary format, a vector is an array that starts at 0.
+func (c *Codec) encodeVector(oid uint32, format int16, value []byte) ([]byte, error) {
+	if format == pgtype.TextFormatCode {
+		return value, nil
+	}
+	arrayOID := uint32(pgtype.Int2ArrayOID)
+	if oid == oidVectorOID {
+		arrayOID = pgtype.OIDArrayOID
+	}
+
+	vector := pgtype.Array[int64]{Elements: []int64{}, Valid: true}
+	for field := range bytes.FieldsSeq(value) {
+		n, ok := parseInteger(field)
+		if !ok {
+			return nil, fmt.Errorf("got %.50q, want a vector", value)
+		}
+		vector.Elements = append(vector.Elements, n)
+	}
+	vector.Dims = []pgtype.ArrayDimension{{Length: int32(len(vector.Elements))}}
+	return c.types.Encode(arrayOID, format, vector, nil)
 }
 
 // encodeTime converts days or microseconds since 1970, or an infinity.

@@ -36,6 +36,11 @@ func TestValuesHavePostgreSQLsSpelling(t *testing.T) {
 		{"INTERVAL", "-1 year -2 months 3 days -00:00:05", "-1 years -2 mons +3 days -00:00:05"},
 		{"STRUCT(a DOUBLE[])", `{"NaN\"":[NaN,-Infinity]}`, `{"NaN\"":["NaN","-Infinity"]}`},
 		{"VARCHAR[]", `["a,b",null,""]`, `{"a,b",NULL,""}`},
+		{"oid", "4294967295", "4294967295"},
+		{"oid[]", `["16"]`, "{16}"},
+		{"char", "", ""},
+		{"int2vector", "2 1", "2 1"},
+		{"oidvector", "", ""},
 		{"BOOLEAN[]", `["true"]`, `{t}`},
 		{"INTEGER[]", `[]`, `{}`},
 	} {

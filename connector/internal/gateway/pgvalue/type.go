@@ -17,7 +17,15 @@ type Type struct {
 	OID      uint32
 	Modifier int32 // the precision and scale of a numeric, or -1
 
-	isFloat bool // it is a numeric that DuckDB holds as a float
+	isFloat   bool         // it is a numeric that DuckDB holds as a float
+	reference dialect.Type // such as regclass, if the text is the name for an OID
+}
+
+// pgtype has no constants for these.
+const int2VectorOID, oidVectorOID = 22, 30
+
+var systemOIDs = map[dialect.Type]uint32{
+	dialect.OID: pgtype.OIDOID, dialect.Char: pgtype.QCharOID, dialect.Int2Vector: int2VectorOID, dialect.OIDVector: oidVectorOID,
 }
 
 var scalarOIDs = map[string]uint32{
@@ -35,11 +43,13 @@ var scalarOIDs = map[string]uint32{
 var arrayOIDs = map[string]uint32{
 	"BOOLEAN[]": pgtype.BoolArrayOID, "SMALLINT[]": pgtype.Int2ArrayOID, "INTEGER[]": pgtype.Int4ArrayOID,
 	"BIGINT[]": pgtype.Int8ArrayOID, "VARCHAR[]": pgtype.TextArrayOID,
+	"oid[]": pgtype.OIDArrayOID, "char[]": pgtype.TextArrayOID,
 }
 
 var sizes = map[uint32]int16{
 	pgtype.BoolOID: 1, pgtype.Int2OID: 2, pgtype.Int4OID: 4, pgtype.Int8OID: 8, pgtype.Float4OID: 4, pgtype.Float8OID: 8,
 	pgtype.DateOID: 4, pgtype.TimeOID: 8, pgtype.TimestampOID: 8, pgtype.TimestamptzOID: 8, pgtype.IntervalOID: 16, pgtype.UUIDOID: 16,
+	pgtype.OIDOID: 4, pgtype.QCharOID: 1,
 }
 
 // TypeOf returns the type for one that DuckDB has described. Nested types are json, and unknown ones text. With
@@ -53,6 +63,12 @@ func TypeOf(duckdb string, hasArrays bool) Type {
 	}
 	if duckdb == string(dialect.Numeric) {
 		return Type{OID: pgtype.NumericOID, Modifier: -1, isFloat: true}
+	}
+	if oid := systemOIDs[dialect.Type(duckdb)]; oid != 0 {
+		return Type{OID: oid, Modifier: -1}
+	}
+	if reference := dialect.Type(duckdb); reference.IsReference() {
+		return Type{OID: pgtype.TextOID, Modifier: -1, reference: reference}
 	}
 	var precision, scale int32
 	if _, err := fmt.Sscanf(duckdb, "DECIMAL(%d,%d)", &precision, &scale); err == nil {
@@ -71,12 +87,17 @@ func (t Type) Accepts(other Type) bool { return t.OID == other.OID || t.OID == p
 // Expression returns the SQL that converts a column to the text that Codec.Encode expects. The first position is 1.
 func (t Type) Expression(position int) string {
 	format := "#%d::VARCHAR"
+	if t.reference != dialect.Unknown {
+		format = t.reference.NameSQL("#%d")
+	}
 	switch t.OID {
+	case int2VectorOID, oidVectorOID:
+		format = "replace(trim(#%d::VARCHAR, '[]'), ',', '')"
 	case pgtype.ByteaOID:
 		format = "lower(hex(#%d))"
 	case pgtype.JSONOID:
 		format = "to_json(#%d)::VARCHAR"
-	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.TextArrayOID:
+	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.OIDArrayOID, pgtype.TextArrayOID:
 		format = "to_json(#%d::VARCHAR[])::VARCHAR"
 	case pgtype.TimestampOID, pgtype.TimestamptzOID: // DuckDB formats times slowly, and omits the seconds of an offset
 		format = "CASE WHEN isfinite(#%d) THEN epoch_us(#%[1]d)::VARCHAR ELSE #%[1]d::VARCHAR END"
