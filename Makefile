@@ -294,7 +294,7 @@ test-dashboards: ## conditions, aggregates and time macros against DuckDB, and t
 	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|TimeMacros|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
 .PHONY: test-sql
-test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, python3 with venv, a JDK and mvn
+test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, odbc-postgresql, unixodbc, python3 with venv, a JDK, mvn, npm and cargo
 	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
 .PHONY: test-sql-generated bench-sql
@@ -332,7 +332,7 @@ test-console: $(CONSOLE)/.package-lock.json ## the console in Chromium; needs np
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/interop/console $(ARGS)
 
 lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and whether its uPlot is the pinned one; needs npm
-	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/interop/console
+	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/interop/console test/interop/postgres/drivers
 	$(CONSOLE)/.bin/tsc -p test/interop/console
 	for file in LICENSE dist/uPlot.iife.min.js dist/uPlot.min.css; do \
 		cmp $(CONSOLE)/uplot/$$file connector/internal/http/console/static/uplot/$${file#dist/} || exit 1; \

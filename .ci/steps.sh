@@ -85,6 +85,7 @@ installed() {
 	case $1 in
 	python3) python3 -c 'import ensurepip' 2>/dev/null ;; # Debian packages venv separately
 	initdb) command -v initdb || (set +f && compgen -G '/usr/lib/postgresql/*/bin/initdb') ;;
+	psqlodbc) grep -s '^\[PostgreSQL Unicode\]' /etc/odbcinst.ini && command -v isql ;;
 	*) PATH=$PATH:/usr/sbin command -v "$1" ;;
 	esac >/dev/null
 }
@@ -96,7 +97,7 @@ need() {
 	for program; do
 		installed "$program" && continue
 		case $program in
-		go | micromamba) # Debian's Go is too old, and it has no micromamba
+		cargo | go | micromamba) # Debian's Rust and Go are too old, and it has no micromamba
 			echo "$program is missing: install it from its own site" >&2
 			return 1
 			;;
@@ -111,6 +112,7 @@ need() {
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
 		psql) packages+=(postgresql-client) ;;
+		psqlodbc) packages+=(odbc-postgresql unixodbc) ;;
 		python3) packages+=(python3 python3-venv) ;;
 		systemd-analyze) packages+=(systemd) ;;
 		fsfreeze | nsenter | setpriv | unshare) packages+=(util-linux) ;;
