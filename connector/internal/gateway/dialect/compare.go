@@ -20,6 +20,10 @@ func (a *adapter) comparable(operands []*value) []*value {
 
 	hasOtherNumber := false
 	for i, v := range operands {
+		// Release 0.6.0 has promised to keep a parameter's fraction here, and pgx would truncate it for an integer.
+		if !a.isEdition2 && common.isInteger() && v.isUntyped && v.parameter > 0 {
+			v = a.coerce(v, Numeric)
+		}
 		operands[i] = a.coerce(v, common)
 		hasOtherNumber = hasOtherNumber || (operands[i].typ.isExact() && !fitsReal(operands[i]))
 	}
