@@ -82,7 +82,7 @@ func TestTimeLimits(t *testing.T) {
 	g, c := startWithEvents(t, "--timeout", "5s", "--slow", "100ms")
 	c.want("set statement_timeout = 0", "")
 	c.wantError(slow, "57014", "timeout of 5s")
-	c.wantError("set statement_timeout = '1h'", "22023", "--timeout")
+	c.want("set statement_timeout = '1h'; show statement_timeout", "5s")
 	c.wantError("set statement_timeout = 300; "+slow, "57014", "timeout of 300ms")
 	c.want("reset all; select sleep_ms(200), 'ana@example.com'", "NULL|ana@example.com")
 	g.awaitMetric(`nyala_sql_statements_total{result="limit"}`, 2)
@@ -103,7 +103,7 @@ func TestLimitsOfMemoryAndSize(t *testing.T) {
 		c.want("select count(*) from events", "2")
 	}
 	c.wantError("select 1"+strings.Repeat(", 1", 10_000), "54000", "columns")
-	_, err := c.Exec(t.Context(), "select "+strings.Repeat("$1 || ", 100)+"''", strings.Repeat("x", 100_000))
+	_, err := c.Exec(t.Context(), "select "+strings.Repeat("$1 || ", 100)+"''", strings.Repeat("x", 500_000))
 	if !isError(err, "54000", "with its parameters") {
 		t.Errorf("a repeated parameter: got %v", err)
 	}

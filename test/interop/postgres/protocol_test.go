@@ -59,13 +59,26 @@ func TestPreparedStatementRejectsChangedColumns(t *testing.T) {
 	rig.Check(t, cmp.Or(read(all), read(some))) // pgx prepares it again
 }
 
+// parameterCase is a statement, the value that pgx binds to its parameter, and its result.
+type parameterCase struct {
+	sql   string
+	value any
+	want  string
+}
+
+func (c *client) wantResults(cases []parameterCase) {
+	c.t.Helper()
+	for _, q := range cases {
+		var got any
+		if err := c.QueryRow(c.t.Context(), q.sql, q.value).Scan(&got); err != nil || fmt.Sprint(got) != q.want {
+			c.t.Errorf("%s with %v: got %v, %v, want %s", q.sql, q.value, got, err, q.want)
+		}
+	}
+}
+
 func TestParametersWithoutTypes(t *testing.T) {
 	_, c := startWithEvents(t)
-	for _, q := range []struct {
-		sql   string
-		value any
-		want  string
-	}{
+	c.wantResults([]parameterCase{
 		{"select $1", "it's", "it's"},
 		{"select $1", nil, "<nil>"},
 		{"select $1::bigint * 2", 21, "42"},
@@ -77,9 +90,24 @@ func TestParametersWithoutTypes(t *testing.T) {
 		{"select count(*) from events where a = any($1)", []string{}, "0"},
 		{"select count(*) from events where id <> all($1)and true", []int{}, "2"},
 		{"select count(*) from events where id != all($1)", []int{2, 3}, "1"},
+		{"select count(*) from events where $1 <= id * 1.00", 1.004, "1"},
+		{"select count(*) from events where length($1) = id + 1", "1.5", "1"},
+		{"select count(*) from events where id || '.50' = $1 or a = $1", "1.5", "0"},
+		{"select 0.1::float + 0.2 = $1", 0.30000000000000004, "true"},
+		{"select date_trunc($1, timestamptz '2026-05-05 00:00:00Z')::text", "year", "2026-01-01 00:00:00+00"},
+		{"select unhex('0102') = $1", []byte{1, 2}, "true"},
+	})
+	if _, err := c.Exec(t.Context(), "select count(*) from events where id > $1", "1.5"); !isError(err, "22P02", "1.5") {
+		t.Errorf("a fraction for an integer: got %v, want PostgreSQL's error", err)
+	}
+}
+
+// Release 0.6.0 has documented this. PostgreSQL takes such a parameter for an integer.
+func TestFirstEditionComparesIntegersWithFractions(t *testing.T) {
+	_, c := startWithEvents(t, "--edition", "1")
+	c.wantResults([]parameterCase{
 		{"select count(*) from events where id > $1", 1.5, "1"},
 		{"select count(*) from events where id = $1", 1.5, "0"},
-		{"select count(*) from events where $1 <= id * 1.00", 1.004, "1"},
 		{"select count(*) from events where id between 0 and $1", 1.5, "1"},
 		{"select count(*) from events where id > (($1))", 1.5, "1"},
 		{"select count(*) from events where id > $1", " 1.5", "1"},
@@ -88,21 +116,9 @@ func TestParametersWithoutTypes(t *testing.T) {
 		{"select count(*) from events where id is distinct from $1", 1.5, "2"},
 		{"select count(*) from events where $1 is not distinct from id", 1.5, "0"},
 		{"select count(*) from events where id > E'1.5' and id > $$1.5$$ and id < $1", 3, "1"},
-		{"select count(*) from events where length($1) = id + 1", "1.5", "1"},
 		{"select sum(id) > $1 from events", 2.5, "true"},
 		{"select id > $1 from events where id = 2 group by id > $1", 1.5, "true"},
-		{"select count(*) from events where id || '.50' = $1 or a = $1", "1.5", "0"},
-		{"select 0.1::float + 0.2 = $1", 0.30000000000000004, "true"},
-		{"select date_trunc($1, timestamptz '2026-05-05 00:00:00Z')::text", "year", "2026-01-01 00:00:00+00"},
-	} {
-		var got any
-		if err := c.QueryRow(t.Context(), q.sql, q.value).Scan(&got); err != nil || fmt.Sprint(got) != q.want {
-			t.Errorf("%s with %v: got %v, %v, want %s", q.sql, q.value, got, err, q.want)
-		}
-	}
-	if _, err := c.Exec(t.Context(), "select unhex('0102') = $1", []byte{1, 2}); !isError(err, "22023", "::bytea") {
-		t.Errorf("bytes without a cast: got %v", err)
-	}
+	})
 }
 
 func TestTimeTravelNeverReturnsAnEmptyPast(t *testing.T) {
@@ -112,11 +128,12 @@ func TestTimeTravelNeverReturnsAnEmptyPast(t *testing.T) {
 }
 
 func TestCastsToNumericKeepAFloatsDigits(t *testing.T) {
-	_, c := startWithEvents(t)
-	c.want("select round(1000000::real::numeric, 2), cast(1234567::real as decimal(12,2)), floor(1783159201500::float::numeric)",
-		"1000000.00|1234567.00|1783159201500")
+	g, c := startWithEvents(t)
+	const large = "select round(1000000::real::numeric, 2), cast(1234567::real as decimal(12,2)), floor(1783159201500::float::numeric)"
+	c.want(large, "1000000.00|1234570.00|1783159201500") // PostgreSQL keeps six digits of a real
+	connect(t, startGateway(t, g.cluster, "--edition", "1").url()).want(large, "1000000.00|1234567.00|1783159201500")
 	c.want("select 1e-7::numeric(12,2), 1e20::numeric(30,1), 1.23456789e-5::numeric, 1e-300::numeric(3,1), 9e-7::numeric(3,1)",
-		"0.00|100000000000000000000.0|0.000012345679|0.0|0.0")
+		"0.00|100000000000000000000.0|0.0000123456789|0.0|0.0")
 	c.want(`select '-5.5E-05'::numeric(6,5), ('{"a":6e-5}'::json->>'a')::numeric(6,2), 9e-300::double precision::numeric(3,1)`,
 		"-0.00006|0.00|0.0")
 }

@@ -95,7 +95,7 @@ func startSamples(t *testing.T, random *rand.Rand) (gatewayURL, postgresURL stri
 	superuser(t, p, "postgres").want(samplesDatabase, "")
 	theirs := superuser(t, p, "samples")
 	theirs.want("CREATE TABLE samples("+columns+");"+jsonOperators, "")
-	g := startGateway(t, startCluster(t, definition), "--edition", "2")
+	g := startGateway(t, startCluster(t, definition))
 
 	load := func(records string) {
 		path := filepath.Join(t.TempDir(), "samples.ndjson")

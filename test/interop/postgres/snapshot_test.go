@@ -15,7 +15,7 @@ import (
 func TestRepeatableReadKeepsItsInstantOrFails(t *testing.T) {
 	cluster := rig.StartCluster(t, rig.Options{Binary: self.Binary(t), Definition: twoTables, Nodes: 3})
 	cluster.AwaitHealthy(t)
-	g := startGateway(t, cluster, "--edition", "2")
+	g := startGateway(t, cluster)
 	g.load("events", "events.csv", "id,a\n1,one\n2,two\n3,three\n")
 	c, fresh := connect(t, g.url()), connect(t, g.url())
 	const both = "select (select sum(id) from events), (select count(*) from salaries)"

@@ -87,7 +87,7 @@ func startTwins(t *testing.T) twins {
 	}
 	admin.want("REVOKE ALL ON ALL TABLES IN SCHEMA main, system FROM ana; GRANT SELECT ON ALL TABLES IN SCHEMA main, system TO ana", "")
 
-	g := startGateway(t, startCluster(t, definition), "--edition", "2")
+	g := startGateway(t, startCluster(t, definition))
 	for i, name := range awkwardTables {
 		path := filepath.Join(t.TempDir(), "rows.csv")
 		rig.Check(t, os.WriteFile(path, fmt.Appendf(nil, "id\n%d\n", i), 0o600))

@@ -213,6 +213,10 @@ func compareValues(postgresType uint32, want, got string) likeness {
 	switch postgresType {
 	case pgtype.Float8OID:
 	case pgtype.Float4OID:
+		// Several shortest texts can stand for one real.
+		if isSameReal(want, got) {
+			return identical
+		}
 		tolerance = 1e-6
 	case pgtype.NumericOID:
 		if withoutZeros(want) == withoutZeros(got) {
@@ -236,6 +240,12 @@ func compareValues(postgresType uint32, want, got string) likeness {
 		return sameButRounding
 	}
 	return unlike
+}
+
+func isSameReal(a, b string) bool {
+	x, errX := strconv.ParseFloat(a, 32)
+	y, errY := strconv.ParseFloat(b, 32)
+	return errX == nil && errY == nil && x == y && x != 0
 }
 
 func withoutZeros(number string) string { return trailingZeros.ReplaceAllString(number, "$1") }
