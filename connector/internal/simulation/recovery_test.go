@@ -180,11 +180,18 @@ func (s *simulation) checkLosses(report api.Recovery, left string, lost []string
 		}
 
 		table, _ := view.Table(t.Table)
-		isRecorded := view.IsBeingReplaced(id) || slices.ContainsFunc(table.Losses, func(l catalog.Loss) bool { return l.Tablet == id })
-		if !isRecorded || !strings.Contains(fmt.Sprint(report.Losses), "table "+t.Table+" may lose rows") {
+		hasGap := func(reordered bool, warning string) bool {
+			isRecorded := view.IsBeingReplaced(id) ||
+				slices.ContainsFunc(table.Losses, func(l catalog.Loss) bool { return l.Tablet == id && l.Reordered == reordered })
+			return isRecorded && strings.Contains(fmt.Sprint(report.Losses), "table "+t.Table+warning)
+		}
+
+		// The order of partitions loses no row, so the other oracles still apply.
+		if hasGap(false, " may lose rows") {
+			s.lostRows = true
+		} else if !hasGap(true, " may get the values of older records") {
 			s.T.Fatalf("got the losses %q and %+v, want a gap of tablet %d", report.Losses, table.Losses, id)
 		}
-		s.lostRows = true
 	}
 }
 
