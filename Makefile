@@ -313,6 +313,10 @@ test-superset: ## Apache Superset draws the demo's events through the SQL gatewa
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
 
+.PHONY: bench-copy
+bench-copy: ## Polars reads 5 million rows from the SQL gateway and from PostgreSQL; needs Linux, postgresql and python3 with venv
+	$(GOTEST) -tags foreign -run SpeedOfCopy -count 1 -timeout 30m -v ./test/interop/postgres -copy.rows 5000000 $(ARGS)
+
 .PHONY: bench-time
 bench-time: ## grouping by time in nyala sql, beside DuckDB's built-in functions
 	$(GOTEST) -tags foreign -run '^$$' -bench GroupByTime -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
