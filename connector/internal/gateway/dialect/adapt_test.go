@@ -155,12 +155,19 @@ func TestParametersGetTheTypesThatPostgreSQLInfers(t *testing.T) {
 	} {
 		s := only(t, text)
 		var got []string
-		for _, typ := range adapted(t, text, options(1, make([]Argument, s.Parameters())...)).Parameters {
+		for _, typ := range adapted(t, text, options(2, make([]Argument, s.Parameters())...)).Parameters {
 			got = append(got, string(typ))
 		}
 		if commas(got) != want {
 			t.Errorf("%s: got %s, want %s", text, commas(got), want)
 		}
+	}
+}
+
+func TestFirstEditionKeepsTheFractionOfAComparedParameter(t *testing.T) {
+	got := adapted(t, `from t where id = $1 limit $2`, options(1, make([]Argument, 2)...)).Parameters
+	if got[0] != Numeric || got[1] != Bigint {
+		t.Errorf("got %v, want a numeric and a bigint", got)
 	}
 }
 
