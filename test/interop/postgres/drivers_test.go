@@ -135,8 +135,8 @@ func TestSystemTablesHavePostgreSQLsRowsAndTypes(t *testing.T) {
 	}
 }
 
-// sentAs has the types that the gateway describes as others: name, varchar, pg_node_tree, the references, and aclitem[].
-var sentAs = map[uint32]uint32{19: 25, 1043: 25, 194: 25, 24: 25, 2205: 25, 2206: 25, 4089: 25, 1034: 1009}
+// sentAs has the types that the gateway describes as others: name, varchar, pg_node_tree, the references, their arrays and aclitem[].
+var sentAs = map[uint32]uint32{19: 25, 1043: 25, 194: 25, 24: 25, 2205: 25, 2206: 25, 4089: 25, 2210: 1009, 2211: 1009, 1034: 1009}
 
 func (c *client) columnTypes(sql string) (types []uint32) {
 	for _, field := range rig.Must(c.PgConn().Prepare(c.t.Context(), "", sql, nil)).Fields {

@@ -75,8 +75,6 @@ func (a *adapter) typeName(r *reader) typeName {
 		t.typ = Decimal(min(t.modifiers[0], wideDigits), append(t.modifiers, 0)[1])
 	case t.typ == Double && len(t.modifiers) > 0 && t.modifiers[0] <= 24:
 		t.typ = Real
-	case t.typ.IsReference() && r.peek(0).Is("["):
-		t.typ = Text // the names
 	case t.typ == Unknown || (t.typ == Timestamp && len(t.modifiers) > 0 && t.modifiers[0] < 6):
 		// If DuckDB does not know the type either, the cast reports that.
 		written := r.since(start).String()
@@ -146,8 +144,10 @@ func (a *adapter) convert(v *value, t typeName) *value {
 	switch {
 	case t.isTry:
 		return v.with("TRY_"+castSQL(v.sql, to), to)
-	case to.IsReference():
+	case to.isReference():
 		return a.toReference(v, to)
+	case v.typ.HasNames() && to == Text.array():
+		v = printed(v)
 	case v.typ.isSystem() && to != Text:
 		v = v.plain()
 	case v.isUntyped && to.isInteger() && !a.isEdition2 && v.constant != nil:
@@ -216,8 +216,8 @@ func (a *adapter) toText(v *value) *value {
 	switch {
 	case v.isUntyped:
 		return a.coerce(v, Text)
-	case v.typ.isSystem() && v.typ.Element() == Unknown:
-		return systemText(v)
+	case v.typ.isSystem():
+		return a.toText(printed(v))
 	case v.typ.isNested():
 		return v.wrapped("to_json", JSON).castTo(Text)
 	case v.typ == Numeric:

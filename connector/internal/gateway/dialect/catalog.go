@@ -18,7 +18,7 @@ func (s Statement) UsesCatalog() bool {
 func (s Statement) namesCatalog(i int) bool {
 	name, next := s[i].name(), s.At(i+1)
 	switch {
-	case Type(name).IsReference() && (s.At(i-1).isAny("::", "as") || next.Kind == String):
+	case Type(name).isReference() && (s.At(i-1).isAny("::", "as") || next.Kind == String):
 		return true
 	case next.Is("."):
 		return name == "information_schema"

@@ -87,7 +87,7 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 		return &value{sql: v.sql, typ: Text, constant: v.constant}
 	case t == Char:
 		return &value{sql: v.sql, typ: Char, constant: v.constant}
-	case t.IsReference():
+	case t.isReference():
 		return a.toReference(v, t)
 	case t.isVector():
 		return v.with(castSQL(Quote("["+commas(strings.Fields(text))+"]"), t), t)

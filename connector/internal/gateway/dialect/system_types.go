@@ -24,12 +24,12 @@ const (
 	regtype      Type = "regtype"
 )
 
-// IsReference reports whether a type is an OID that prints as a name.
-func (t Type) IsReference() bool {
+// isReference reports whether a type is an OID that prints as a name.
+func (t Type) isReference() bool {
 	return t == regclass || t == regnamespace || t == regproc || t == regtype
 }
 
-func (t Type) isOID() bool    { return t == OID || t.IsReference() }
+func (t Type) isOID() bool    { return t == OID || t.isReference() }
 func (t Type) isVector() bool { return t == Int2Vector || t == OIDVector }
 
 // isSystem is also true for an array of such a type.
@@ -106,19 +106,27 @@ func (a *adapter) toReference(v *value, t Type) *value {
 	return a.coerce(v, Text).castTo(Text).wrapped(pgcatalog.Schema+"."+string(t), t)
 }
 
-// systemText prints a value that is not an array.
-func systemText(v *value) *value {
+// printed converts a value to a type that prints as PostgreSQL prints the value.
+func printed(v *value) *value {
 	switch {
-	case v.typ.IsReference():
-		return v.with(v.typ.NameSQL(v.sql), Text)
+	case v.typ.isReference():
+		return v.with(v.typ.NamesSQL(v.sql), Text)
+	case v.typ.HasNames():
+		return v.with(v.typ.NamesSQL(v.sql), Text.array())
 	case v.typ.isVector():
 		return v.with("array_to_string("+v.sql+", ' ')", Text)
 	}
-	return v.plain().castTo(Text)
+	return v.plain()
 }
 
-// NameSQL returns the SQL that prints a reference.
-func (t Type) NameSQL(sql string) string {
+// HasNames reports whether a type is a reference, or an array of references.
+func (t Type) HasNames() bool { return t.isReference() || t.Element().isReference() }
+
+// NamesSQL returns the SQL that replaces the OIDs of such a type with their names.
+func (t Type) NamesSQL(sql string) string {
+	if element := t.Element(); element != Unknown {
+		return "list_transform(" + sql + ", lambda oid_: " + element.NamesSQL("oid_") + ")"
+	}
 	return pgcatalog.Schema + "." + string(t) + "_name(" + castSQL(sql, Bigint) + ")"
 }
 
@@ -153,7 +161,7 @@ func (a *adapter) systemCall(c *call) *value {
 		c.arguments[0] = a.coerce(c.arguments[0], Text)
 		return c.as(c.name, t)
 	}
-	if c.first().typ.isVector() && c.is(2, "array_lower", "array_upper", "generate_subscripts") {
+	if c.first().typ.isVector() && c.is(2, "array_lower", "array_upper", "array_position", "generate_subscripts") {
 		from1 := c.as(c.name, Integer)
 		return from1.with(castSQL(from1.sql+" - 1", Integer), Integer)
 	}
@@ -162,8 +170,8 @@ func (a *adapter) systemCall(c *call) *value {
 	takesOIDs := pgcatalog.HasFunction(c.name) && !slices.Contains([]string{"format", "quote_ident", "quote_literal"}, c.name)
 	for i, v := range c.arguments {
 		switch {
-		case v.typ.IsReference() && !takesOIDs && (!keepTheirType[c.name] || c.name == "array_agg"):
-			c.arguments[i] = systemText(v)
+		case v.typ.HasNames() && !takesOIDs && !keepTheirType[c.name]:
+			c.arguments[i] = printed(v)
 		case keepTheirType[c.name]:
 			c.arguments[i] = v.asArray()
 		case v.typ.isSystem():

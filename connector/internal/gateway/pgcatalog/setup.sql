@@ -29,7 +29,10 @@ SET VARIABLE pg_schema_oids = (SELECT map(list(nspname), list(oid)) FROM memory.
 SET VARIABLE pg_keywords = (SELECT list(keyword_name) FROM duckdb_keywords() WHERE keyword_category <> 'unreserved');
 SET VARIABLE pg_type_oids = (
   SELECT map(list(spelling), list(oid))
-  FROM (SELECT DISTINCT oid, unnest([typname, getvariable('pg_type_names')[oid]]) AS spelling FROM memory.pg.pg_type)
+  FROM (
+    SELECT DISTINCT oid, unnest([typname, regexp_replace(typname, '^_(.*)', '\1[]'), getvariable('pg_type_names')[oid]]) AS spelling
+    FROM memory.pg.pg_type
+  )
 );
 
 -- Session and load.sql set these. DuckDB needs their types to create the functions.

@@ -18,7 +18,7 @@ type Type struct {
 	Modifier int32 // the precision and scale of a numeric, or -1
 
 	isFloat   bool         // it is a numeric that DuckDB holds as a float
-	reference dialect.Type // such as regclass, if the text is the name for an OID
+	reference dialect.Type // such as regclass or regclass[], if the texts are the names for OIDs
 }
 
 // pgtype has no constants for these.
@@ -58,6 +58,13 @@ func TypeOf(duckdb string, hasArrays bool) Type {
 	if oid := arrayOIDs[duckdb]; hasArrays && oid != 0 {
 		return Type{OID: oid, Modifier: -1}
 	}
+	if reference := dialect.Type(duckdb); reference.HasNames() {
+		t := Type{OID: pgtype.TextOID, Modifier: -1, reference: reference}
+		if reference.Element() != dialect.Unknown {
+			t.OID = pgtype.TextArrayOID
+		}
+		return t
+	}
 	if strings.HasSuffix(duckdb, "]") {
 		return Type{OID: pgtype.JSONOID, Modifier: -1}
 	}
@@ -66,9 +73,6 @@ func TypeOf(duckdb string, hasArrays bool) Type {
 	}
 	if oid := systemOIDs[dialect.Type(duckdb)]; oid != 0 {
 		return Type{OID: oid, Modifier: -1}
-	}
-	if reference := dialect.Type(duckdb); reference.IsReference() {
-		return Type{OID: pgtype.TextOID, Modifier: -1, reference: reference}
 	}
 	var precision, scale int32
 	if _, err := fmt.Sscanf(duckdb, "DECIMAL(%d,%d)", &precision, &scale); err == nil {
@@ -87,9 +91,6 @@ func (t Type) Accepts(other Type) bool { return t.OID == other.OID || t.OID == p
 // Expression returns the SQL that converts a column to the text that Codec.Encode expects. The first position is 1.
 func (t Type) Expression(position int) string {
 	format := "#%d::VARCHAR"
-	if t.reference != dialect.Unknown {
-		format = t.reference.NameSQL("#%d")
-	}
 	switch t.OID {
 	case int2VectorOID, oidVectorOID:
 		format = "replace(trim(#%d::VARCHAR, '[]'), ',', '')"
@@ -103,6 +104,9 @@ func (t Type) Expression(position int) string {
 		format = "CASE WHEN isfinite(#%d) THEN epoch_us(#%[1]d)::VARCHAR ELSE #%[1]d::VARCHAR END"
 	case pgtype.DateOID:
 		format = "CASE WHEN isfinite(#%d) THEN (#%[1]d - DATE '1970-01-01')::VARCHAR ELSE #%[1]d::VARCHAR END"
+	}
+	if t.reference != dialect.Unknown {
+		format = strings.Replace(format, "#%d", t.reference.NamesSQL("#%d"), 1)
 	}
 	return fmt.Sprintf(format, position)
 }

@@ -63,12 +63,18 @@ SELECT 'kinds'::regclass, to_regclass('main.kinds'), to_regclass('missing'), 23:
   oid::regclass AS relation, oid::regclass = 'kinds'::regclass, oid::regclass::text || '!'
 FROM pg_class WHERE oid = 'kinds'::regclass
 
+-- arrays of references
+SELECT ARRAY[oid::regclass], ARRAY(SELECT 'int4[]'::regtype), array_agg(oid::regclass), array_to_string('{16,23}'::oid[]::regtype[], '+'),
+  ARRAY[oid::regclass]::text[] AS names
+FROM pg_class WHERE oid = ANY('{kinds}'::regclass[]) GROUP BY oid
+
 -- references sort by their number
 SELECT oid::regtype AS type FROM pg_type WHERE oid IN (16, 20, 23) ORDER BY 1
 
 -- a vector starts at 0
 SELECT indkey, indkey[0] AS first, indkey[1] AS second, indkey[2] AS missing, indkey[-1] AS negative, indkey::text AS words,
-  array_lower(indkey, 1), array_upper(indkey, 1), array_length(indkey, 1), 2 = ANY(indkey) AS has, indcollation
+  array_lower(indkey, 1), array_upper(indkey, 1), array_length(indkey, 1), 2 = ANY(indkey) AS has, indcollation,
+  array_position(indkey, 1::int2)
 FROM pg_index WHERE indrelid = 'kinds'::regclass
 
 -- a vector in a condition, a slice and a common table expression
