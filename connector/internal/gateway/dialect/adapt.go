@@ -79,7 +79,12 @@ func (q Query) Columns(described []Column) []Column {
 		if known.Type == nullType {
 			columns[i].Type = Text
 		}
+
+		// In edition 1, DuckDB names a subquery's column without an alias after its text.
 		columns[i].Name = strings.TrimSuffix(c.Name, unnamedSuffix)
+		if isAligned && strings.HasSuffix(c.Name, ")") && known.Name != unnamed && !strings.EqualFold(known.Name, c.Name) {
+			columns[i].Name = known.Name
+		}
 	}
 	return columns
 }

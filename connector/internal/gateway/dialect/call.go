@@ -142,6 +142,9 @@ func (a *adapter) readArguments(c *call, inside items) (isPlain bool) {
 
 	isPlain = body == nil
 	for _, argument := range list.list() {
+		if argument.at(0).Is("variadic") {
+			a.reject("VARIADIC is not supported: list the arguments")
+		}
 		c.arguments = append(c.arguments, a.whole(argument))
 		isPlain = isPlain && (c.name == "make_interval" || !argument.at(1).isAny(":=", "=>"))
 	}

@@ -125,6 +125,10 @@ func (a *adapter) cast(v *value, t typeName) *value {
 		converted.name, converted.isWeakName = t.name, true
 	}
 
+	if t.isTry && !a.isEdition2 {
+		converted.name = "try_cast"
+	}
+
 	// What follows the cast must apply to all of it, and ORDER BY must not take it for a position.
 	if converted.sql == v.sql {
 		converted.sql = castSQL(v.sql, converted.typ)
@@ -150,8 +154,11 @@ func (a *adapter) convert(v *value, t typeName) *value {
 		v = printed(v)
 	case v.typ.isSystem() && to != Text:
 		v = v.plain()
-	case v.isUntyped && to.isInteger() && !a.isEdition2 && v.constant != nil:
-		return a.coerce(v, to).castTo(to)
+	case v.isUntyped && v.constant != nil && (to.isHugeInteger() || (to.isInteger() && !a.isEdition2)):
+		if !integerPattern.MatchString(v.text()) || to.isHugeInteger() { // DuckDB rounds a fraction, as release 0.6.0 has documented
+			return v.castTo(to)
+		}
+		v = a.coerce(v, to)
 	case v.isUntyped:
 		v = a.coerce(v, to)
 	case v.elements != nil && t.isArray:
@@ -165,7 +172,7 @@ func (a *adapter) convert(v *value, t typeName) *value {
 	switch {
 	case to == Numeric:
 		return a.toNumeric(v)
-	case to.isDecimal():
+	case to.isDecimal() && !to.isHugeInteger():
 		return a.toDecimal(v, to)
 	case to.isInteger():
 		return a.toInteger(v, to)
@@ -177,6 +184,8 @@ func (a *adapter) convert(v *value, t typeName) *value {
 		return a.toVarchar(v, t)
 	case to == JSON && v.typ.isNested():
 		return v.wrapped("to_json", JSON)
+	case to == Bytes && v.typ == Text && a.isEdition2:
+		return a.macro("bytes_of", Bytes, v)
 	case to == Date:
 		return a.toDate(v)
 	case to == Time && v.typ == Timestamptz:

@@ -272,7 +272,10 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 	case isNotIn:
 		return &value{sql: "(NOT " + a.macro("equals_any", Boolean, left, array).sql + ")", typ: Boolean}
 	}
-	return &value{sql: left.sql + " " + operatorText(operator) + quantifier + "(" + array.sql + ")", typ: Boolean}
+
+	// DuckDB takes a null array for an empty one.
+	compared := "(" + left.sql + ") " + operatorText(operator) + quantifier + "(" + array.sql + ")"
+	return &value{sql: "CASE WHEN (" + array.sql + ") IS NOT NULL THEN " + compared + " END", typ: Boolean}
 }
 
 // compareEach applies an operator, such as LIKE, to a value and each element of an array.

@@ -72,6 +72,8 @@ func (a *adapter) table(r *reader) (sql string, table relation) {
 	case first.Is("(") && isQuery(first.inside):
 		sql, table = a.subquery(r.take().inside)
 		table.name = ""
+	case first.Is("(") && first.inside.at(0).Is("show"):
+		sql, table.isOpen = items{r.take()}.String(), true
 	case first.Is("("):
 		sql, table = a.joinInParentheses(r)
 	case first.Is("values") && r.peek(1).Is("("):

@@ -3,6 +3,7 @@ package dialect
 // The operators and functions of JSON.
 
 import (
+	"encoding/json"
 	"strings"
 )
 
@@ -27,11 +28,16 @@ func (a *adapter) jsonOperator(document *value, operator string, step *value) *v
 
 	// A driver may send an index as a string.
 	step = a.coerce(step, Text)
-	if key := step.text(); step.typ == Text && a.isEdition2 && (key == "*" || strings.IndexAny(key, "/$") == 0) {
+	key := step.text()
+	looksLikePath := key == "" || key == "*" || strings.IndexAny(key, "/$") == 0
+	if step.typ == Text && step.constant != nil && looksLikePath && a.isEdition2 {
 		step = quoted("/" + pointerEscapes.Replace(key)) // DuckDB would read it as a path
 	}
 	return infix(document, operator, step, t)
 }
+
+// mayBeJSON reports whether a value is JSON, or a literal that PostgreSQL would read as JSON.
+func mayBeJSON(v *value) bool { return v.typ == JSON || (v.isUntyped && json.Valid([]byte(v.text()))) }
 
 var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 

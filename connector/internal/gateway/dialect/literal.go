@@ -137,11 +137,17 @@ func (a *adapter) number(t Token) *value {
 		}
 		return v
 	}
-	if strings.ContainsAny(text, "eE") && !a.isEdition2 {
+
+	exact := a.decimalConstant(text)
+	switch {
+	case integerPattern.MatchString(text) && len(text) <= wideDigits+1:
+		v.typ = Hugeint
+	case (strings.ContainsAny(text, "eE") || exact.typ == Numeric) && !a.isEdition2:
 		v.typ, v.isNeverZero = Double, false
-		return v
+	default:
+		return exact
 	}
-	return a.decimalConstant(text)
+	return v
 }
 
 // decimalConstant chooses the type that holds a number exactly, if there is one.

@@ -54,6 +54,8 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 		return a.numeric(infix(left.toDouble().grouped(), "*", right.toDouble().grouped(), Double))
 	case common == Numeric:
 		return a.addNumerics(left.toDouble(), operator, right.toDouble())
+	case common.isHugeInteger():
+		break
 	case common.isDecimal() && operator == "*":
 		return multiplyDecimals(left, right)
 	case common.isDecimal():
@@ -75,9 +77,6 @@ func (a *adapter) coerceNumber(v, other *value) *value {
 
 // grouped puts a value in parentheses.
 func (v *value) grouped() *value {
-	if v.isUntyped {
-		return v
-	}
 	grouped := *v
 	grouped.sql = "(" + v.sql + ")"
 	return &grouped

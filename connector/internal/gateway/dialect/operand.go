@@ -39,8 +39,10 @@ func startsOperand(s items) bool {
 func (a *adapter) operand(r *reader) *value {
 	first := r.peek(0)
 	switch {
-	case first.IsBits():
+	case first.IsBits() && a.isEdition2:
 		return a.reject("strings of bits, such as %.20s, are not supported: write a number", first.Text)
+	case first.IsBits():
+		return &value{sql: r.take().Text}
 	case first.Kind == String:
 		return quoted(r.take().Value())
 	case first.Kind == Number:
@@ -65,8 +67,13 @@ func (a *adapter) operand(r *reader) *value {
 	if v := a.typedLiteral(r); v != nil {
 		return v
 	}
-	if r.peek(1).Is("(") {
+
+	next := r.peek(1)
+	switch {
+	case next.Is("("):
 		return a.call(r)
+	case next.Kind == String || next.Is("{"): // such as DuckDB's TIMESTAMP_NS '...' and MAP {...}
+		return &value{sql: r.take().Text + " " + a.operand(r).sql}
 	}
 	return a.reference(r)
 }
@@ -100,7 +107,10 @@ func (a *adapter) parentheses(inside items) *value {
 		sql, result := a.subquery(inside)
 		v := &value{sql: sql}
 		if len(result.columns) > 0 && !result.isOpen {
-			v.typ, v.name = result.columns[0].Type, result.columns[0].Name
+			v.typ = result.columns[0].Type
+			if a.isEdition2 {
+				v.name = result.columns[0].Name
+			}
 		}
 		return v
 	}
@@ -293,7 +303,7 @@ func (a *adapter) subscript(left *value, inside items) *value {
 		return a.vectorSubscript(left, inside)
 	}
 
-	v := &value{name: left.name}
+	v := &value{name: left.name, isColumn: !a.isEdition2} // in edition 1, DuckDB names it after its text
 	if _, slice := inside.cut(":"); slice != nil || len(inside) == 0 {
 		v.sql, v.typ = left.sql+"["+a.loose(inside, Integer)+"]", left.typ
 		return v

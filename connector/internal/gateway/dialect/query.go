@@ -189,6 +189,9 @@ func (a *adapter) shortForm(s items) (string, relation) {
 func (a *adapter) values(s items) (string, relation) {
 	var rows [][]*value
 	for _, row := range s.list() {
+		if len(row) == 0 { // DuckDB allows a comma at the end
+			continue
+		}
 		if len(row) != 1 || !row[0].Is("(") {
 			return "VALUES " + a.loose(s, Unknown), relation{isOpen: true}
 		}

@@ -61,6 +61,7 @@ CREATE MACRO memory.main.literal_of(content) AS
 CREATE MACRO memory.main.initcap(content) AS list_aggregate(
   list_transform(regexp_extract_all(content, '[\pL\p{Nd}]+|[^\pL\p{Nd}]*'), lambda word_: upper(word_[1]) || lower(word_[2:])),
   'string_agg', '');
+CREATE MACRO memory.main.bytes_of(content) AS if(starts_with(content, '\x'), unhex(content[3:]), encode(content));
 CREATE MACRO memory.main.base64_lines(bytes) AS regexp_replace(to_base64(bytes), '(.{76})', '\1' || chr(10), 'g');
 CREATE MACRO memory.main.split_text(content, separator) AS
   CASE WHEN content = '' THEN [] WHEN separator = '' THEN [content] ELSE string_split(content, separator) END;
@@ -182,7 +183,7 @@ CREATE MACRO memory.main.numeric_text(number) AS list_transform([memory.main.flo
 CREATE MACRO memory.main.without_fraction(printed) AS
   if(contains(printed, '.'), error('invalid input syntax for type integer: "' || printed || '"'), printed);
 
--- to_timestamp and to_date, with the patterns that Superset and Metabase use. In a macro, strptime's format must be a literal.
+-- to_timestamp and to_date, for a pattern that is not a constant. In a macro, strptime's format must be a literal.
 CREATE MACRO memory.main.parse_by_pattern(content, pattern) AS CASE pattern
   WHEN 'YYYY-MM-DD' THEN strptime(content, '%Y-%m-%d')
   WHEN 'YYYY-MM-DD HH24:MI:SS' THEN strptime(content, '%Y-%m-%d %H:%M:%S')

@@ -10,7 +10,7 @@ import (
 
 func (a *adapter) concatenate(left, right *value) *value {
 	switch {
-	case left.typ == JSON && right.typ == JSON && a.isEdition2:
+	case (left.typ == JSON || right.typ == JSON) && mayBeJSON(left) && mayBeJSON(right) && a.isEdition2:
 		return a.reject("|| of two JSON values is not supported: use json_merge_patch, which also merges nested objects")
 	case left.typ == Bytes || right.typ == Bytes:
 		return infix(a.coerce(left, Bytes), "||", a.coerce(right, Bytes), Bytes)
@@ -62,6 +62,8 @@ func (a *adapter) textCall(c *call) *value {
 		return c.as("octet_length", Bigint).castTo(Integer)
 	case c.is(2, "encode", "decode"):
 		return a.encoding(c.name, x, c.arguments[1])
+	case c.is(1, "sha256") && a.isEdition2: // DuckDB returns the digits as text
+		return a.coerce(x, Bytes).wrapped(c.name, Text).wrapped("unhex", Bytes)
 	case c.is(1, "upper") && a.isEdition2: // DuckDB has a capital for this letter, and PostgreSQL has none
 		return x.with("replace(upper("+x.sql+"), 'ẞ', 'ß')", Text)
 	case c.is(1, "to_hex") && a.isEdition2:
@@ -146,14 +148,15 @@ func (a *adapter) substring(c *call) *value {
 }
 
 func (a *adapter) encoding(function string, x, format *value) *value {
-	switch function + " " + strings.ToLower(format.text()) {
-	case "encode hex":
+	isHex, isBase64 := strings.EqualFold(format.text(), "hex"), strings.EqualFold(format.text(), "base64")
+	switch {
+	case function == "encode" && isHex:
 		return a.coerce(x, Bytes).wrapped("hex", Text).wrapped("lower", Text)
-	case "encode base64":
+	case function == "encode" && isBase64:
 		return a.coerce(x, Bytes).wrapped("base64_lines", Text)
-	case "decode hex":
+	case isHex:
 		return a.coerce(x, Text).wrapped("unhex", Bytes)
-	case "decode base64":
+	case isBase64:
 		return a.coerce(x, Text).wrapped("from_base64", Bytes)
 	}
 	return nil

@@ -33,6 +33,10 @@ func (a *adapter) timeCall(c *call) *value {
 	case c.is(1, "to_timestamp"):
 		c.arguments[0] = a.coerce(c.first(), Double)
 		return c.as(c.name, Timestamptz)
+	case c.is(2, "to_date") && c.arguments[1].constant != nil:
+		return a.parseMoment(c.first(), c.arguments[1], Date)
+	case c.is(2, "to_timestamp") && c.arguments[1].constant != nil:
+		return a.parseMoment(c.first(), c.arguments[1], Timestamptz)
 	case c.is(2, "to_char"):
 		return a.toChar(c.first(), c.arguments[1])
 	case c.name == "make_interval":
@@ -153,7 +157,7 @@ var strftimeFields = map[string]string{
 var toCharPattern = regexp.MustCompile(
 	`(?s)"[^"]*"|(?i:(?:FM)?(?:IYYY|YYYY|YY|MM|DDD|DD|IW|ID|HH24|HH12|HH|MI|SSSS|SS|MS|US|AM|PM|MONTH|MON|DAY|DY))|.`)
 
-// toChar translates a constant pattern for a date or a time.
+// toChar formats a date or a time by a constant pattern.
 func (a *adapter) toChar(moment, pattern *value) *value {
 	if pattern.isNull() {
 		return pattern
@@ -161,9 +165,21 @@ func (a *adapter) toChar(moment, pattern *value) *value {
 	if pattern.constant == nil || !moment.typ.isMoment() {
 		return a.reject("to_char is supported only for a date or timestamp, and a constant pattern: use strftime or printf")
 	}
+	return a.withTimeMacro(&call{name: "strftime", arguments: []*value{moment, a.timeFormat(pattern.text())}}, Text)
+}
 
+// parseMoment is to_date or to_timestamp with a constant pattern.
+func (a *adapter) parseMoment(text, pattern *value, t Type) *value {
+	if strings.Contains(strings.ReplaceAll(strings.ToUpper(pattern.text()), "YYYY", ""), "YY") {
+		return a.reject("a year of two digits is not supported, because DuckDB chooses another century: use strptime")
+	}
+	return text.with("strptime("+a.coerce(text, Text).sql+", "+a.timeFormat(pattern.text()).sql+")", Timestamp).castTo(t)
+}
+
+// timeFormat translates a pattern of to_char to one of strftime.
+func (a *adapter) timeFormat(pattern string) *value {
 	var format strings.Builder
-	for _, field := range toCharPattern.FindAllString(pattern.text(), -1) {
+	for _, field := range toCharPattern.FindAllString(pattern, -1) {
 		// The case matters only for the fields that print letters.
 		translated := strftimeFields[field]
 		if upper := strftimeFields[strings.ToUpper(field)]; translated == "" && upper != "%p" {
@@ -176,8 +192,8 @@ func (a *adapter) toChar(moment, pattern *value) *value {
 		case field[0] == '"' || !isLetter(field[0]) || field[0] >= 0x80:
 			format.WriteString(strings.ReplaceAll(strings.Trim(field, `"`), "%", "%%"))
 		default:
-			return a.reject("the field %q of to_char's pattern is not supported: use strftime", field)
+			return a.reject("the field %q of a time's pattern is not supported: use strftime or strptime", field)
 		}
 	}
-	return a.withTimeMacro(&call{name: "strftime", arguments: []*value{moment, quoted(format.String())}}, Text)
+	return quoted(format.String())
 }

@@ -153,7 +153,7 @@ func (a *adapter) sumOfIntervals(c *call) *value {
 // fixedOffsets has the abbreviations that are a fixed number of hours east of UTC in PostgreSQL, but that
 // DuckDB takes for a region, with its daylight saving time, or does not know.
 var fixedOffsets = map[string]int{
-	"wet": 0, "west": 1, "bst": 1, "cet": 1, "cest": 2, "met": 1, "mest": 2, "eet": 2, "eest": 3, "ist": 2, "msk": 3, "eat": 3,
+	"wet": 0, "west": 1, "bst": 1, "cet": 1, "cest": 2, "met": 1, "mest": 2, "eet": 2, "eest": 3, "ist": 2, "eat": 3,
 	"jst": 9, "kst": 9, "aest": 10, "aedt": 11, "nzst": 12, "nzdt": 13, "ast": -4, "adt": -3, "est": -5, "edt": -4, "cst": -6,
 	"cdt": -5, "mst": -7, "mdt": -6, "pst": -8, "pdt": -7, "akst": -9, "akdt": -8, "hst": -10,
 }

@@ -75,8 +75,10 @@ func (t Type) isNumber() bool  { return t.isInteger() || t.isNumeric() || t.isFl
 
 // isDecimal reports whether a type is a numeric for PostgreSQL, and exact in DuckDB.
 func (t Type) isDecimal() bool {
-	return t == Hugeint || t == "UHUGEINT" || t == "UBIGINT" || (strings.HasPrefix(string(t), "DECIMAL(") && t.Element() == Unknown)
+	return t.isHugeInteger() || (strings.HasPrefix(string(t), "DECIMAL(") && t.Element() == Unknown)
 }
+
+func (t Type) isHugeInteger() bool { return t == Hugeint || t == "UHUGEINT" || t == "UBIGINT" }
 
 func (t Type) isNumeric() bool { return t == Numeric || t.isDecimal() }
 func (t Type) isExact() bool   { return t.isInteger() || t.isDecimal() }
@@ -134,6 +136,10 @@ func commonNumber(x, y Type) Type {
 		return integerTypes[max(slices.Index(integerTypes, x), slices.Index(integerTypes, y))]
 	}
 
+	if (x.isInteger() || x.isHugeInteger()) && (y.isInteger() || y.isHugeInteger()) {
+		return Hugeint
+	}
+
 	xPrecision, xScale := x.digits()
 	yPrecision, yScale := y.digits()
 	scale := max(xScale, yScale)
@@ -162,7 +168,7 @@ func (a *adapter) unify(values []*value) Type {
 		common = Text
 	}
 	for i, v := range values {
-		if v.sql != "NULL" || v.parameter > 0 {
+		if !v.isNull() || v.parameter > 0 {
 			values[i] = a.coerce(v, common)
 		}
 	}

@@ -69,7 +69,9 @@ func (v *value) castTo(t Type) *value {
 }
 
 // isNull reports whether a value is the null of a literal or an argument.
-func (v *value) isNull() bool { return v.sql == "NULL" || v.sql == castSQL("NULL", v.typ) }
+func (v *value) isNull() bool {
+	return (v.isUntyped && v.constant == nil) || v.sql == castSQL("NULL", v.typ)
+}
 
 // text returns the text of a constant, and "" for other values.
 func (v *value) text() string {
