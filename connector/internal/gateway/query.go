@@ -67,7 +67,7 @@ func (cur *cursor) columnsOf(query dialect.Query) ([]column, error) {
 
 	columns := make([]column, len(described))
 	for i, c := range query.Columns(described) {
-		columns[i] = column{fieldText(c.Name), pgvalue.TypeOf(string(c.Type), cur.usesCatalog)}
+		columns[i] = column{fieldText(c.Name), pgvalue.TypeOf(string(c.Type), cur.usesCatalog || c.IsArray)}
 	}
 	return columns, nil
 }

@@ -47,6 +47,9 @@ type Argument struct {
 type Column struct {
 	Name string
 	Type Type
+	// IsArray is true for a list that the statement has computed, in edition 2. Clients see other lists,
+	// which come from a table's column, as JSON.
+	IsArray bool
 }
 
 // Query is a statement in DuckDB's dialect.
@@ -75,6 +78,10 @@ func (q Query) Columns(described []Column) []Column {
 		columns[i].Type = asDescribed(known.Type, c.Type)
 		if known.Type == Numeric && c.Type == Double {
 			columns[i].Type = Numeric
+		}
+		columns[i].IsArray = known.IsArray
+		if known.Type == Numeric.array() && c.Type == Double.array() {
+			columns[i].Type = known.Type
 		}
 		if known.Type == nullType {
 			columns[i].Type = Text

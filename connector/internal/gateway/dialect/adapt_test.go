@@ -23,8 +23,9 @@ func only(t testing.TB, text string) Statement {
 }
 
 var columnsOfT = []Column{
-	{"id", Bigint}, {"n", Integer}, {"price", Decimal(12, 2)}, {"x", Double}, {"w", Real}, {"s", Text}, {"ok", Boolean}, {"day", Date},
-	{"ts", Timestamptz}, {"raw", Bytes}, {"tags", Text.array()},
+	{Name: "id", Type: Bigint}, {Name: "n", Type: Integer}, {Name: "price", Type: Decimal(12, 2)}, {Name: "x", Type: Double},
+	{Name: "w", Type: Real}, {Name: "s", Type: Text}, {Name: "ok", Type: Boolean}, {Name: "day", Type: Date},
+	{Name: "ts", Type: Timestamptz}, {Name: "raw", Type: Bytes}, {Name: "tags", Type: Text.array()},
 }
 
 // options knows the table t, and no function.
@@ -238,7 +239,7 @@ func TestColumnsAreNamedAsInPostgreSQL(t *testing.T) {
 
 func TestAQuotientStaysANumericThroughSubqueries(t *testing.T) {
 	query := adapted(t, `select * from (select price / 3 as third, x from t union all select null, 1) u`, options(2))
-	if got := fmt.Sprint(query.Columns([]Column{{"third", Double}, {"x", Double}})); got != "[{third NUMERIC} {x DOUBLE}]" {
+	if got := fmt.Sprint(query.Columns([]Column{{Name: "third", Type: Double}, {Name: "x", Type: Double}})); got != "[{third NUMERIC false} {x DOUBLE false}]" {
 		t.Errorf("got %s, want a numeric and a float", got)
 	}
 }

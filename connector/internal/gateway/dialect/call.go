@@ -52,6 +52,8 @@ func (c *call) is(arguments int, names ...string) bool {
 
 // call reads a function's name, its arguments, and the clauses of an aggregate or a window function.
 func (a *adapter) call(r *reader) *value {
+	defer a.scope.enclose()()
+
 	function := r.take()
 	c := &call{name: function.name()}
 	a.cost++
@@ -79,6 +81,7 @@ func (a *adapter) call(r *reader) *value {
 	}
 
 	named := *v
+	named.isOfTable = slices.ContainsFunc(c.arguments, isOfTable)
 	named.name, named.isColumn, named.isWeakName = a.columnNameOf(function.name(), inside), false, false
 	return &named
 }
@@ -144,6 +147,9 @@ func (a *adapter) readArguments(c *call, inside items) (isPlain bool) {
 	for _, argument := range list.list() {
 		if argument.at(0).Is("variadic") {
 			a.reject("VARIADIC is not supported: list the arguments")
+		}
+		if rowFunctions[c.name] && len(argument) == 3 && argument[1].Is(".") && argument[2].Is("*") {
+			argument = argument[:1]
 		}
 		c.arguments = append(c.arguments, a.whole(argument))
 		isPlain = isPlain && (c.name == "make_interval" || !argument.at(1).isAny(":=", "=>"))
@@ -228,7 +234,7 @@ func (a *adapter) readClauses(c *call, r *reader) {
 		c.sorting = a.loose(key.rest, Unknown)
 	}
 	if r.peek(1).Is("(") && r.accept("filter") {
-		c.suffix = "FILTER (" + a.loose(r.take().inside, Boolean) + ")"
+		a.applyFilter(c, r.take().inside)
 	}
 
 	window := r.peek(1)
@@ -238,6 +244,19 @@ func (a *adapter) readClauses(c *call, r *reader) {
 	case window.isName() && r.accept("over"):
 		c.suffix = spaced(c.suffix, "OVER", r.take().Text)
 	}
+}
+
+// applyFilter keeps the rows that FILTER excludes from an argument that may fail, as in
+// sum(total / n) FILTER (WHERE n > 0). DuckDB evaluates the argument for all rows.
+func (a *adapter) applyFilter(c *call, filter items) {
+	x := c.first()
+	mayFail := !x.isColumn && x.constant == nil && x.typ != Unknown
+	if !guardedAggregates[c.name] || !mayFail || c.order != "" || !filter.at(0).Is("where") {
+		c.suffix = "FILTER (" + a.loose(filter, Boolean) + ")"
+		return
+	}
+	condition := a.coerce(a.whole(filter[1:]), Boolean)
+	c.arguments[0] = &value{sql: "CASE WHEN " + condition.sql + " THEN " + x.sql + " END", typ: x.typ, cost: x.cost + condition.cost}
 }
 
 // alternativesCall is the rule for functions that return one of their arguments.

@@ -136,8 +136,10 @@ func (a *adapter) cast(v *value, t typeName) *value {
 	return &converted
 }
 
-// textDecimal is the type of a text that is cast to a numeric without modifiers.
-var textDecimal = Decimal(wideDigits, 12)
+// unlimitedScale is the scale of a numeric without modifiers, if its values' own scale is not known.
+const unlimitedScale = 12
+
+var textDecimal = Decimal(wideDigits, unlimitedScale)
 
 func (a *adapter) convert(v *value, t typeName) *value {
 	to := t.typ

@@ -194,8 +194,37 @@ func (a *adapter) in(r *reader, left *value, operator string) *value {
 	if !isQuery(inside) {
 		return a.inList(left, operator, a.each(inside))
 	}
-	sql, result := a.subquery(inside)
-	return infix(a.coerce(left, result.typeAt(0)), operator, &value{sql: sql}, Boolean)
+	return a.inSubquery(left, operator, inside)
+}
+
+func (a *adapter) inSubquery(left *value, operator string, query items) *value {
+	sql, result := a.subquery(query)
+	left = a.coerce(left, result.typeAt(0))
+
+	// A filter treats null and false alike, unless the condition is inside NOT, CASE or a call.
+	isFalseLikeNull := a.scope.isFilter && a.scope.enclosing == 0 && operator == "IN"
+	if len(left.fields) < 2 || isFalseLikeNull {
+		return infix(left, operator, &value{sql: sql}, Boolean)
+	}
+
+	// For rows, DuckDB returns null for any null, even if another field rules a match out. The two
+	// searches for a possible match each have a condition that leaves few rows on one side.
+	var names, equal, hasNull, subqueryHasNull []string
+	for i, field := range left.fields {
+		name := fmt.Sprintf("field%d_", i)
+		names = append(names, name)
+		equal = append(equal, "("+field.sql+") = "+name)
+		hasNull = append(hasNull, "("+field.sql+") IS NULL")
+		subqueryHasNull = append(subqueryHasNull, name+" IS NULL")
+	}
+	mayMatch := func(nulls []string) string {
+		return fmt.Sprintf("EXISTS (SELECT 1 FROM %s AS rows_(%s) WHERE (%s) AND (%s) IS NULL)",
+			sql, commas(names), strings.Join(nulls, " OR "), strings.Join(equal, " AND "))
+	}
+
+	isIn := operator == "IN"
+	return &value{typ: Boolean, sql: fmt.Sprintf("CASE WHEN %s IN %s THEN %t WHEN NOT %s AND NOT %s THEN %t END",
+		left.sql, sql, isIn, mayMatch(hasNull), mayMatch(subqueryHasNull), !isIn)}
 }
 
 func (a *adapter) inList(left *value, operator string, list []*value) *value {
@@ -247,6 +276,12 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 	isAll := r.take().Is("all")
 	inside := r.take().inside
 	quantifier := map[bool]string{false: " ANY ", true: " ALL "}[isAll]
+	isIn := operator == "=" && !isAll
+	isNotIn := (operator == "<>" || operator == "!=") && isAll
+
+	if isQuery(inside) && len(left.fields) > 1 && (isIn || isNotIn) {
+		return a.inSubquery(left, map[bool]string{false: "NOT IN", true: "IN"}[isIn], inside).grouped()
+	}
 	if isQuery(inside) {
 		sql, result := a.subquery(inside)
 		return &value{sql: a.coerce(left, result.typeAt(0)).sql + " " + operatorText(operator) + quantifier + sql, typ: Boolean}
@@ -254,8 +289,6 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 
 	array := a.coerce(a.whole(inside), left.typ.array()).asArray()
 	left = a.coerce(left, array.typ.Element())
-	isIn := operator == "=" && !isAll
-	isNotIn := (operator == "<>" || operator == "!=") && isAll
 
 	// DuckDB skips files by a list after IN. It runs ANY as a join, which it rejects in some places.
 	switch {

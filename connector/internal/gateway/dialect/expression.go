@@ -195,7 +195,8 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 		return v
 	}
 
-	if left.isUntyped != right.isUntyped && (left.typ.isNumber() || right.typ.isNumber()) {
+	needsSameType := left.typ.isNested() || right.typ.isNested() || left.typ.isNumber() || right.typ.isNumber()
+	if left.isUntyped != right.isUntyped && needsSameType {
 		left, right = a.coerce(left, right.typ), a.coerce(right, left.typ)
 	}
 	write := func(x []string) string { return x[0] + " " + operatorText(operator) + " " + x[1] }

@@ -13,6 +13,9 @@ import (
 var afterTable = setOf("join inner left right full cross natural asof positional semi anti on using with tablesample pivot unpivot " +
 	"at for")
 
+// scalarTables are the table functions with one column that has no name of its own.
+var scalarTables = setOf("generate_series generate_subscripts unnest string_to_array json_object_keys jsonb_object_keys")
+
 // from adapts what follows FROM, and adds its tables to the scope.
 func (a *adapter) from(s items) string {
 	var texts []string
@@ -55,6 +58,7 @@ func (a *adapter) untilNextTable(r *reader) string {
 			texts = append(texts, a.argument(it.Token).sql)
 
 		default:
+			a.scope.hasOuterJoin = a.scope.hasOuterJoin || it.isAny("left", "right", "full")
 			texts = append(texts, it.Text)
 		}
 	}
@@ -125,7 +129,7 @@ func readAlias(r *reader, table relation, function string) (string, relation) {
 	var names items
 	if r.peek(0).Is("(") {
 		names = r.take().inside
-	} else if slices.Contains([]string{"generate_series", "generate_subscripts", "unnest", "string_to_array"}, function) {
+	} else if scalarTables[function] {
 		names = items{alias}
 	}
 
@@ -204,9 +208,11 @@ func (a *adapter) tableFunction(path, name string, r *reader) (string, relation)
 	if element != Unknown {
 		return sql, relation{columns: []Column{{Name: name, Type: element}}}
 	}
-	if (name == "json_each" || name == "jsonb_each") && a.isEdition2 {
-		sql = "(SELECT key, value FROM json_each(" + commas(sqlOf(arguments)) + "))"
-		return sql, relation{columns: []Column{{"key", Text}, {"value", JSON}}}
+	if name == "unnest" && len(arguments) > 1 {
+		return zipped(arguments)
+	}
+	if query, result := a.jsonTable(name, arguments); query != "" {
+		return query, result
 	}
 
 	texts, from, ok := standIns(arguments)
@@ -214,6 +220,16 @@ func (a *adapter) tableFunction(path, name string, r *reader) (string, relation)
 		return sql, a.describeTable("SELECT * FROM " + sql) // which works if the arguments are constant
 	}
 	return sql, a.describeTable("SELECT called.* FROM " + from + ", " + path + "(" + commas(texts) + ") AS called")
+}
+
+// zipped returns the rows of unnest with several arrays, which DuckDB has only in a SELECT list.
+func zipped(arrays []*value) (_ string, result relation) {
+	var texts []string
+	for _, array := range arrays {
+		texts = append(texts, "unnest("+array.sql+") AS unnest")
+		result.columns = append(result.columns, Column{Name: "unnest", Type: array.typ.Element()})
+	}
+	return "(SELECT " + commas(texts) + ")", result
 }
 
 // seriesArguments converts the arguments of generate_series, and returns the type of its values.

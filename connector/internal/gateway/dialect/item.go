@@ -122,6 +122,12 @@ func (s items) walk(visit func(level items, i int)) {
 	}
 }
 
+// names reports whether a name occurs on any level.
+func (s items) names(name string) (found bool) {
+	s.walk(func(level items, i int) { found = found || strings.EqualFold(level[i].name(), name) })
+	return found
+}
+
 // String returns the items as the client wrote them.
 func (s items) String() string {
 	var text strings.Builder

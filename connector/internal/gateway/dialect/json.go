@@ -4,13 +4,15 @@ package dialect
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 )
 
 // jsonOperator returns nil for an operator that is not one of JSON.
 func (a *adapter) jsonOperator(document *value, operator string, step *value) *value {
 	t := map[string]Type{"->": JSON, "#>": JSON, "->>": Text, "#>>": Text, "?": Boolean}[operator]
-	if (operator == "@>" || operator == "<@") && document.typ == JSON {
+	isContainment := (operator == "@>" || operator == "<@") && document.typ == JSON
+	if isContainment || operator == "?|" || operator == "?&" {
 		return a.reject("%s is not supported for JSON: compare a value, as in props->>'plan' = 'pro'", operator)
 	}
 	if t == Unknown {
@@ -29,8 +31,8 @@ func (a *adapter) jsonOperator(document *value, operator string, step *value) *v
 	// A driver may send an index as a string.
 	step = a.coerce(step, Text)
 	key := step.text()
-	looksLikePath := key == "" || key == "*" || strings.IndexAny(key, "/$") == 0
-	if step.typ == Text && step.constant != nil && looksLikePath && a.isEdition2 {
+	looksLikePath := key == "*" || strings.IndexAny(key, "/$") == 0
+	if step.typ == Text && looksLikePath && a.isEdition2 {
 		step = quoted("/" + pointerEscapes.Replace(key)) // DuckDB would read it as a path
 	}
 	return infix(document, operator, step, t)
@@ -67,12 +69,18 @@ func (a *adapter) jsonCall(c *call) *value {
 	case name == "json_build_array":
 		a.printTimes(c.arguments)
 		return c.as("json_array", JSON)
-	case name == "to_json" && len(c.arguments) == 1:
+	case (name == "to_json" || name == "row_to_json") && len(c.arguments) == 1:
 		a.printTimes(c.arguments)
 		return c.as("to_json", JSON)
 	case name == "json_agg" && len(c.arguments) == 1:
 		a.printTimes(c.arguments)
 		return c.as("list", Unknown).wrapped("to_json", JSON)
+	case name == "json_object_agg" && len(c.arguments) == 2 && c.suffix == "" && c.order == "" && c.distinct == "":
+		a.printTimes(c.arguments[1:])
+		c.arguments[0] = a.toText(x)
+		return c.as("json_group_object", JSON)
+	case jsonLists[name] != Unknown && len(c.arguments) == 1:
+		return a.jsonList(name, x).wrapped("unnest", jsonLists[name])
 	case name == "json_typeof" && len(c.arguments) == 1:
 		return a.coerce(x, JSON).wrapped("json_typeof", Text)
 	case name == "json_array_length" && c.name != name:
@@ -84,11 +92,63 @@ func (a *adapter) jsonCall(c *call) *value {
 	return nil
 }
 
+// jsonLists has the functions that return a row for each element or key, with the type of those.
+var jsonLists = map[string]Type{"json_array_elements": JSON, "json_array_elements_text": Text, "json_object_keys": Text}
+
+// jsonList returns the list of what one of jsonLists returns.
+func (a *adapter) jsonList(function string, document *value) *value {
+	document = a.coerce(document, JSON).castTo(JSON)
+	switch function {
+	case "json_object_keys":
+		return document.wrapped("json_keys", Text.array())
+	case "json_array_elements":
+		return document.with("json_extract("+document.sql+", '$[*]')", JSON.array())
+	}
+	return document.with("json_extract_string("+document.sql+", '$[*]')", Text.array())
+}
+
+// jsonTable returns the query for a function of JSON in FROM, or "" for another function.
+func (a *adapter) jsonTable(function string, arguments []*value) (string, relation) {
+	name := strings.Replace(function, "jsonb", "json", 1)
+	switch {
+	case len(arguments) != 1:
+		return "", relation{}
+
+	case jsonLists[name] != Unknown:
+		column := Column{Name: "value", Type: jsonLists[name]}
+		if name == "json_object_keys" {
+			column.Name = function
+		}
+		sql := "(SELECT unnest(" + a.jsonList(name, arguments[0]).sql + ") AS " + column.Name + ")"
+		return sql, relation{columns: []Column{column}, isScalar: true}
+
+	case name == "json_each_text", name == "json_each" && (a.isEdition2 || function != name): // DuckDB's has eight columns
+		v := &value{sql: "value", typ: JSON}
+		if name == "json_each_text" {
+			v = v.with("json_extract_string(value, '$')", Text)
+		}
+		sql := "(SELECT key, " + v.sql + " AS value FROM json_each(" + a.coerce(arguments[0], JSON).sql + "))"
+		return sql, relation{columns: []Column{{Name: "key", Type: Text}, {Name: "value", Type: v.typ}}}
+	}
+	return "", relation{}
+}
+
 // printTimes converts timestamps to the form that they have in PostgreSQL's JSON, in place.
 func (a *adapter) printTimes(values []*value) {
 	for i, v := range values {
 		if a.isEdition2 && (v.typ == Timestamp || v.typ == Timestamptz) {
 			values[i] = v.wrapped("json_time", Text)
+		}
+
+		hasTime := slices.ContainsFunc(v.fields, func(field *value) bool { return field.typ == Timestamp || field.typ == Timestamptz })
+		isTableRow := v.name != "row"
+		if a.isEdition2 && hasTime && isTableRow {
+			var pairs []*value
+			for _, field := range v.fields {
+				pairs = append(pairs, quoted(field.name), field)
+			}
+			a.printTimes(pairs)
+			values[i] = v.with(v.unlessMissing("json_object("+commas(sqlOf(pairs))+")"), JSON)
 		}
 	}
 }

@@ -99,6 +99,8 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 			return a.fail(invalidInput("integer", text))
 		}
 		return a.decimalConstant(text)
+	case t == Boolean && (strings.EqualFold(text, "on") || strings.EqualFold(text, "off")):
+		return &value{sql: strconv.FormatBool(strings.EqualFold(text, "on")), typ: Boolean}
 	case t.isMoment():
 		return a.momentConstant(text, t)
 	case t == Bytes && isHexFormat(text): // in DuckDB, \x applies only to the next two digits
@@ -108,7 +110,12 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 	case t.Element() != Unknown && strings.HasPrefix(text, "{"):
 		return a.arrayConstant(text, t.Element())
 	}
-	return &value{sql: castSQL(v.sql, t), typ: t, constant: &text, hasOneUnit: t == Interval && oneUnitPattern.MatchString(text)}
+
+	converted := &value{sql: castSQL(v.sql, t), typ: t, constant: &text}
+	if t == Interval {
+		converted.unit = unitOfText(text)
+	}
+	return converted
 }
 
 func invalidInput(typeName, text string) error {

@@ -39,6 +39,8 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 	// DuckDB would round the other operand to a real, and keep a literal beside a smallint small.
 	common := commonNumber(left.typ, right.typ)
 	switch {
+	case common == Real && !a.isEdition2 && (left.constant != nil || right.constant != nil):
+		break
 	case (left.typ.isFloat() || right.typ.isFloat()) && left.typ != right.typ:
 		left, right, common = left.toDouble(), right.toDouble(), Double
 	case common == Integer:
@@ -262,6 +264,8 @@ func (a *adapter) toNumeric(v *value) *value {
 	switch {
 	case v.typ.isNumeric():
 		return v
+	case v.typ == Double && v.micros != "": // which have 16 digits
+		return fraction(v.with(v.micros, Bigint), 1e6)
 	case v.typ == Double:
 		converted = a.numeric(v)
 		converted.isOfFloat = true

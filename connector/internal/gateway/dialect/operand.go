@@ -3,6 +3,7 @@ package dialect
 // The operands of expressions: literals, names, brackets, CASE and prefix operators.
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -84,6 +85,7 @@ func (a *adapter) prefixed(r *reader) *value {
 	case !startsOperand(r.rest):
 		return &value{sql: operator.Text}
 	case operator.Is("not"):
+		defer a.scope.enclose()()
 		return &value{sql: "NOT " + a.coerce(a.expression(r, notLevel), Boolean).sql, typ: Boolean}
 	case operator.Is("#"): // DuckDB's column by its position
 		return &value{sql: "# " + a.expression(r, signLevel).sql}
@@ -201,6 +203,8 @@ func (a *adapter) keywordOperand(r *reader) *value {
 
 // caseExpression reads what follows CASE.
 func (a *adapter) caseExpression(r *reader) *value {
+	defer a.scope.enclose()()
+
 	var subject *value
 	if startsOperand(r.rest) {
 		subject = a.expression(r, lowest)
@@ -225,6 +229,7 @@ func (a *adapter) caseExpression(r *reader) *value {
 	if last := results[len(results)-1]; len(results) > len(conditions) && last.name != "" && !last.isWeakName && a.isEdition2 {
 		v.name, v.isWeakName = last.name, false
 	}
+	v.isOfTable = slices.ContainsFunc(results, isOfTable)
 	v.typ = a.unify(results)
 
 	texts := []string{"CASE"}
@@ -260,14 +265,27 @@ func (a *adapter) reference(r *reader) *value {
 		// If the column does not exist, an alias of that name would hide the cause of the error.
 		v, parts = &value{isWeakName: true}, 1
 	}
-	v.name, v.isColumn = names[parts-1], true
+	v.name = names[parts-1]
 
-	v.sql = a.firstName(r.take().Token, r.peek(0).Is("."))
+	suffix := v.sql
+	v.isColumn = suffix == ""
+	v.sql = a.firstName(r.take().Token, r.peek(0).Is(".")) + suffix
 	for range parts - 1 {
 		r.take()
 		v.sql += "." + memberName(r.take().Token)
 	}
+	if v.mayBeMissing && !r.peek(0).Is(".") {
+		v.sql, v.isColumn = v.unlessMissing(v.sql), false
+	}
 	return v
+}
+
+// unlessMissing returns null for a row that an outer join has not found. For DuckDB, that is a row of nulls.
+func (v *value) unlessMissing(sql string) string {
+	if !v.mayBeMissing || len(v.fields) == 0 {
+		return sql
+	}
+	return "CASE WHEN NOT " + isNull(v, "IS NULL").sql + " THEN " + sql + " END"
 }
 
 // memberName quotes a word after a dot. The engine lowers the case of other words, but this one may be the
@@ -290,7 +308,7 @@ func (a *adapter) member(r *reader, left *value) *value {
 	}
 
 	suffix := "." + memberName(name.Token)
-	v := &value{sql: left.sql + suffix, name: name.name(), isColumn: left.isColumn}
+	v := &value{sql: left.sql + suffix, name: name.name(), isColumn: left.isColumn, isOfTable: left.isOfTable}
 	if name.isName() && left.typ != Unknown {
 		v.typ = a.typeOf(func(x []string) string { return "(" + x[0] + ")" + suffix }, left)
 	}
@@ -303,13 +321,20 @@ func (a *adapter) subscript(left *value, inside items) *value {
 		return a.vectorSubscript(left, inside)
 	}
 
-	v := &value{name: left.name, isColumn: !a.isEdition2} // in edition 1, DuckDB names it after its text
+	v := &value{name: left.name, isOfTable: left.isOfTable}
+	v.isColumn = !a.isEdition2 // in edition 1, DuckDB names it after its text
 	if _, slice := inside.cut(":"); slice != nil || len(inside) == 0 {
 		v.sql, v.typ = left.sql+"["+a.loose(inside, Integer)+"]", left.typ
 		return v
 	}
 
 	index := a.whole(inside)
+	isKeyOfColumn := left.typ == Text && index.typ == Text && !integerPattern.MatchString(index.text()) // a json column is text
+	if isKeyOfColumn || (left.typ == JSON && a.isEdition2) {
+		found := a.jsonOperator(left.grouped(), "->", index.grouped()).grouped()
+		found.name = left.name
+		return found
+	}
 	if left.typ.Element() == Unknown {
 		v.sql = left.sql + "[" + index.sql + "]"
 		v.typ = a.typeOf(func(x []string) string { return "(" + x[0] + ")[" + x[1] + "]" }, left, index)

@@ -76,7 +76,7 @@ func (a *adapter) with(r *reader) string {
 			scope.named = append(scope.named, result)
 		}
 		var defineItself func(relation)
-		if isRecursive {
+		if isRecursive && r.peek(0).inside.names(name) {
 			defineItself = define
 		}
 		sql, result := a.recursiveSubquery(r.take().inside, defineItself)

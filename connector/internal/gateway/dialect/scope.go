@@ -12,9 +12,10 @@ const namePartsMax = 4
 
 // relation is a table or the result of a query.
 type relation struct {
-	name    string
-	columns []Column
-	isOpen  bool // it may have other columns, or these in another order
+	name     string
+	columns  []Column
+	isScalar bool // its alias stands for its only column, and not for its row
+	isOpen   bool // it may have other columns, or these in another order
 }
 
 // column finds a name in any case, as DuckDB does. Several columns of that name have their type in common.
@@ -45,7 +46,7 @@ func (r relation) renamed(names items) relation {
 		if i >= len(r.columns) {
 			r.columns = append(r.columns, Column{})
 		}
-		r.columns[i] = Column{Name: name.at(0).name(), Type: r.typeAt(i)}
+		r.columns[i].Name, r.columns[i].Type = name.at(0).name(), r.typeAt(i)
 	}
 	return r
 }
@@ -59,7 +60,15 @@ type scope struct {
 	aliases   relation   // of the SELECT list, which DuckDB also finds in other clauses
 	groupKeys map[string]bool
 
-	isFilter bool // WHERE or ON is being read
+	hasOuterJoin bool
+	isFilter     bool // WHERE or ON is being read
+	enclosing    int  // the number of NOT, CASE and calls around the current expression
+}
+
+// enclose counts a NOT, CASE or call, and returns the function that ends it.
+func (s *scope) enclose() (leave func()) {
+	s.enclosing++
+	return func() { s.enclosing-- }
 }
 
 // enter begins a scope, and returns the function that ends it.
@@ -84,14 +93,14 @@ func (a *adapter) enterLambda(variables items, first Type) (leave func()) {
 }
 
 // find returns the column or the whole row that some names start with, and how many names that takes.
-// It returns nil if it cannot be sure.
+// It returns nil if it cannot be sure. The value's text is what must be appended to those names.
 func (s *scope) find(names []string) (_ *value, parts int) {
 	for ; s != nil; s = s.outer {
 		// A table's name may follow those of its database and its schema.
 		for i := len(names) - 2; i >= 0; i-- {
 			table, isTable := s.table(names[i])
 			if c, ok := table.column(names[i+1]); ok {
-				return &value{typ: c.Type}, i + 2
+				return c.value(), i + 2
 			}
 			if isTable && table.isOpen {
 				return nil, 0
@@ -100,25 +109,32 @@ func (s *scope) find(names []string) (_ *value, parts int) {
 
 		all := s.star()
 		if c, ok := all.column(names[0]); ok {
-			return &value{typ: c.Type}, 1
+			return c.value(), 1
 		}
 		if s.hasUnknownColumns() {
 			return nil, 0
 		}
 		if c, ok := s.aliases.column(names[0]); ok {
-			return &value{typ: c.Type}, 1
+			return c.value(), 1
 		}
 		if table, ok := s.table(names[0]); ok && len(names) == 1 {
-			return rowOf(table), 1
+			if table.isScalar {
+				return &value{typ: table.typeAt(0), sql: "." + QuoteName(table.columns[0].Name)}, 1
+			}
+			return s.rowOf(table), 1
 		}
 	}
 	return nil, 0
 }
 
-func rowOf(table relation) *value {
-	row := &value{}
+func (c Column) value() *value {
+	return &value{typ: c.Type, isOfTable: c.Type.isNested() && !c.IsArray}
+}
+
+func (s *scope) rowOf(table relation) *value {
+	row := &value{mayBeMissing: s.hasOuterJoin}
 	for _, c := range table.columns {
-		row.fields = append(row.fields, &value{sql: QuoteName(table.name) + "." + QuoteName(c.Name), typ: c.Type})
+		row.fields = append(row.fields, &value{sql: QuoteName(table.name) + "." + QuoteName(c.Name), typ: c.Type, name: c.Name})
 	}
 	return row
 }

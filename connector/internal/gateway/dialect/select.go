@@ -69,6 +69,7 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		sql = castSQL(sql, v.typ)
 	}
 	column := Column{Name: cmp.Or(v.name, unnamed), Type: v.typ}
+	column.IsArray = a.isEdition2 && v.typ.Element() != Unknown && !v.isOfTable
 	switch {
 	case v.isUntyped && v.constant != nil:
 		column.Type = quotedType
@@ -80,7 +81,7 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 	case alias.Kind != 0:
 		column.Name = alias.Value()
 		sql += " AS " + alias.Text
-		a.scope.aliases.columns = append(a.scope.aliases.columns, Column{Name: column.Name, Type: v.typ})
+		a.scope.aliases.columns = append(a.scope.aliases.columns, Column{Name: column.Name, Type: v.typ, IsArray: column.IsArray})
 	case v.isColumn:
 		break
 	case a.isEdition2:
@@ -110,7 +111,9 @@ func (a *adapter) starColumns(s items) (all relation, ok bool) {
 	hasColumns = func(level items) bool {
 		for i, it := range level {
 			isStar := it.Is("*") && level.at(i-1).Is(".")
-			if isStar || (it.Is("columns") && level.at(i+1).Is("(")) || (!isQuery(it.inside) && hasColumns(it.inside)) {
+			isColumns := it.Is("columns") && level.at(i+1).Is("(")
+			isRow := rowFunctions[level.at(i-1).name()] && len(it.inside) == 3
+			if isStar || isColumns || (!isRow && !isQuery(it.inside) && hasColumns(it.inside)) {
 				return true
 			}
 		}

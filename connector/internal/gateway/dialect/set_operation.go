@@ -3,6 +3,7 @@ package dialect
 // UNION, INTERSECT and EXCEPT, and the types that their columns have in common.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -36,13 +37,16 @@ func (a *adapter) setOperation(r *reader, defineItself func(relation)) (string, 
 		var o operandQuery
 		o.sql, o.result = a.selection(part)
 
-		if operands == nil {
-			result = o.result
-		} else {
-			result = united(result, o.result)
-		}
-		if operands == nil && defineItself != nil {
+		switch {
+		case operands == nil && defineItself != nil:
+			result = forRecursion(o.result.withoutLiterals())
 			defineItself(result)
+		case operands == nil:
+			result = o.result
+		case defineItself != nil:
+			a.checkRecursion(result, o.result)
+		default:
+			result = united(result, o.result)
 		}
 
 		o.operator = spaced(r.take().Text, r.takeAll("all", "distinct"))
@@ -59,6 +63,28 @@ func (a *adapter) setOperation(r *reader, defineItself func(relation)) (string, 
 	}
 	endingSQL, _ := a.selection(ending)
 	return spaced(append(texts, endingSQL)...), result
+}
+
+// forRecursion returns the columns of a recursive query for those of its first part. DuckDB converts
+// each step to them, so a balance that starts as 0::numeric needs room for decimals.
+func forRecursion(first relation) relation {
+	first.columns = slices.Clone(first.columns)
+	for i, c := range first.columns {
+		if _, scale := c.Type.digits(); c.Type.isDecimal() {
+			first.columns[i].Type = Decimal(wideDigits, max(scale, unlimitedScale))
+		}
+	}
+	return first
+}
+
+// checkRecursion rejects a step whose fractions DuckDB would round away. PostgreSQL rejects it too.
+func (a *adapter) checkRecursion(first, step relation) {
+	for i, c := range first.columns {
+		t := step.typeAt(i)
+		if _, scale := t.digits(); a.isEdition2 && c.Type.isInteger() && (scale > 0 || t == Numeric || t.isFloat()) {
+			a.reject("column %d of the recursive query starts as an integer, but has a fraction later: cast its start to numeric", i+1)
+		}
+	}
 }
 
 func united(first, second relation) relation {
@@ -87,17 +113,21 @@ func (a *adapter) converted(o operandQuery, common relation) string {
 	texts := make([]string, len(o.result.columns))
 	needsCast := false
 	for i, c := range o.result.columns {
-		v, to := &value{sql: fmt.Sprintf("#%d", i+1), typ: c.Type}, common.columns[i].Type
+		to := common.columns[i].Type
+		v := &value{sql: fmt.Sprintf("#%d", i+1), typ: c.Type}
 		precision, _ := to.digits()
 		isMisread := (to.isDecimal() && precision == wideDigits) || to == Real
 		isQuoted := c.Type == quotedType && a.isEdition2 && to != Text && to != Unknown
 
 		if c.Type != to && c.Type != nullType && (isMisread || isQuoted) {
 			needsCast = true
-			if to == Real {
-				v = v.toReal()
+			if c.Type == quotedType {
+				v.typ = Text
 			}
-			v = v.castTo(to)
+			if !v.typ.isExact() { // its conversion calls a macro, which would take a bare #1 for a named argument
+				v.sql = castSQL(v.sql, cmp.Or(v.typ, to))
+			}
+			v = a.convert(v, typeName{typ: to})
 		}
 		texts[i] = v.sql + " AS " + QuoteName(c.Name)
 	}

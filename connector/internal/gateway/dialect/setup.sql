@@ -97,7 +97,7 @@ CREATE MACRO memory.main.months_of(span) AS year(span) * 12 + month(span);
 CREATE MACRO memory.main.micros_of(span) AS epoch_us(span - date_trunc('day', span));
 CREATE MACRO memory.main.interval_of(months, days, micros) AS to_months(months::INT) + to_days(days::INT) + to_microseconds(micros::BIGINT);
 CREATE MACRO memory.main.add_days(moment, months, days) AS CASE
-  WHEN months <> 0 THEN moment + to_months(months::INT) + to_days(days::INT)
+  WHEN months <> 0 THEN to_months(months::INT) + moment + to_days(days::INT)
   WHEN days <> 0 THEN moment + to_days(days::INT)
   ELSE moment
 END;

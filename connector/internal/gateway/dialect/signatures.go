@@ -72,6 +72,13 @@ var (
 	slowOrVolatile = setOf("random gen_random_uuid uuid uuidv4 uuidv7 setseed error regexp_replace regexp_extract substring " +
 		"json_extract json_extract_string strptime to_timestamp to_date")
 
+	// rowFunctions take t.* for the row of t. DuckDB would take it for its columns.
+	rowFunctions = setOf("count json_agg jsonb_agg to_json to_jsonb row_to_json array_agg")
+
+	// guardedAggregates ignore a null, so FILTER means the same as a CASE around their first argument.
+	guardedAggregates = setOf("count sum avg min max bool_and bool_or every string_agg stddev stddev_samp stddev_pop variance " +
+		"var_samp var_pop")
+
 	// notFunctions are keywords that a parenthesis follows.
 	notFunctions = setOf("rollup cube sets exclude rename columns next")
 )

@@ -80,6 +80,9 @@ func (a *adapter) extract(function string, unit, moment *value) *value {
 	if !a.isEdition2 || !isTimeOrSpan(moment.typ) {
 		v := part(unit)
 		v.typ = a.typeOf(calling("date_part"), unit, moment)
+		if name == "epoch" && moment.typ.isMoment() {
+			v.micros = a.microseconds(moment).sql
+		}
 		return v
 	}
 

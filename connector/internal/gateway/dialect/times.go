@@ -1,6 +1,6 @@
 package dialect
 
-// The literals and operators of dates, times and intervals.
+// The literals and operators of dates and times.
 
 import (
 	"cmp"
@@ -45,28 +45,6 @@ func (a *adapter) momentConstant(text string, t Type) *value {
 	return &value{sql: castSQL(Quote(text), t), typ: t, constant: &text}
 }
 
-// oneUnitPattern matches an interval that has only months, only days, or only a time.
-var oneUnitPattern = regexp.MustCompile(`^[-+]?\d+ *[a-zA-Z]+$`)
-
-var intervalUnits = setOf("year years month months day days hour hours minute minutes second seconds week weeks quarter quarters " +
-	"millisecond milliseconds microsecond microseconds decade decades century centuries millennium millennia")
-
-// intervalLiteral reads INTERVAL '1 day', and DuckDB's INTERVAL 1 DAY and INTERVAL (n) DAY.
-func (a *adapter) intervalLiteral(r *reader) *value {
-	r.take()
-	first := r.peek(0)
-	amount := a.operand(r)
-
-	if unit := r.peek(0); unit.Kind == Word && intervalUnits[unit.Value()] {
-		r.take()
-		if first.Kind != String {
-			return &value{sql: "(INTERVAL (" + a.coerce(amount, Integer).sql + ") " + unit.Text + ")", typ: Interval, hasOneUnit: true}
-		}
-		return &value{sql: "(INTERVAL " + amount.sql + " " + unit.Text + ")", typ: Interval, hasOneUnit: true}
-	}
-	return a.cast(amount, typeName{name: "interval", typ: Interval})
-}
-
 func isTimeOrSpan(t Type) bool { return t.isMoment() || t == Time || t == Interval }
 
 // timeArithmetic returns nil if no operand is a date, a time or an interval.
@@ -81,17 +59,16 @@ func (a *adapter) timeArithmetic(left *value, operator string, right *value) *va
 		return a.difference(left, right)
 	case operator == "/" && left.typ == Interval && a.isEdition2:
 		return a.unlessZero(left, "/", right, Interval)
-	case operator == "*" || operator == "/":
-		v := infix(left, operator, right, Interval)
-		v.hasOneUnit = operator == "*" && (left.hasOneUnit || right.hasOneUnit) && (left.typ.isInteger() || right.typ.isInteger())
-		return v
-	case left.typ == Interval && right.typ == Interval:
+	case operator == "*" && left.unit != mixedUnits:
+		return multiplyInterval(left, right)
+	case operator == "*" && right.unit != mixedUnits:
+		return multiplyInterval(right, left)
+	case operator == "*" || operator == "/", left.typ == Interval && right.typ == Interval:
 		return infix(left, operator, right, Interval)
-	case left.typ == Timestamptz && right.typ == Interval && !right.hasOneUnit:
-		// For a negative interval, DuckDB adds the hours first, and the months last.
-		return a.macro("add_in_order", Timestamptz, left, right.with(strings.TrimPrefix(operator, "+")+"("+right.sql+")", Interval))
-	case left.typ.isMoment() && right.typ == Interval:
-		return infix(left, operator, right, commonType(left.typ, Timestamp))
+	case operator == "+" && left.typ == Interval && right.typ.isMoment():
+		return a.addInterval(right, operator, left)
+	case left.typ.isMoment() && right.typ == Interval && (operator == "+" || operator == "-"):
+		return a.addInterval(left, operator, right)
 	case left.typ == Date && right.typ.isInteger(): // DuckDB's series have bigints, which it cannot add to a date
 		return infix(left, operator, right.castTo(Integer), Date)
 	}
@@ -134,20 +111,6 @@ func (a *adapter) difference(later, earlier *value) *value {
 	v := infix(later.wrapped("make_timestamp", Timestamp), "-", earlier.wrapped("make_timestamp", Timestamp), Interval).grouped()
 	v.micros = later.sql + " - " + earlier.sql
 	return v
-}
-
-// sumOfIntervals adds the parts separately, because DuckDB cannot add up intervals.
-func (a *adapter) sumOfIntervals(c *call) *value {
-	if strings.EqualFold(c.distinct, "distinct") {
-		return a.reject("sum(DISTINCT ...) of intervals is not supported: add up extract(epoch from ...)")
-	}
-
-	a.cost += unrepeatable
-	var sums []string
-	for _, part := range []string{"months_of", "day", "micros_of"} {
-		sums = append(sums, c.write("sum", part+"("+c.first().sql+")"))
-	}
-	return &value{sql: "interval_of(" + commas(sums) + ")", typ: Interval}
 }
 
 // fixedOffsets has the abbreviations that are a fixed number of hours east of UTC in PostgreSQL, but that

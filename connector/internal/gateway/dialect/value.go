@@ -30,12 +30,14 @@ type value struct {
 	isUntyped bool    // a null, quoted literal or argument, whose context decides its type
 	parameter int     // the number of such an argument, or 0
 
-	isNeverZero  bool // it is such a constant, or nullif has replaced its zeros
-	hasOneUnit   bool // it is an interval of only months, only days, or only a time
-	isTruncation bool // it is a result of date_trunc
+	isOfTable    bool         // it is a nested column of a table, or is computed from one
+	isNeverZero  bool         // it is such a constant, or nullif has replaced its zeros
+	unit         intervalUnit // if it is an interval of only months, only days, or only a time
+	isTruncation bool         // it is a result of date_trunc
 
-	fields   []*value // of a row
-	elements []*value // of an array that lists them; not nil if it is empty
+	mayBeMissing bool     // it is a table's row, which an outer join may have filled with nulls
+	fields       []*value // of a row
+	elements     []*value // of an array that lists them; not nil if it is empty
 
 	shortcuts
 }
@@ -45,7 +47,7 @@ type shortcuts struct {
 	float     string    // a DOUBLE that has not been rounded to 15 digits
 	isOfFloat bool      // that DOUBLE comes from a float of the statement, and not from numerics
 	terms     [2]string // the DOUBLEs whose sum a Numeric is
-	micros    string    // the length of an interval that is a difference of timestamps
+	micros    string    // those of a difference of timestamps, or of the seconds since 1970 in a DOUBLE
 
 	// The value is exactly numerator / denominator, if the latter is not 0. The numerator is an integer.
 	numerator   string
@@ -67,6 +69,8 @@ func (v *value) castTo(t Type) *value {
 	converted.isNeverZero = v.isNeverZero && t == Double
 	return converted
 }
+
+func isOfTable(v *value) bool { return v.isOfTable }
 
 // isNull reports whether a value is the null of a literal or an argument.
 func (v *value) isNull() bool {

@@ -4,11 +4,11 @@ package pgvalue
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -38,6 +38,9 @@ func (c *Codec) keep(encoded []byte) []byte {
 func (c *Codec) Encode(t Type, format int16, zone *time.Location, value []byte) ([]byte, error) {
 	if value == nil {
 		return nil, nil
+	}
+	if t.element != 0 {
+		return c.encodeArray(t, format, zone, value)
 	}
 	if t.isFloat {
 		value = floatAsNumeric(value)
@@ -114,8 +117,6 @@ func (c *Codec) textOf(oid uint32, value []byte) ([]byte, error) {
 		}
 	case pgtype.IntervalOID:
 		return intervalText(value), nil
-	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.OIDArrayOID, pgtype.TextArrayOID:
-		return c.arrayText(oid, value)
 	}
 	return value, nil
 }
@@ -148,17 +149,29 @@ func intervalText(value []byte) []byte {
 	return afterNegativePattern.ReplaceAll(minusOnePattern.ReplaceAll(value, []byte("${0}s")), []byte("${0}+"))
 }
 
-var shortBooleans = strings.NewReplacer("true", "t", "false", "f")
-
-func (c *Codec) arrayText(oid uint32, value []byte) ([]byte, error) {
-	if oid == pgtype.BoolArrayOID {
-		value = []byte(shortBooleans.Replace(string(value)))
-	}
+// encodeArray converts a JSON array that has the text of each element.
+func (c *Codec) encodeArray(t Type, format int16, zone *time.Location, value []byte) ([]byte, error) {
 	var elements []*string
 	if err := json.Unmarshal(value, &elements); err != nil {
 		return nil, err
 	}
-	return c.types.Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, elements, nil)
+	for _, element := range elements {
+		if element == nil {
+			continue
+		}
+		encoded, err := c.Encode(t.elementType(), format, zone, []byte(*element))
+		if err != nil {
+			return nil, err
+		}
+		*element = string(encoded)
+	}
+
+	// Arrays differ only in their elements, and in the binary format also in the type at the end of their header.
+	array, err := c.types.Encode(pgtype.TextArrayOID, format, elements, nil)
+	if err == nil && format == pgtype.BinaryFormatCode && t.OID != pgtype.TextArrayOID {
+		binary.BigEndian.PutUint32(array[8:], t.element)
+	}
+	return array, err
 }
 
 // encodeVector converts numbers with spaces between them. In the binary format, a vector is an array that starts at 0.

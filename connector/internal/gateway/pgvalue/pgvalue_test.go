@@ -41,6 +41,8 @@ func TestValuesHavePostgreSQLsSpelling(t *testing.T) {
 		{"char", "", ""},
 		{"int2vector", "2 1", "2 1"},
 		{"oidvector", "", ""},
+		{"TIMESTAMP WITH TIME ZONE[]", `["0",null]`, `{"1970-01-01 05:30:00+05:30",NULL}`},
+		{"NUMERIC[]", `["1.0"]`, `{1}`},
 		{"BOOLEAN[]", `["true"]`, `{t}`},
 		{"INTEGER[]", `[]`, `{}`},
 	} {

@@ -18,7 +18,13 @@ type Type struct {
 	Modifier int32 // the precision and scale of a numeric, or -1
 
 	isFloat   bool         // it is a numeric that DuckDB holds as a float
-	reference dialect.Type // such as regclass or regclass[], if the texts are the names for OIDs
+	reference dialect.Type // such as regclass, if the text is the name for an OID
+	element   uint32       // the type of an array's elements, which the fields above describe; 0 for other types
+}
+
+func (t Type) elementType() Type {
+	t.OID, t.element = t.element, 0
+	return t
 }
 
 // pgtype has no constants for these.
@@ -40,10 +46,14 @@ var scalarOIDs = map[string]uint32{
 	"JSON":                     pgtype.JSONOID, "STRUCT": pgtype.JSONOID, "MAP": pgtype.JSONOID,
 }
 
-var arrayOIDs = map[string]uint32{
-	"BOOLEAN[]": pgtype.BoolArrayOID, "SMALLINT[]": pgtype.Int2ArrayOID, "INTEGER[]": pgtype.Int4ArrayOID,
-	"BIGINT[]": pgtype.Int8ArrayOID, "VARCHAR[]": pgtype.TextArrayOID,
-	"oid[]": pgtype.OIDArrayOID, "char[]": pgtype.TextArrayOID,
+// arrayOIDs has the array of each type that has one here.
+var arrayOIDs = map[uint32]uint32{
+	pgtype.BoolOID: pgtype.BoolArrayOID, pgtype.Int2OID: pgtype.Int2ArrayOID, pgtype.Int4OID: pgtype.Int4ArrayOID,
+	pgtype.Int8OID: pgtype.Int8ArrayOID, pgtype.Float4OID: pgtype.Float4ArrayOID, pgtype.Float8OID: pgtype.Float8ArrayOID,
+	pgtype.NumericOID: pgtype.NumericArrayOID, pgtype.TextOID: pgtype.TextArrayOID, pgtype.UUIDOID: pgtype.UUIDArrayOID,
+	pgtype.DateOID: pgtype.DateArrayOID, pgtype.TimestampOID: pgtype.TimestampArrayOID,
+	pgtype.TimestamptzOID: pgtype.TimestamptzArrayOID, pgtype.IntervalOID: pgtype.IntervalArrayOID,
+	pgtype.OIDOID: pgtype.OIDArrayOID, pgtype.QCharOID: pgtype.TextArrayOID,
 }
 
 var sizes = map[uint32]int16{
@@ -53,20 +63,18 @@ var sizes = map[uint32]int16{
 }
 
 // TypeOf returns the type for one that DuckDB has described. Nested types are json, and unknown ones text. With
-// hasArrays, simple lists are arrays instead, which drivers expect from PostgreSQL's catalog.
+// hasArrays, lists of simple values are arrays instead.
 func TypeOf(duckdb string, hasArrays bool) Type {
-	if oid := arrayOIDs[duckdb]; hasArrays && oid != 0 {
-		return Type{OID: oid, Modifier: -1}
-	}
-	if reference := dialect.Type(duckdb); reference.HasNames() {
-		t := Type{OID: pgtype.TextOID, Modifier: -1, reference: reference}
-		if reference.Element() != dialect.Unknown {
-			t.OID = pgtype.TextArrayOID
+	if element := dialect.Type(duckdb).Element(); element != dialect.Unknown {
+		t := TypeOf(string(element), false)
+		if !hasArrays || arrayOIDs[t.OID] == 0 {
+			return Type{OID: pgtype.JSONOID, Modifier: -1}
 		}
+		t.OID, t.element, t.Modifier = arrayOIDs[t.OID], t.OID, -1
 		return t
 	}
-	if strings.HasSuffix(duckdb, "]") {
-		return Type{OID: pgtype.JSONOID, Modifier: -1}
+	if reference := dialect.Type(duckdb); reference.HasNames() {
+		return Type{OID: pgtype.TextOID, Modifier: -1, reference: reference}
 	}
 	if duckdb == string(dialect.Numeric) {
 		return Type{OID: pgtype.NumericOID, Modifier: -1, isFloat: true}
@@ -90,23 +98,29 @@ func (t Type) Accepts(other Type) bool { return t.OID == other.OID || t.OID == p
 
 // Expression returns the SQL that converts a column to the text that Codec.Encode expects. The first position is 1.
 func (t Type) Expression(position int) string {
-	format := "#%d::VARCHAR"
+	column := fmt.Sprintf("#%d", position)
+	if t.element == 0 {
+		return t.textOf(column)
+	}
+	return "to_json(list_transform(" + column + ", lambda element_: " + t.elementType().textOf("element_") + "))::VARCHAR"
+}
+
+func (t Type) textOf(value string) string {
+	format := "%s::VARCHAR"
+	if t.reference != dialect.Unknown {
+		format = t.reference.NamesSQL("%s") + "::VARCHAR"
+	}
 	switch t.OID {
 	case int2VectorOID, oidVectorOID:
-		format = "replace(trim(#%d::VARCHAR, '[]'), ',', '')"
+		format = "replace(trim(%s::VARCHAR, '[]'), ',', '')"
 	case pgtype.ByteaOID:
-		format = "lower(hex(#%d))"
+		format = "lower(hex(%s))"
 	case pgtype.JSONOID:
-		format = "to_json(#%d)::VARCHAR"
-	case pgtype.BoolArrayOID, pgtype.Int2ArrayOID, pgtype.Int4ArrayOID, pgtype.Int8ArrayOID, pgtype.OIDArrayOID, pgtype.TextArrayOID:
-		format = "to_json(#%d::VARCHAR[])::VARCHAR"
+		format = "to_json(%s)::VARCHAR"
 	case pgtype.TimestampOID, pgtype.TimestamptzOID: // DuckDB formats times slowly, and omits the seconds of an offset
-		format = "CASE WHEN isfinite(#%d) THEN epoch_us(#%[1]d)::VARCHAR ELSE #%[1]d::VARCHAR END"
+		format = "CASE WHEN isfinite(%s) THEN epoch_us(%[1]s)::VARCHAR ELSE %[1]s::VARCHAR END"
 	case pgtype.DateOID:
-		format = "CASE WHEN isfinite(#%d) THEN (#%[1]d - DATE '1970-01-01')::VARCHAR ELSE #%[1]d::VARCHAR END"
+		format = "CASE WHEN isfinite(%s) THEN (%[1]s - DATE '1970-01-01')::VARCHAR ELSE %[1]s::VARCHAR END"
 	}
-	if t.reference != dialect.Unknown {
-		format = strings.Replace(format, "#%d", t.reference.NamesSQL("#%d"), 1)
-	}
-	return fmt.Sprintf(format, position)
+	return fmt.Sprintf(format, value)
 }

@@ -136,3 +136,45 @@ select extract('hour' from event_time) as h, count(*) from events group by extra
 
 -- Empty lists, as psycopg2 writes them
 select E.Event_ID, event_id = any('{}') as a, url = any('{}') as b, event_time <> all('{}') as c from events e order by 1
+
+-- A balance that starts without decimals
+with recursive balances(id, balance) as (
+  select 1::bigint, 0::numeric union all
+  select id + 1, balance * 1.05 + total / 3 from balances join events on event_id = id where id < 9)
+select id, round(balance, 6) from balances order by id
+
+-- Rows with nulls in a subquery
+select (tenant, country) not in (select tenant, country from events where event_id in (1, 4)),
+  not (user_id, country) in (select user_id, country from events where event_id = 1)
+from events order by event_id
+
+-- The rows that an outer join has not found
+select t.id, count(e.*), count(e), json_agg(e order by event_id)->0->>'event_time' as first
+from (values (1), (9)) t(id) left join events e on tenant = t.id group by 1 order by 1
+
+-- Intervals that DuckDB takes for equal
+select event_time + interval '1 month', event_time + interval '30 days', event_time + interval '720 hours',
+  event_time::date - interval '3 months', event_time::date - interval '90 days', tenant * interval '1 month', tenant * interval '30 days'
+from events order by event_id
+
+-- FILTER guards a division
+select sum(total / tenant) filter (where tenant > 0), avg(100 / tenant) filter (where tenant <> 0) from events
+
+-- Computed arrays
+select array_agg(event_id order by event_id), array_agg(event_time order by event_id), array_agg(country order by event_id),
+  array_agg(total order by event_id), array_agg(paid order by event_id), array_agg(event_time::date order by event_id)
+from events where event_id < 6
+
+-- The parts of JSON as rows
+select size::int as n, size as same, (select string_agg(k, ',' order by k) from jsonb_object_keys(props::jsonb) k) as keys,
+  (select value from jsonb_each_text(props::jsonb) where key = 'plan'), (props::jsonb)['sizes'][1]::int as second
+from events, jsonb_array_elements_text(props::jsonb->'sizes') size order by event_id, 1
+
+-- Several arrays side by side
+select * from unnest(array[1, 2], '{a}'::text[]) u(n, letter) order by n
+
+-- A union of sums with different scales
+select sum(total) from events union all select sum(total * 0.001) from events order by 1
+
+-- Seconds since 1970 times a number
+select extract(epoch from event_time) * 1000 as milliseconds, extract(epoch from event_time) * 5 as other from events order by event_id
