@@ -75,6 +75,7 @@ var expressions = [][3]string{
 	{`(s, n) is not null`, `((s) is not null and (n) is not null)`, ""},
 	{`tags::text`, `cast(to_json(tags) as varchar)`, ""},
 	{`ts > '2026-07-04T10:00Z'`, `ts > cast('2026-07-04 10:00:00+00:00' as timestamp with time zone)`, ""},
+	{`ts > '2026-07-04 +02'`, `ts > cast('2026-07-04 00:00:00+02:00' as timestamp with time zone)`, ""},
 	{`ts - ts`, `(make_timestamp(epoch_us(ts)) - make_timestamp(epoch_us(ts)))`, ""},
 	{`s ~ '^[[:alpha:]\w]\W[]w]'`, `s ~@ '^[\pL\pL\p{Nd}_][^\pL\p{Nd}_][]w]'`, ""},
 	{`s operator(pg_catalog.~) 'x' collate pg_catalog.default`, `s ~@ 'x'`, ""},
@@ -239,7 +240,8 @@ func TestColumnsAreNamedAsInPostgreSQL(t *testing.T) {
 
 func TestAQuotientStaysANumericThroughSubqueries(t *testing.T) {
 	query := adapted(t, `select * from (select price / 3 as third, x from t union all select null, 1) u`, options(2))
-	if got := fmt.Sprint(query.Columns([]Column{{Name: "third", Type: Double}, {Name: "x", Type: Double}})); got != "[{third NUMERIC false} {x DOUBLE false}]" {
+	got := fmt.Sprint(query.Columns([]Column{{Name: "third", Type: Double}, {Name: "x", Type: Double}}))
+	if got != "[{third NUMERIC false} {x DOUBLE false}]" {
 		t.Errorf("got %s, want a numeric and a float", got)
 	}
 }

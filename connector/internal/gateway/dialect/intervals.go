@@ -45,7 +45,7 @@ func (a *adapter) intervalLiteral(r *reader) *value {
 	if unit := r.peek(0); unit.Kind == Word && intervalUnits[unit.Value()] {
 		r.take()
 		if first.Kind != String {
-			return &value{sql: "(INTERVAL (" + a.coerce(amount, Integer).sql + ") " + unit.Text + ")", typ: Interval, unit: unitOfText("1 " + unit.Text)}
+			amount = a.coerce(amount, Integer).grouped()
 		}
 		return &value{sql: "(INTERVAL " + amount.sql + " " + unit.Text + ")", typ: Interval, unit: unitOfText("1 " + unit.Text)}
 	}

@@ -70,7 +70,8 @@ func (a *adapter) setOperation(r *reader, defineItself func(relation)) (string, 
 func forRecursion(first relation) relation {
 	first.columns = slices.Clone(first.columns)
 	for i, c := range first.columns {
-		if _, scale := c.Type.digits(); c.Type.isDecimal() {
+		_, scale := c.Type.digits()
+		if c.Type.isDecimal() {
 			first.columns[i].Type = Decimal(wideDigits, max(scale, unlimitedScale))
 		}
 	}

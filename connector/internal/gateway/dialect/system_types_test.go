@@ -35,7 +35,9 @@ func TestOnlyAVectorStartsAtZero(t *testing.T) {
 
 func TestAResultKeepsDuckDBsTypeIfTheAdaptersDoesNotFit(t *testing.T) {
 	query := adapted(t, "select typinput, typoutput, typtype from pg_type", options(2))
-	got := query.Columns([]Column{{Name: "typinput", Type: Integer}, {Name: "typoutput", Type: Text}, {Name: "typtype", Type: Text.array()}})
+	got := query.Columns([]Column{
+		{Name: "typinput", Type: Integer}, {Name: "typoutput", Type: Text}, {Name: "typtype", Type: Text.array()},
+	})
 	if got[0].Type != regproc || got[1].Type != Text || got[2].Type != Text.array() {
 		t.Errorf("got %v", got)
 	}

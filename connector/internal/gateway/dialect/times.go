@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	// DuckDB needs the seconds before an offset, and no space or missing colon in it.
-	offsetPattern = regexp.MustCompile(`^(\d{4,}-\d\d?-\d\d?)[T ]+(\d\d?:\d\d)(:\d\d(?:\.\d+)?)? *(?:(Z)|([-+]\d\d):?(\d\d)?)$`)
+	// DuckDB needs the seconds before an offset, and no space or missing colon in it. JDBC sends
+	// a date with an offset and without a time.
+	offsetPattern = regexp.MustCompile(`^(\d{4,}-\d\d?-\d\d?)(?:[T ]+(\d\d?:\d\d)(:\d\d(?:\.\d+)?)?| ) *(?:(Z)|([-+]\d\d):?(\d\d)?)$`)
 	// PostgreSQL reads the month first, unless the first number has four digits.
 	monthFirstPattern = regexp.MustCompile(`^(\d\d?)[-/.](\d\d?)[-/.](\d\d|\d{4})( .*)?$`)
 	compactPattern    = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)$`)
@@ -33,7 +34,10 @@ func (a *adapter) momentConstant(text string, t Type) *value {
 	}
 	text = compactPattern.ReplaceAllString(text, "$1-$2-$3")
 	if m := offsetPattern.FindStringSubmatch(text); m != nil {
-		text = m[1] + " " + m[2] + cmp.Or(m[3], ":00") + cmp.Or(m[5], "+00") + ":" + cmp.Or(m[6], "00")
+		text = m[1] + " " + cmp.Or(m[2], "00:00") + cmp.Or(m[3], ":00")
+		if t == Timestamptz { // the other types ignore an offset
+			text += cmp.Or(m[5], "+00") + ":" + cmp.Or(m[6], "00")
+		}
 	}
 	if m := monthFirstPattern.FindStringSubmatch(text); m != nil && a.isEdition2 {
 		year, _ := strconv.Atoi(m[3]) // the pattern has digits there
