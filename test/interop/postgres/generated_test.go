@@ -30,7 +30,7 @@ const (
 	expressionDepth = 2
 
 	// A statement that fails compares nothing, so neither share may grow unnoticed.
-	maxGatewayFailures  = 0.15
+	maxGatewayFailures  = 0.02
 	maxPostgresFailures = 0.03
 
 	// shrunkErrors is how many statements are shrunk for each message of the gateway.
@@ -83,7 +83,9 @@ func readTolerated(t *testing.T) (tolerated []tolerance) {
 			t.Errorf("tolerated.txt quotes %q, which the manual does not say", lines[0])
 		}
 		for _, pattern := range lines[1:] {
-			tolerated = append(tolerated, tolerance{lines[0], regexp.MustCompile(strings.TrimSpace(pattern))})
+			if !strings.HasPrefix(pattern, "\t#") {
+				tolerated = append(tolerated, tolerance{lines[0], regexp.MustCompile(strings.TrimSpace(pattern))})
+			}
 		}
 	}
 	return tolerated
