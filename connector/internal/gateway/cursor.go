@@ -19,10 +19,7 @@ import (
 	"nyala/ingest/decode"
 )
 
-const (
-	columnsMax    = 10_000
-	briefBytesMax = 2 << 10 // of a statement that may get the extra turn
-)
+const briefBytesMax = 2 << 10 // of a statement that may get the extra turn
 
 var errIdle = sqlstate.Errorf(sqlstate.QueryCanceled, "canceling statement, because its client has read no rows for %.0f minutes",
 	idleTimeout.Minutes())

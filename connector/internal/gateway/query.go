@@ -61,8 +61,8 @@ func (cur *cursor) columnsOf(query dialect.Query) ([]column, error) {
 	if err := cmp.Or(err, query.Doubt); err != nil {
 		return nil, err
 	}
-	if len(described) > columnsMax {
-		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "got %d columns, want at most %d", len(described), columnsMax)
+	if len(described) > dialect.ColumnsMax {
+		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "got %d columns, want at most %d", len(described), dialect.ColumnsMax)
 	}
 
 	columns := make([]column, len(described))

@@ -25,6 +25,19 @@ const (
 	writtenBytesMax    = 512 << 20
 )
 
+// These limits bound the memory of a statement's values, and the time for finding its columns.
+const (
+	// ColumnsMax is the most columns that a result can have.
+	ColumnsMax = 10_000
+
+	tablesMax   = 1000    // in one FROM
+	operandsMax = 250_000 // apart from the plain literals after IN
+)
+
+func tooMany(what string, limit int) error {
+	return sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "the statement is too large: it can have at most %d %s", limit, what)
+}
+
 // Options has what the adaptation of a statement depends on, besides its text.
 type Options struct {
 	// Edition is 2 for PostgreSQL's results even where release 0.6.0 documented others.
@@ -137,6 +150,7 @@ type adapter struct {
 	cost, nullArguments int
 
 	depth, subqueries int // around the current expression
+	operands          int
 	writtenBytes      int
 	doubt             error // becomes Query.Doubt
 	err               error // the first one; after it, the adapter reads no further expression

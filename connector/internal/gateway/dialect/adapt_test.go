@@ -175,16 +175,19 @@ func TestFirstEditionKeepsTheFractionOfAComparedParameter(t *testing.T) {
 
 func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {
 	for text, want := range map[string]sqlstate.Code{
-		`select s similar to s from t`:               sqlstate.FeatureNotSupported,
-		`select s->'a' < s->'b' from t`:              sqlstate.FeatureNotSupported,
-		`select s->'a' from t order by 1`:            sqlstate.FeatureNotSupported,
-		`select b'10'`:                               sqlstate.FeatureNotSupported,
-		`select unknown(n) / 2 from t`:               sqlstate.FeatureNotSupported,
-		`select n = '1.5' from t`:                    sqlstate.InvalidText,
-		`select (1))`:                                sqlstate.SyntaxError,
-		`select $1`:                                  sqlstate.UndefinedParameter,
-		"select " + strings.Repeat("(", 2000):        sqlstate.ProgramLimitExceeded,
-		"select 1" + strings.Repeat(" + 1", 200_000): sqlstate.ProgramLimitExceeded,
+		`select s similar to s from t`:                         sqlstate.FeatureNotSupported,
+		`select s->'a' < s->'b' from t`:                        sqlstate.FeatureNotSupported,
+		`select s->'a' from t order by 1`:                      sqlstate.FeatureNotSupported,
+		`select b'10'`:                                         sqlstate.FeatureNotSupported,
+		`select unknown(n) / 2 from t`:                         sqlstate.FeatureNotSupported,
+		`select n = '1.5' from t`:                              sqlstate.InvalidText,
+		"select [1" + strings.Repeat(", 1", operandsMax) + "]": sqlstate.ProgramLimitExceeded,
+		"select n" + strings.Repeat(", n", ColumnsMax):         sqlstate.ProgramLimitExceeded,
+		"from t" + strings.Repeat(", t", tablesMax):            sqlstate.ProgramLimitExceeded,
+		`select (1))`:                                          sqlstate.SyntaxError,
+		`select $1`:                                            sqlstate.UndefinedParameter,
+		"select " + strings.Repeat("(", 2000):                  sqlstate.ProgramLimitExceeded,
+		"select 1" + strings.Repeat(" + 1", 200_000):           sqlstate.ProgramLimitExceeded,
 		"select " + strings.Repeat("sum(", 50) + "1.0 / 3" + strings.Repeat(")", 50): sqlstate.ProgramLimitExceeded,
 	} {
 		query, err := only(t, text).Adapt(options(2))

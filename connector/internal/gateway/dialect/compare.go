@@ -191,10 +191,24 @@ func (a *adapter) in(r *reader, left *value, operator string) *value {
 	}
 
 	inside := r.take().inside
+	if needsNoConversion(left, inside) {
+		return &value{sql: left.sql + " " + operator + " (" + inside.String() + ")", typ: Boolean}
+	}
 	if !isQuery(inside) {
 		return a.inList(left, operator, a.each(inside))
 	}
 	return a.inSubquery(left, operator, inside)
+}
+
+// needsNoConversion reports whether a list has only integers for an integer, or only strings for a text.
+// Programs write lists of a megabyte, whose values would take hundreds of times as much memory.
+func needsNoConversion(left *value, list items) bool {
+	return !left.isUntyped && !slices.ContainsFunc(list, func(it item) bool {
+		isInteger := it.Kind == Number && !strings.ContainsAny(it.Text, ".eE")
+		isText := it.Kind == String && it.Text[0] == '\''
+		fits := (isInteger && left.typ.isInteger()) || (isText && left.typ == Text)
+		return !fits && !it.Is(",")
+	})
 }
 
 func (a *adapter) inSubquery(left *value, operator string, query items) *value {

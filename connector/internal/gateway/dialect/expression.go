@@ -47,6 +47,9 @@ func (a *adapter) whole(s items) *value {
 func (a *adapter) each(s items) []*value {
 	values := []*value{}
 	for _, part := range s.list() {
+		if a.err != nil {
+			break
+		}
 		values = append(values, a.whole(part))
 	}
 	return values
@@ -98,6 +101,14 @@ func (a *adapter) expression(r *reader, above precedence) *value {
 	return &value{sql: "NULL"}
 }
 
+// countOperand checks the limit for one more literal, name or call.
+func (a *adapter) countOperand() {
+	a.operands++
+	if a.operands > operandsMax {
+		a.fail(tooMany("operands", operandsMax))
+	}
+}
+
 // count checks the limits for an expression that has been written.
 func (a *adapter) count(sql string) {
 	a.writtenBytes += len(sql)
@@ -110,6 +121,7 @@ func (a *adapter) count(sql string) {
 // It returns nil at the end of the expression.
 func (a *adapter) extend(r *reader, left *value, above precedence) *value {
 	if left == nil {
+		a.countOperand()
 		return a.operand(r)
 	}
 

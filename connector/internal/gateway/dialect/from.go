@@ -20,6 +20,10 @@ var scalarTables = setOf("generate_series generate_subscripts unnest string_to_a
 func (a *adapter) from(s items) string {
 	var texts []string
 	for r := (&reader{s}); !r.isDone(); {
+		if len(a.scope.tables) >= tablesMax {
+			a.fail(tooMany("tables in a FROM", tablesMax))
+			break
+		}
 		sql, table := a.table(r)
 		if table.columns != nil || table.isOpen {
 			a.scope.tables = append(a.scope.tables, table)

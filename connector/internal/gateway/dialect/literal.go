@@ -202,6 +202,11 @@ func (a *adapter) arrayConstant(text string, element Type) *value {
 
 	elements := []*value{}
 	for _, written := range elementPattern.FindAllString(text, -1) {
+		a.countOperand()
+		if a.err != nil {
+			break
+		}
+
 		v := untyped(nil)
 		if written[0] == '"' {
 			v = quoted(escapePattern.ReplaceAllString(written[1:len(written)-1], "$1"))

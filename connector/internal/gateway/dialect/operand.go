@@ -260,6 +260,7 @@ func (a *adapter) reference(r *reader) *value {
 		}
 	}
 
+	a.writtenBytes += a.scope.width() // so that the limit also bounds the time of these searches
 	v, parts := a.scope.find(names)
 	if v == nil {
 		// If the column does not exist, an alias of that name would hide the cause of the error.

@@ -107,8 +107,7 @@ func (s *scope) find(names []string) (_ *value, parts int) {
 			}
 		}
 
-		all := s.star()
-		if c, ok := all.column(names[0]); ok {
+		if c, ok := s.column(names[0]); ok {
 			return c.value(), 1
 		}
 		if s.hasUnknownColumns() {
@@ -137,6 +136,28 @@ func (s *scope) rowOf(table relation) *value {
 		row.fields = append(row.fields, &value{sql: QuoteName(table.name) + "." + QuoteName(c.Name), typ: c.Type, name: c.Name})
 	}
 	return row
+}
+
+// column finds a name in all tables.
+func (s *scope) column(name string) (Column, bool) {
+	var matches relation
+	for _, table := range s.tables {
+		if c, ok := table.column(name); ok {
+			matches.columns = append(matches.columns, c)
+		}
+	}
+	return matches.column(name)
+}
+
+// width returns the number of columns among which find searches.
+func (s *scope) width() (columns int) {
+	for ; s != nil; s = s.outer {
+		columns += len(s.aliases.columns) + len(s.tables)
+		for _, table := range s.tables {
+			columns += len(table.columns)
+		}
+	}
+	return columns
 }
 
 func (s *scope) table(name string) (relation, bool) {

@@ -28,6 +28,10 @@ func (a *adapter) selectList(s items) (_ string, result relation) {
 	modifiers, list := selectModifiers(s)
 	var texts []string
 	for _, column := range list.list() {
+		if len(result.columns) >= ColumnsMax {
+			a.fail(tooMany("columns in a result", ColumnsMax))
+			break
+		}
 		text, columns := a.selectColumn(column)
 		texts = append(texts, text)
 		result.columns = append(result.columns, columns.columns...)
