@@ -68,7 +68,7 @@ var expressions = [][3]string{
 	{`price / 3`, `significant(((cast(price as double) / cast(3 as double))))`, `price / 3`},
 	{`id * w`, `cast(id as double) * cast(w as double)`, ""},
 	{`sum(n)`, `cast(sum(n) as bigint)`, `sum(n)`},
-	{`n::numeric`, `cast(n as decimal(18,0))`, ""},
+	{`n::numeric`, `cast(n as decimal(10,0))`, ""},
 	{`price > '10.005'`, `price > cast('10.005' as decimal(5,3))`, ""},
 	{`raw = '\x41ff'`, `raw = unhex('41ff')`, ""},
 	{`n = any('{1, 2}')`, `((n) in (cast('1' as integer), cast('2' as integer)))`, ""},

@@ -239,6 +239,8 @@ func (a *adapter) toText(v *value) *value {
 		return v.with("float_text("+v.sql+", 6)", Text)
 	case v.typ == Double:
 		return v.with("float_text("+v.sql+", 15)", Text)
+	case v.typ == textDecimal: // most of whose decimals are padding
+		return v.with("rtrim(rtrim("+castSQL(v.sql, Text)+", '0'), '.')", Text)
 	case v.typ == Interval:
 		return v.wrapped("interval_text", Text)
 	case v.typ == Bytes:

@@ -211,6 +211,12 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 	if left.isUntyped != right.isUntyped && needsSameType {
 		left, right = a.coerce(left, right.typ), a.coerce(right, left.typ)
 	}
+	if (operator == "@>" || operator == "<@") && left.typ.Element() != Unknown && a.isEdition2 {
+		if operator == "<@" {
+			left, right = right, left
+		}
+		return a.macro("contains_all", Boolean, left, right)
+	}
 	write := func(x []string) string { return x[0] + " " + operatorText(operator) + " " + x[1] }
 	return infix(left, operator, right, a.typeOf(write, left, right))
 }

@@ -100,7 +100,7 @@ func (a *adapter) roundToScale(function string, x, decimals *value) *value {
 		return nil
 	case x.typ.isDecimal() && isConstant && scale <= wideDigits:
 		precision, had := x.typ.digits()
-		if int(scale) > had && a.isEdition2 { // PostgreSQL prints the zeros
+		if int(scale) > had { // PostgreSQL prints the zeros
 			return x.castTo(Decimal(min(precision+int(scale)-had, wideDigits), int(scale))).grouped()
 		}
 		return x.with(fmt.Sprintf("%s(%s, %d)", function, x.sql, scale), Decimal(precision, max(0, min(int(scale), had))))

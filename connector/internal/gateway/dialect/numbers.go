@@ -137,17 +137,31 @@ func multiplyDecimals(left, right *value) *value {
 		return fraction(left.with(left.numerator, Bigint), left.denominator/n)
 	}
 
+	left, right = narrowed(left), narrowed(right)
 	leftPrecision, leftScale := left.typ.digits()
 	rightPrecision, rightScale := right.typ.digits()
 	precision, scale := min(leftPrecision+rightPrecision, wideDigits), leftScale+rightScale
+	needsHeadroom := left.needsHeadroom || right.needsHeadroom
 
+	var product *value
 	switch {
 	case precision <= narrowDigits || max(leftPrecision, rightPrecision) > narrowDigits:
-		return infix(left, "*", right, Decimal(max(precision, scale), scale))
-	case scale <= narrowScaleMax:
-		return infix(left, "*", right, Decimal(narrowDigits, scale))
+		product = infix(left, "*", right, Decimal(max(precision, scale), scale))
+	case scale <= narrowScaleMax && !needsHeadroom:
+		product = infix(left, "*", right, Decimal(narrowDigits, scale))
+	default:
+		product = infix(left.castTo(Decimal(wideDigits, leftScale)), "*", right, Decimal(wideDigits, scale))
 	}
-	return infix(left.castTo(Decimal(wideDigits, leftScale)), "*", right, Decimal(wideDigits, scale))
+	product.needsHeadroom = needsHeadroom
+	return product
+}
+
+// narrowed gives a small integer literal only the digits that it needs, which keeps its product narrow.
+func narrowed(v *value) *value {
+	if n, ok := v.wholeNumber(); ok && v.typ == Integer {
+		return v.castTo(Decimal(len(strconv.FormatInt(max(n, -n), 10)), 0))
+	}
+	return v
 }
 
 func isPowerOfTen(n int64) bool { return n == int64(math.Pow10(len(strconv.FormatInt(n, 10))-1)) }
@@ -277,7 +291,8 @@ func (a *adapter) toNumeric(v *value) *value {
 	case v.typ == Bigint:
 		converted = v.castTo(Hugeint)
 	case v.typ.isInteger():
-		converted = v.castTo(Decimal(narrowDigits, 0))
+		converted = v.castTo(Decimal(10, 0))
+		converted.needsHeadroom = true
 	default:
 		converted = a.toDecimal(v, textDecimal)
 	}

@@ -72,6 +72,8 @@ CREATE MACRO memory.main.equals_any(sought, elements) AS CASE
   WHEN list_contains(elements, sought) THEN true
   WHEN sought IS NOT NULL AND list_count(elements) = len(elements) THEN false
 END;
+CREATE MACRO memory.main.contains_all(elements, sought) AS
+  if(elements IS NULL, NULL, list_has_all(elements, sought) AND list_count(sought) = len(sought));
 CREATE MACRO memory.main.joined_text(elements, separator) AS
   if(elements IS NULL OR separator IS NULL, NULL, coalesce(array_to_string(elements, separator), ''));
 CREATE MACRO memory.main.joined_arrays(one, other) AS if(one IS NULL AND other IS NULL, NULL, list_concat(one, other));

@@ -30,10 +30,11 @@ type value struct {
 	isUntyped bool    // a null, quoted literal or argument, whose context decides its type
 	parameter int     // the number of such an argument, or 0
 
-	isOfTable    bool         // it is a nested column of a table, or is computed from one
-	isNeverZero  bool         // it is such a constant, or nullif has replaced its zeros
-	unit         intervalUnit // if it is an interval of only months, only days, or only a time
-	isTruncation bool         // it is a result of date_trunc
+	isOfTable     bool         // it is a nested column of a table, or is computed from one
+	needsHeadroom bool         // it comes from an integer that the statement has cast to numeric, maybe to avoid an overflow
+	isNeverZero   bool         // it is such a constant, or nullif has replaced its zeros
+	unit          intervalUnit // if it is an interval of only months, only days, or only a time
+	isTruncation  bool         // it is a result of date_trunc
 
 	mayBeMissing bool     // it is a table's row, which an outer join may have filled with nulls
 	fields       []*value // of a row

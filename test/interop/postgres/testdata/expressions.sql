@@ -178,3 +178,10 @@ select sum(total) from events union all select sum(total * 0.001) from events or
 
 -- Seconds since 1970 times a number
 select extract(epoch from event_time) * 1000 as milliseconds, extract(epoch from event_time) * 5 as other from events order by event_id
+
+-- Integers that are cast to numeric
+select tenant::numeric * 1000000000 * 1000000000 * 100 as large, round(tenant::numeric * 1.19, 1), '$' || (props->'sizes'->>0)::numeric
+from events order by event_id
+
+-- Arrays that contain a null
+select array['DE', 'NO'] @> array[country], array[country] <@ '{DE}' from events order by event_id
