@@ -32,6 +32,9 @@ func TestNodesShareEntries(t *testing.T) {
 				return readers == nodes
 			})
 
+			// The moves that balance a new cluster add entries of their own.
+			time.Sleep(time.Minute)
+
 			entries := func() (total uint64) {
 				for _, tablet := range c.AwaitHealthy("n1").Tablets {
 					if tablet.Table == "events" {
