@@ -6,9 +6,10 @@
 //  1. A session receives it (session.go, messages.go). SET, SHOW, BEGIN and the like only concern the session
 //     (command.go, settings.go, transaction.go). COPY and DECLARE wrap a query, and only change how its rows are sent
 //     (wrapping.go).
-//  2. For a query, a node checks the session's token again, and package dialect adapts the text (cursor.go).
-//  3. An engine, which is a DuckDB process, describes and runs the query in one transaction. It reads the live
-//     Iceberg tables through package relay.
+//  2. For a query, a node checks the session's token again, and the query waits for an engine, which is a DuckDB
+//     process (cursor.go).
+//  3. Package dialect adapts the text by the types that the engine describes (query.go). The engine runs the result in
+//     the same transaction, and reads the live Iceberg tables through package relay.
 //  4. The rows are moved to a spool as fast as they come, which frees the engine (result.go).
 //  5. They are converted by package pgvalue, and sent as fast as the client reads (portal.go). Only the engine's
 //     confirmation leads to CommandComplete, so a result that was cut short always ends with an error.

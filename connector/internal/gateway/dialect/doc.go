@@ -5,13 +5,12 @@
 // expression when it writes that expression. The same pass gives each quoted literal and each
 // parameter the type that PostgreSQL would infer.
 //
-//	item.go                            tokens in nested brackets
-//	query.go, select.go, from.go       the clauses; scope.go finds the column for a name
-//	expression.go, operand.go, call.go the grammar of expressions
-//	types.go, literal.go, cast.go      types, and conversions between them
-//	compare.go, numbers.go, times.go,  the rules, which use the macros of setup.sql
-//	text.go, json.go
-//	catalog.go, system_types.go        PostgreSQL's system tables
+//	token.go, item.go                   tokens, and their nested brackets
+//	query.go, select.go, from.go        the clauses; scope.go finds the column for a name
+//	expression.go, operand.go, call.go  the grammar of expressions; value.go has their results
+//	types.go, literal.go, cast.go       types, and the conversions between them
+//
+// The other files have the rules for one kind of operator or function, and use the macros of setup.sql.
 //
 // The adapter is not a validator. Statements may also use DuckDB's own syntax, so it copies the
 // tokens that it does not understand, and their type is unknown. It asks DuckDB for the columns of
