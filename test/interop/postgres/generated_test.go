@@ -27,8 +27,6 @@ var (
 )
 
 const (
-	expressionDepth = 2
-
 	// A statement that fails compares nothing, so neither share may grow unnoticed.
 	maxGatewayFailures  = 0.02
 	maxPostgresFailures = 0.03
@@ -48,7 +46,8 @@ func TestGeneratedStatementsMeanTheSameAsInPostgreSQL(t *testing.T) {
 
 	only := regexp.MustCompile(*generatedOnly)
 	for i := range *generatedCount {
-		tree := s.grammar.draw(rand.New(rand.NewPCG(*generatedSeed, uint64(1+i))), "statement", expressionDepth)
+		depth := 2 + i/len(pairs)%2 // deep expressions combine more rules, and shallow ones have fewer nulls
+		tree := s.grammar.draw(rand.New(rand.NewPCG(*generatedSeed, uint64(1+i))), "statement", depth)
 		if only.MatchString(tree.statement().sql) {
 			s.examine(pairs[i%len(pairs)], tree)
 		}
@@ -198,7 +197,7 @@ func (s *survey) simplerThan(old *phrase) (simpler []*phrase) {
 func (s *survey) classify(p *pair, tree *phrase) (section, title string) {
 	v := p.compare(tree)
 	for _, t := range s.tolerated {
-		if t.pattern.MatchString(fmt.Sprintf("%s: %s", v.outcome, tree.statement())) {
+		if t.pattern.MatchString(fmt.Sprintf("%s: %s => %s", v.outcome, tree.statement(), v.postgres)) {
 			return listed, t.manual
 		}
 	}

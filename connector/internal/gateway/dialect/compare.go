@@ -37,6 +37,16 @@ func (a *adapter) comparable(operands []*value) []*value {
 	return operands
 }
 
+// comparableWith converts a value that is compared with the column of a subquery, which cannot be converted itself.
+func (a *adapter) comparableWith(v *value, column Type) *value {
+	v = a.coerce(v, column)
+	meetsReal := (v.typ == Real && column.isExact()) || (v.typ.isExact() && column == Real)
+	if meetsReal && a.isEdition2 {
+		return v.toDouble()
+	}
+	return v
+}
+
 // fitsReal reports whether a value is a constant that a real holds exactly. The column then needs no cast,
 // which would keep DuckDB from skipping files.
 func fitsReal(v *value) bool {
@@ -213,7 +223,7 @@ func needsNoConversion(left *value, list items) bool {
 
 func (a *adapter) inSubquery(left *value, operator string, query items) *value {
 	sql, result := a.subquery(query)
-	left = a.coerce(left, result.typeAt(0))
+	left = a.comparableWith(left, result.typeAt(0))
 
 	// A filter treats null and false alike, unless the condition is inside NOT, CASE or a call.
 	isFalseLikeNull := a.scope.isFilter && a.scope.enclosing == 0 && operator == "IN"
@@ -298,7 +308,7 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 	}
 	if isQuery(inside) {
 		sql, result := a.subquery(inside)
-		return &value{sql: a.coerce(left, result.typeAt(0)).sql + " " + operatorText(operator) + quantifier + sql, typ: Boolean}
+		return &value{sql: a.comparableWith(left, result.typeAt(0)).sql + " " + operatorText(operator) + quantifier + sql, typ: Boolean}
 	}
 
 	array := a.coerce(a.whole(inside), left.typ.array()).asArray()

@@ -64,19 +64,19 @@ func (a *adapter) jsonCall(c *call) *value {
 	x := c.first()
 	switch {
 	case name == "json_build_object":
-		a.printTimes(c.arguments)
+		a.printForJSON(c.arguments)
 		return c.as("json_object", JSON)
 	case name == "json_build_array":
-		a.printTimes(c.arguments)
+		a.printForJSON(c.arguments)
 		return c.as("json_array", JSON)
 	case (name == "to_json" || name == "row_to_json") && len(c.arguments) == 1:
-		a.printTimes(c.arguments)
+		a.printForJSON(c.arguments)
 		return c.as("to_json", JSON)
 	case name == "json_agg" && len(c.arguments) == 1:
-		a.printTimes(c.arguments)
+		a.printForJSON(c.arguments)
 		return c.as("list", Unknown).wrapped("to_json", JSON)
 	case name == "json_object_agg" && len(c.arguments) == 2 && c.suffix == "" && c.order == "" && c.distinct == "":
-		a.printTimes(c.arguments[1:])
+		a.printForJSON(c.arguments[1:])
 		c.arguments[0] = a.toText(x)
 		return c.as("json_group_object", JSON)
 	case jsonLists[name] != Unknown && len(c.arguments) == 1:
@@ -133,11 +133,14 @@ func (a *adapter) jsonTable(function string, arguments []*value) (string, relati
 	return "", relation{}
 }
 
-// printTimes converts timestamps to the form that they have in PostgreSQL's JSON, in place.
-func (a *adapter) printTimes(values []*value) {
+// printForJSON converts timestamps and floats to the form that they have in PostgreSQL's JSON, in place.
+func (a *adapter) printForJSON(values []*value) {
 	for i, v := range values {
 		if a.isEdition2 && (v.typ == Timestamp || v.typ == Timestamptz) {
 			values[i] = v.wrapped("json_time", Text)
+		}
+		if a.isEdition2 && v.typ.isFloat() { // DuckDB would print the real 1.1 as 1.100000023841858, and 1 as 1.0
+			values[i] = a.toText(v).castTo(JSON)
 		}
 
 		hasTime := slices.ContainsFunc(v.fields, func(field *value) bool { return field.typ == Timestamp || field.typ == Timestamptz })
@@ -147,7 +150,7 @@ func (a *adapter) printTimes(values []*value) {
 			for _, field := range v.fields {
 				pairs = append(pairs, quoted(field.name), field)
 			}
-			a.printTimes(pairs)
+			a.printForJSON(pairs)
 			values[i] = v.with(v.unlessMissing("json_object("+commas(sqlOf(pairs))+")"), JSON)
 		}
 	}
