@@ -26,8 +26,7 @@ func (c *session) catalogScript(ctx context.Context, names []string) (string, er
 	requests.SetLimit(schemaRequestsMax)
 	for i, name := range names {
 		requests.Go(func() error {
-			var schema api.TableSchema
-			err := c.server.cluster.Get(ctx, c.token, "/api/v1/tables/"+url.PathEscape(name)+"/schema", &schema)
+			schema, err := c.schemaOf(ctx, name)
 			if sqlstate.Of(err) == sqlstate.UndefinedTable { // it has just been dropped
 				return nil
 			}
@@ -43,4 +42,21 @@ func (c *session) catalogScript(ctx context.Context, names []string) (string, er
 	}
 	tables = slices.DeleteFunc(tables, func(t pgcatalog.Table) bool { return t.Name == "" })
 	return pgcatalog.Load(tables), nil
+}
+
+func (c *session) schemaOf(ctx context.Context, table string) (schema api.TableSchema, _ error) {
+	err := c.server.cluster.Get(ctx, c.token, "/api/v1/tables/"+url.PathEscape(table)+"/schema", &schema)
+	return schema, err
+}
+
+// primaryKey returns no columns for a name that is not exactly that of a table of the schema main.
+func (cur *cursor) primaryKey(table string) ([]string, error) {
+	if !strings.HasPrefix(cur.session.settings.current["search_path"], "main") {
+		return nil, nil
+	}
+	schema, err := cur.session.schemaOf(cur.ctx, table)
+	if resultOf(err) == "invalid" {
+		return nil, nil
+	}
+	return schema.PrimaryKey, err
 }

@@ -33,7 +33,7 @@ func queryTokens(text string) (dialect.Statement, error) {
 // adapt returns the query for some arguments. It needs the cursor's engine, in which it looks up types.
 func (cur *cursor) adapt(arguments []dialect.Argument) (dialect.Query, error) {
 	return cur.tokens.Adapt(dialect.Options{
-		Edition: cur.session.server.options.Edition, Zone: cur.zone.String(), Arguments: arguments,
+		Edition: cur.session.server.options.Edition, Zone: cur.zone.String(), Arguments: arguments, PrimaryKey: cur.primaryKey,
 		Describe: func(sql string) ([]dialect.Column, error) {
 			columns, err := cur.describeSQL(sql)
 			if resultOf(err) == "invalid" {

@@ -22,7 +22,7 @@ var Setup string
 // limits bound the memory and the time of that.
 const (
 	expressionBytesMax = 16 << 20
-	writtenBytesMax    = 512 << 20
+	stepsMax           = 512 << 20
 )
 
 // These limits bound the memory of a statement's values, and the time for finding its columns.
@@ -48,6 +48,8 @@ type Options struct {
 	// Describe returns the columns of a query in DuckDB's dialect, without running it. It returns no
 	// columns and no error if DuckDB rejects the query. Without it, the columns of tables are unknown.
 	Describe func(sql string) ([]Column, error)
+	// PrimaryKey returns the key's columns of a table of the schema main, or none if they are unknown.
+	PrimaryKey func(table string) ([]string, error)
 }
 
 // Argument is the value of a parameter.
@@ -151,7 +153,7 @@ type adapter struct {
 
 	depth, subqueries int // around the current expression
 	operands          int
-	writtenBytes      int
+	steps             int
 	doubt             error // becomes Query.Doubt
 	err               error // the first one; after it, the adapter reads no further expression
 }

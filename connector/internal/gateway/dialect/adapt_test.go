@@ -28,9 +28,11 @@ var columnsOfT = []Column{
 	{Name: "ts", Type: Timestamptz}, {Name: "raw", Type: Bytes}, {Name: "tags", Type: Text.array()},
 }
 
+func keyOfT(string) ([]string, error) { return []string{"id"}, nil }
+
 // options knows the table t, and no function.
 func options(edition int, arguments ...Argument) Options {
-	return Options{Edition: edition, Zone: "UTC", Arguments: arguments, Describe: func(sql string) ([]Column, error) {
+	return Options{Edition: edition, Zone: "UTC", Arguments: arguments, PrimaryKey: keyOfT, Describe: func(sql string) ([]Column, error) {
 		if sql == "SELECT * FROM t" || sql == "SELECT * FROM main.t" {
 			return columnsOfT, nil
 		}
@@ -117,6 +119,10 @@ var statements = [][2]string{
 	{`select sum(price) as s from t union all select 0.125 as s order by 1 limit 1`, `select cast(#1 as decimal(38,3)) as "s" from ` +
 		`(select sum(price) as s from t) union all select cast(#1 as decimal(38,3)) as "s" from ` +
 		`(select cast('0.125' as decimal(3,3)) as s) order by 1 limit 1`},
+
+	{`select u.s, upper(u.s) as v from t as u group by u.id order by n`, `select u.s, replace(upper(u.s), 'ẞ', 'ß') as v from t as u ` +
+		`group by u.id, "u"."n", "u"."s" order by n`},
+	{`select s, id from t group by n, 1`, ""}, // DuckDB rejects it, as PostgreSQL does
 
 	// DuckDB's own syntax.
 	{`select * exclude (n) replace (s || 'x' as s), columns('a.*') + 1, #1 from t`,

@@ -207,7 +207,15 @@ func (a *adapter) in(r *reader, left *value, operator string) *value {
 	if !isQuery(inside) {
 		return a.inList(left, operator, a.each(inside))
 	}
+	if isOperand(r) {
+		defer a.scope.enclose()()
+	}
 	return a.inSubquery(left, operator, inside)
+}
+
+// isOperand reports whether an operator other than AND and OR follows a condition.
+func isOperand(r *reader) bool {
+	return r.peek(0).isAny("is", "isnull", "notnull", "=", "<>", "!=", "::", "in", "not")
 }
 
 // needsNoConversion reports whether a list has only integers for an integer, or only strings for a text.
@@ -225,7 +233,7 @@ func (a *adapter) inSubquery(left *value, operator string, query items) *value {
 	sql, result := a.subquery(query)
 	left = a.comparableWith(left, result.typeAt(0))
 
-	// A filter treats null and false alike, unless the condition is inside NOT, CASE or a call.
+	// A filter treats null and false alike, unless the condition is an operand of something else.
 	isFalseLikeNull := a.scope.isFilter && a.scope.enclosing == 0 && operator == "IN"
 	if len(left.fields) < 2 || isFalseLikeNull {
 		return infix(left, operator, &value{sql: sql}, Boolean)

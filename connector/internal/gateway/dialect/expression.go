@@ -111,8 +111,16 @@ func (a *adapter) countOperand() {
 
 // count checks the limits for an expression that has been written.
 func (a *adapter) count(sql string) {
-	a.writtenBytes += len(sql)
-	if len(sql) > expressionBytesMax || a.writtenBytes > writtenBytesMax {
+	if len(sql) > expressionBytesMax {
+		a.fail(errTooComplex)
+	}
+	a.spend(len(sql))
+}
+
+// spend counts bytes that were copied, or names that were compared.
+func (a *adapter) spend(steps int) {
+	a.steps += steps
+	if a.steps > stepsMax {
 		a.fail(errTooComplex)
 	}
 }

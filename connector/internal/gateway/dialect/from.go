@@ -19,18 +19,44 @@ var scalarTables = setOf("generate_series generate_subscripts unnest string_to_a
 // from adapts what follows FROM, and adds its tables to the scope.
 func (a *adapter) from(s items) string {
 	var texts []string
+	joinStart := len(a.scope.tables) // the first table after the last comma
+	var keywords items               // of the join before the next table
+
 	for r := (&reader{s}); !r.isDone(); {
 		if len(a.scope.tables) >= tablesMax {
 			a.fail(tooMany("tables in a FROM", tablesMax))
 			break
 		}
+
+		right := len(a.scope.tables)
 		sql, table := a.table(r)
 		if table.columns != nil || table.isOpen {
 			a.scope.tables = append(a.scope.tables, table)
 		}
+		a.scope.noteOuterJoin(keywords, joinStart, right)
+
+		start := r.rest
 		texts = append(texts, sql, a.untilNextTable(r))
+		keywords = r.since(start)
+		if keywords.at(len(keywords) - 1).Is(",") {
+			joinStart = len(a.scope.tables)
+		}
 	}
 	return spaced(texts...)
+}
+
+// noteOuterJoin marks the tables that a join may fill with nulls. Its sides start at left and at right,
+// and its kind stands at the end of keywords.
+func (s *scope) noteOuterJoin(keywords items, left, right int) {
+	kind := keywords.at(len(keywords) - 2)
+	if kind.Is("outer") {
+		kind = keywords.at(len(keywords) - 3)
+	}
+	for i := left; i < len(s.tables); i++ {
+		if kind.Is("full") || (kind.Is("left") && i >= right) || (kind.Is("right") && i < right) {
+			s.tables[i].mayBeMissing = true
+		}
+	}
 }
 
 // untilNextTable reads a join's condition and keywords, including the comma or JOIN before the next table.
@@ -62,7 +88,6 @@ func (a *adapter) untilNextTable(r *reader) string {
 			texts = append(texts, a.argument(it.Token).sql)
 
 		default:
-			a.scope.hasOuterJoin = a.scope.hasOuterJoin || it.isAny("left", "right", "full")
 			texts = append(texts, it.Text)
 		}
 	}
@@ -181,6 +206,9 @@ func (a *adapter) namedTable(r *reader) (sql string, table relation, function st
 	}
 	table = a.describeTable("SELECT * FROM " + described)
 	table.name = name
+	if len(parts) == 1 || parts[len(parts)-2].name() == "main" {
+		table.stored = name
+	}
 	return sql, table, ""
 }
 

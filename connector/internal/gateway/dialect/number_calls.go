@@ -77,7 +77,7 @@ func (a *adapter) wholeOfScaled(function string, x *value, decimals int64) *valu
 	case x.isOfFloat:
 		return a.numeric(scaled).wrapped(function, Double)
 	case function == "round" || function == "trunc":
-		return scaled.wrapped("nudged_outwards", Double).wrapped(function, Double)
+		return a.macro("nudged_outwards", Double, scaled).wrapped(function, Double)
 	case function == "floor":
 		return a.macro("nudged_up", Double, scaled).wrapped(function, Double)
 	}

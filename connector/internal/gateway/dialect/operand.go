@@ -51,7 +51,11 @@ func (a *adapter) operand(r *reader) *value {
 	case first.Kind == Parameter:
 		return a.argument(r.take().Token)
 	case first.Is("("):
-		return a.parentheses(r.take().inside)
+		inside := r.take().inside
+		if isOperand(r) {
+			defer a.scope.enclose()()
+		}
+		return a.parentheses(inside)
 	case first.Is("["):
 		return a.brackets(r.take().inside)
 	case first.Is("{"):
@@ -260,7 +264,7 @@ func (a *adapter) reference(r *reader) *value {
 		}
 	}
 
-	a.writtenBytes += a.scope.width() // so that the limit also bounds the time of these searches
+	a.spend(a.scope.width())
 	v, parts := a.scope.find(names)
 	if v == nil {
 		// If the column does not exist, an alias of that name would hide the cause of the error.

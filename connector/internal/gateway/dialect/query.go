@@ -154,7 +154,9 @@ func (a *adapter) selection(s items) (string, relation) {
 	})
 
 	adapt("WHERE", a.filter)
-	adapt("GROUP BY", func(body items) string { return a.loose(body, Unknown) })
+	adapt("GROUP BY", func(body items) string {
+		return commas(append([]string{a.loose(body, Unknown)}, a.dependentColumns(clauses)...))
+	})
 	adapt("WINDOW", a.namedWindows)
 	adapt("ORDER BY", func(body items) string { return a.sortKeys(body, result) })
 	for _, keyword := range []string{"HAVING", "QUALIFY"} {
@@ -223,39 +225,6 @@ func (a *adapter) filter(s items) string {
 	a.scope.isFilter = true
 	defer func() { a.scope.isFilter = false }()
 	return a.loose(s, Boolean)
-}
-
-// findGroupKeys notes the expressions of GROUP BY, and those of the SELECT list that it may name by
-// their position or alias.
-func (a *adapter) findGroupKeys(clauses []clause) {
-	var selected, grouped []items
-	for _, c := range clauses {
-		switch c.keyword {
-		case "SELECT":
-			_, list := selectModifiers(c.body)
-			selected = list.list()
-		case "GROUP BY":
-			grouped = c.body.list()
-		}
-	}
-	if grouped == nil {
-		return
-	}
-
-	keys := map[string]bool{}
-	for i := 0; i < len(grouped); i++ {
-		keys[groupKey(grouped[i])] = true
-		if first := grouped[i].at(0); first.isAny("rollup", "cube", "grouping", "(") {
-			grouped = append(grouped, grouped[i].at(len(grouped[i])-1).inside.list()...)
-		}
-	}
-	for i, column := range selected {
-		expression, alias := column.cut("as")
-		if keys[fmt.Sprint(i+1, " ")] || (len(alias) == 2 && keys[groupKey(alias[1:])]) {
-			keys[groupKey(expression)] = true
-		}
-	}
-	a.scope.groupKeys = keys
 }
 
 // sortKeys adapts what follows ORDER BY. A key may be a name or position in result.

@@ -12,10 +12,12 @@ const namePartsMax = 4
 
 // relation is a table or the result of a query.
 type relation struct {
-	name     string
-	columns  []Column
-	isScalar bool // its alias stands for its only column, and not for its row
-	isOpen   bool // it may have other columns, or these in another order
+	name         string
+	columns      []Column
+	stored       string // the name of the table of the schema main that it is, or ""
+	mayBeMissing bool   // an outer join may fill its row with nulls
+	isScalar     bool   // its alias stands for its only column, and not for its row
+	isOpen       bool   // it may have other columns, or these in another order
 }
 
 // column finds a name in any case, as DuckDB does. Several columns of that name have their type in common.
@@ -60,12 +62,11 @@ type scope struct {
 	aliases   relation   // of the SELECT list, which DuckDB also finds in other clauses
 	groupKeys map[string]bool
 
-	hasOuterJoin bool
-	isFilter     bool // WHERE or ON is being read
-	enclosing    int  // the number of NOT, CASE and calls around the current expression
+	isFilter  bool // WHERE or ON is being read
+	enclosing int  // the number of calls and operators around the current expression, apart from AND and OR
 }
 
-// enclose counts a NOT, CASE or call, and returns the function that ends it.
+// enclose counts a call or an operator, and returns the function that ends it.
 func (s *scope) enclose() (leave func()) {
 	s.enclosing++
 	return func() { s.enclosing-- }
@@ -120,7 +121,7 @@ func (s *scope) find(names []string) (_ *value, parts int) {
 			if table.isScalar {
 				return &value{typ: table.typeAt(0), sql: "." + QuoteName(table.columns[0].Name)}, 1
 			}
-			return s.rowOf(table), 1
+			return rowOf(table), 1
 		}
 	}
 	return nil, 0
@@ -130,8 +131,8 @@ func (c Column) value() *value {
 	return &value{typ: c.Type, isOfTable: c.Type.isNested() && !c.IsArray}
 }
 
-func (s *scope) rowOf(table relation) *value {
-	row := &value{mayBeMissing: s.hasOuterJoin}
+func rowOf(table relation) *value {
+	row := &value{mayBeMissing: table.mayBeMissing}
 	for _, c := range table.columns {
 		row.fields = append(row.fields, &value{sql: QuoteName(table.name) + "." + QuoteName(c.Name), typ: c.Type, name: c.Name})
 	}
@@ -175,9 +176,6 @@ func (s *scope) hasUnknownColumns() bool {
 
 // star returns the columns of all tables.
 func (s *scope) star() (all relation) {
-	if len(s.tables) == 1 {
-		return s.tables[0]
-	}
 	for _, table := range s.tables {
 		all.columns = append(all.columns, table.columns...)
 	}
@@ -195,27 +193,4 @@ func (s *scope) findNamed(name string) (relation, bool) {
 		}
 	}
 	return relation{}, false
-}
-
-// isGroupKey reports whether a query groups by an expression. DuckDB finds such an expression inside
-// another only by its text, so the one around it must not take a shortcut.
-func (s *scope) isGroupKey(expression items) bool {
-	for ; s != nil; s = s.outer {
-		if s.groupKeys != nil {
-			return s.groupKeys[groupKey(expression)]
-		}
-	}
-	return false
-}
-
-// groupKey returns the same text for the spellings of one expression. It may do so for others too.
-func groupKey(expression items) string {
-	var key strings.Builder
-	expression.walk(func(level items, i int) {
-		isQualifier := level[i].Is(".") || level.at(i+1).Is(".")
-		if !isQualifier && !level[i].isGroup() {
-			key.WriteString(strings.ToLower(level[i].Value()) + " ")
-		}
-	})
-	return key.String()
 }

@@ -131,9 +131,11 @@ CREATE MACRO memory.main.significant(number) AS round(number, memory.main.last_d
 CREATE MACRO memory.main.round_significant(number) AS
   if(round(number * 1.00000000000001e0) = round(number), round(number), round(memory.main.significant(number)));
 -- These move a number by four units in its last place, so that 2.9999999999999996 reaches 3, but no number of 15 digits passes the next.
-CREATE MACRO memory.main.nudged_outwards(number) AS number * 1.0000000000000009e0;
-CREATE MACRO memory.main.nudged_up(number) AS number + abs(number) * 9e-16;
-CREATE MACRO memory.main.nudged_down(number) AS number - abs(number) * 9e-16;
+-- In a large number, those units would be a part of the fraction that counts.
+CREATE MACRO memory.main.nudge(number) AS least(abs(number) * 9e-16, 1e-3);
+CREATE MACRO memory.main.nudged_outwards(number) AS number + greatest(-1e-3, least(number * 9e-16, 1e-3));
+CREATE MACRO memory.main.nudged_up(number) AS number + memory.main.nudge(number);
+CREATE MACRO memory.main.nudged_down(number) AS number - memory.main.nudge(number);
 -- A float has no fraction from 2^52 on, so adding 1.5 times that rounds a smaller one to the even number.
 CREATE MACRO memory.main.small_to_even(number) AS number + 6755399441055744e0 - 6755399441055744e0;
 CREATE MACRO memory.main.round_to_even(number) AS if(abs(number) < 1e15, memory.main.small_to_even(number), round(number));

@@ -40,7 +40,11 @@ func (a *adapter) timeCall(c *call) *value {
 	case c.is(2, "to_char"):
 		return a.toChar(c.first(), c.arguments[1])
 	case c.name == "make_interval":
-		return c.as(c.name, Interval)
+		v := c.as(c.name, Interval)
+		if unit, _, isNamed := strings.Cut(c.first().sql, " => "); isNamed && len(c.arguments) == 1 {
+			v.unit = unitOfText("1 " + unit)
+		}
+		return v
 	}
 	return a.timeMacroCall(c)
 }
@@ -173,10 +177,12 @@ func (a *adapter) toChar(moment, pattern *value) *value {
 
 // parseMoment is to_date or to_timestamp with a constant pattern.
 func (a *adapter) parseMoment(text, pattern *value, t Type) *value {
-	if strings.Contains(strings.ReplaceAll(strings.ToUpper(pattern.text()), "YYYY", ""), "YY") {
-		return a.reject("a year of two digits is not supported, because DuckDB chooses another century: use strptime")
+	format := a.timeFormat(pattern.text())
+	has := func(field string) bool { return strings.Contains(format.sql, field) }
+	if has("%y") || ((has("%I") || has("%-I")) && !has("%p")) {
+		return a.reject("DuckDB would read YY, or HH without AM, as another time: use YYYY and HH24, or strptime")
 	}
-	return text.with("strptime("+a.coerce(text, Text).sql+", "+a.timeFormat(pattern.text()).sql+")", Timestamp).castTo(t)
+	return text.with("strptime("+a.coerce(text, Text).sql+", "+format.sql+")", Timestamp).castTo(t)
 }
 
 // timeFormat translates a pattern of to_char to one of strftime.

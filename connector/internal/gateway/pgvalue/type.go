@@ -53,7 +53,7 @@ var arrayOIDs = map[uint32]uint32{
 	pgtype.NumericOID: pgtype.NumericArrayOID, pgtype.TextOID: pgtype.TextArrayOID, pgtype.UUIDOID: pgtype.UUIDArrayOID,
 	pgtype.DateOID: pgtype.DateArrayOID, pgtype.TimestampOID: pgtype.TimestampArrayOID,
 	pgtype.TimestamptzOID: pgtype.TimestamptzArrayOID, pgtype.IntervalOID: pgtype.IntervalArrayOID,
-	pgtype.OIDOID: pgtype.OIDArrayOID, pgtype.QCharOID: pgtype.TextArrayOID,
+	pgtype.ByteaOID: pgtype.ByteaArrayOID, pgtype.OIDOID: pgtype.OIDArrayOID, pgtype.QCharOID: pgtype.TextArrayOID,
 }
 
 var sizes = map[uint32]int16{

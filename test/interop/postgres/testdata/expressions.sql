@@ -185,3 +185,20 @@ from events order by event_id
 
 -- Arrays that contain a null
 select array['DE', 'NO'] @> array[country], array[country] <@ '{DE}' from events order by event_id
+
+-- The other columns of a table whose primary key is grouped by
+select e.url, e.total, upper(e.country), count(t.id) from events e left join types t on t.id = e.tenant
+group by e.tenant, e.event_time, e.event_id order by e.event_id
+
+-- Rows of nulls on the side of a join that is kept
+select count(e.*), count(t.*) from (select country from events) e left join types t on false
+
+-- A row's IN as an operand
+select count(*) from events where ((user_id, country) in (select 1, 'DE')) = false
+
+-- The cents of large amounts
+select round((total * 1000 + 9000000000000.01)::numeric(17,2) / 3, 2)::text, round(avg(9000000000000.01) over (), 2)::text
+from events order by event_id
+
+-- Intervals of one named unit
+select event_time::date + make_interval(months => 1) as a, event_time::date + make_interval(days => 30) as b from events order by event_id
