@@ -68,6 +68,7 @@ var expressions = [][3]string{
 	{`x / 2`, `(x / cast(2 as double))`, `x / cast(2 as double)`},
 	{`price / 4`, `(price * cast('0.25' as decimal(2,2)))`, `price / 4`},
 	{`price / 3`, `significant(((cast(price as double) / cast(3 as double))))`, `price / 3`},
+	{`mod(n + 1, 2) * 3`, `(((n + 1) % (2))) * 3`, `((n + 1) % (2)) * 3`},
 	{`id * w`, `cast(id as double) * cast(w as double)`, ""},
 	{`sum(n)`, `cast(sum(n) as bigint)`, `sum(n)`},
 	{`n::numeric`, `cast(n as decimal(10,0))`, ""},

@@ -15,8 +15,8 @@ func (a *adapter) numberCall(c *call) *value {
 	case c.is(2, "power", "pow"):
 		return a.power(x, c.arguments[1])
 	case c.is(2, "div"):
-		quotient := a.divide(a.toNumeric(a.coerce(x, Numeric)), a.toNumeric(a.coerce(c.arguments[1], Numeric)), Numeric)
-		return a.roundToWhole("trunc", quotient)
+		dividend, divisor := a.toNumeric(a.coerce(x, Numeric)), a.toNumeric(a.coerce(c.arguments[1], Numeric))
+		return a.roundToWhole("trunc", a.divide(dividend.grouped(), divisor.grouped(), Numeric))
 	case c.is(1, "round", "trunc", "floor", "ceil", "ceiling"):
 		return a.roundToWhole(c.name, a.coerce(x, Double))
 	case c.is(2, "round", "trunc"):

@@ -77,7 +77,7 @@ func (a *adapter) coerceNumber(v, other *value) *value {
 	return v
 }
 
-// grouped puts a value in parentheses.
+// grouped puts a value in parentheses. A rule needs that to make a call's argument the operand of an operator.
 func (v *value) grouped() *value {
 	grouped := *v
 	grouped.sql = "(" + v.sql + ")"

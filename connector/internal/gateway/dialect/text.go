@@ -176,7 +176,7 @@ func (a *adapter) arrayCall(c *call) *value {
 	case c.is(2, "array_to_string") && x.typ.Element() != Unknown: // DuckDB returns null if all elements are null
 		return a.macro("joined_text", Text, x, a.coerce(c.arguments[1], Text))
 	case c.is(2, "array_cat") && x.typ.Element() != Unknown:
-		return a.concatenateArrays(x, c.arguments[1]).grouped()
+		return a.concatenateArrays(x.grouped(), c.arguments[1].grouped()).grouped()
 	case c.is(2, "array_length"):
 		return c.as("array_upper", Integer)
 	case c.is(2, "string_to_array"):

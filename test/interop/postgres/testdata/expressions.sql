@@ -202,3 +202,6 @@ from events order by event_id
 
 -- Intervals of one named unit
 select event_time::date + make_interval(months => 1) as a, event_time::date + make_interval(days => 30) as b from events order by event_id
+
+-- Functions that become operators
+select div(total + total, 2), mod(tenant + 3, 1 + 1) * 2 as remainder from events order by event_id
