@@ -191,6 +191,7 @@ func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {
 		"select [1" + strings.Repeat(", 1", operandsMax) + "]": sqlstate.ProgramLimitExceeded,
 		"select n" + strings.Repeat(", n", ColumnsMax):         sqlstate.ProgramLimitExceeded,
 		"from t" + strings.Repeat(", t", tablesMax):            sqlstate.ProgramLimitExceeded,
+		`select n, n::text from t order by n`:                  sqlstate.AmbiguousColumn,
 		`select (1))`:                                          sqlstate.SyntaxError,
 		`select $1`:                                            sqlstate.UndefinedParameter,
 		"select " + strings.Repeat("(", 2000):                  sqlstate.ProgramLimitExceeded,

@@ -269,9 +269,12 @@ func (a *adapter) inList(left *value, operator string, list []*value) *value {
 	}
 
 	all := append([]*value{left}, list...)
-	if slices.ContainsFunc(list, func(v *value) bool { return v.constant == nil && !v.isNull() }) && !left.isUntyped {
-		for i, v := range all { // PostgreSQL compares with each column separately
-			all[i] = a.coerce(v, left.typ)
+	// PostgreSQL finds a common type only with the constants, and compares with each column separately.
+	isVariable := func(v *value) bool { return v.constant == nil && !v.isNull() }
+	if slices.ContainsFunc(list, isVariable) && !left.isUntyped {
+		common, _ := typeInCommon(append(slices.DeleteFunc(slices.Clone(list), isVariable), left))
+		for i, v := range all {
+			all[i] = a.coerce(v, common)
 		}
 	}
 

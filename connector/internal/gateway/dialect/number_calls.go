@@ -100,6 +100,10 @@ func (a *adapter) roundToScale(function string, x, decimals *value) *value {
 		return nil
 	case x.typ.isDecimal() && isConstant && scale <= wideDigits:
 		precision, had := x.typ.digits()
+		if scale < 0 && scale > -wideDigits { // DuckDB returns 0 even for a null, unless the type has the digit that is rounded to
+			precision = min(max(precision, had-int(scale)+1), wideDigits)
+			x = x.castTo(Decimal(precision, had))
+		}
 		if int(scale) > had { // PostgreSQL prints the zeros
 			return x.castTo(Decimal(min(precision+int(scale)-had, wideDigits), int(scale))).grouped()
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/connector/internal/gateway/sqlstate"
 )
 
 var (
@@ -238,6 +240,11 @@ func (a *adapter) sortKeys(s items, result relation) string {
 		}
 
 		v := a.expression(r, lowest)
+		isBareName := v.isColumn && len(key)-len(r.rest) == 1
+		if output, ok := a.scope.outputs[v.name]; ok && output == nil && isBareName && a.isEdition2 {
+			a.fail(sqlstate.Errorf(sqlstate.AmbiguousColumn, "ORDER BY %.100q is ambiguous: give one of those columns an alias", v.name))
+		}
+
 		t := v.typ
 		if c, ok := result.column(v.name); ok && v.isColumn {
 			t = c.Type

@@ -57,9 +57,10 @@ func (r relation) renamed(names items) relation {
 type scope struct {
 	outer *scope
 
-	named     []relation // by WITH
-	tables    []relation // of FROM
-	aliases   relation   // of the SELECT list, which DuckDB also finds in other clauses
+	named     []relation        // by WITH
+	tables    []relation        // of FROM
+	aliases   relation          // of the SELECT list, which DuckDB also finds in other clauses
+	outputs   map[string]*value // of the SELECT list, by name; nil for a name that several expressions have
 	groupKeys map[string]bool
 
 	isFilter  bool // WHERE or ON is being read
@@ -181,6 +182,19 @@ func (s *scope) star() (all relation) {
 	}
 	all.isOpen = s.hasUnknownColumns()
 	return all
+}
+
+// noteOutput records an entry of the SELECT list. Two columns of a name may be spellings of the same one.
+func (s *scope) noteOutput(name string, v *value) {
+	if s.outputs == nil {
+		s.outputs = map[string]*value{}
+	}
+	other, exists := s.outputs[name]
+	isSame := other != nil && (other.sql == v.sql || (other.isColumn && v.isColumn))
+	if exists && !isSame {
+		v = nil
+	}
+	s.outputs[name] = v
 }
 
 // findNamed returns the query of a WITH.

@@ -81,9 +81,13 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		column.Type = nullType
 	}
 
+	if alias.Kind != 0 {
+		column.Name = alias.Value()
+	}
+	a.scope.noteOutput(column.Name, v)
+
 	switch {
 	case alias.Kind != 0:
-		column.Name = alias.Value()
 		sql += " AS " + alias.Text
 		a.scope.aliases.columns = append(a.scope.aliases.columns, Column{Name: column.Name, Type: v.typ, IsArray: column.IsArray})
 	case v.isColumn:

@@ -87,11 +87,14 @@ CREATE MACRO memory.main.date_bin_width(width) AS CASE
   ELSE epoch_us(width)
 END;
 CREATE MACRO memory.main.date_bin_start(width, moment, origin) AS moment - ((moment - origin) % width + width) % width;
+CREATE MACRO memory.main.date_bin_without_zone(width, moment, origin) AS
+  make_timestamp(memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMP)));
+CREATE MACRO memory.main.date_bin_with_zone(width, moment, origin) AS make_timestamptz(
+  memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMPTZ)));
+-- This is for arguments whose types the adapter does not know. DuckDB cannot choose an overload for a column of an outer query.
 CREATE MACRO memory.main.date_bin
-  (width, moment TIMESTAMP, origin) AS make_timestamp(
-    memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMP))),
-  (width, moment TIMESTAMPTZ, origin) AS make_timestamptz(
-    memory.main.date_bin_start(memory.main.date_bin_width(width::INTERVAL), epoch_us(moment), epoch_us(origin::TIMESTAMPTZ)));
+  (width, moment TIMESTAMP, origin) AS memory.main.date_bin_without_zone(width, moment, origin),
+  (width, moment TIMESTAMPTZ, origin) AS memory.main.date_bin_with_zone(width, moment, origin);
 
 -- Parts of times and intervals. For PostgreSQL, a year has 365.25 days, and for DuckDB 360.
 CREATE MACRO memory.main.interval_micros(span) AS epoch_us(span) + year(span) * 453600000000;

@@ -26,7 +26,7 @@ func (a *adapter) timeCall(c *call) *value {
 	case c.is(3, "date_bin"):
 		c.arguments[0] = a.coerce(c.arguments[0], Interval)
 		t := a.unifyMoments(c.arguments[1:])
-		return c.as(c.name, t)
+		return c.as(c.name+map[Type]string{Timestamp: "_without_zone", Timestamptz: "_with_zone"}[t], t)
 	case c.is(2, "age"):
 		a.unifyMoments(c.arguments)
 		return c.as(c.name, Interval)

@@ -35,6 +35,7 @@ const (
 	SyntaxOrAccessRule     Code = "42000"
 	InsufficientPrivilege  Code = "42501"
 	SyntaxError            Code = "42601"
+	AmbiguousColumn        Code = "42702"
 	UndefinedColumn        Code = "42703"
 	UndefinedObject        Code = "42704"
 	UndefinedFunction      Code = "42883"

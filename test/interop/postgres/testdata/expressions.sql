@@ -205,3 +205,10 @@ select event_time::date + make_interval(months => 1) as a, event_time::date + ma
 
 -- Functions that become operators
 select div(total + total, 2), mod(tenant + 3, 1 + 1) * 2 as remainder from events order by event_id
+
+-- Rounding to a digit that the type lacks
+select round(sign(user_id::numeric) * 5, -1), round(sign(user_id::numeric), -1) as small from events order by event_id
+
+-- date_bin of an outer query's column
+select exists (select 1 from types where date_bin('1 day', event_time, '2026-01-01') > timestamptz '2026-02-01') as later
+from events order by event_id
