@@ -187,6 +187,21 @@ func (a *adapter) describe(sql string) []Column {
 
 // typeOf asks DuckDB for the type of the expression that write makes of some operands.
 func (a *adapter) typeOf(write func(operands []string) string, operands ...*value) Type {
+	// A statement may call one function with thousands of numbers, which then need only one question.
+	// Short ones stay, because they may be a scale or a position that decides the type.
+	general := slices.Clone(operands)
+	for i, v := range general {
+		if v.typ.isNumber() && len(v.text()) > 2 {
+			general[i] = &value{typ: v.typ}
+		}
+	}
+	if t := a.describedType(write, general); t != Unknown {
+		return t
+	}
+	return a.describedType(write, operands)
+}
+
+func (a *adapter) describedType(write func(operands []string) string, operands []*value) Type {
 	texts, from, ok := standIns(operands)
 	if !ok {
 		return Unknown

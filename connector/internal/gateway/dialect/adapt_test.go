@@ -140,6 +140,18 @@ func TestStatementsKeepWhatNeedsNoAdaptation(t *testing.T) {
 	}
 }
 
+func TestCallsThatDifferOnlyInANumberAreDescribedOnce(t *testing.T) {
+	o, questions := options(2), 0
+	o.Describe = func(string) ([]Column, error) {
+		questions++
+		return []Column{{Type: Timestamptz}}, nil
+	}
+	adapted(t, "select [epoch_ms(1000), epoch_ms(2000), epoch_ms(3000)]", o)
+	if questions != 1 {
+		t.Errorf("got %d questions, want 1", questions)
+	}
+}
+
 func TestAGroupKeyAppearsUnchangedInsideOtherExpressions(t *testing.T) {
 	key := `significant(((CAST(price AS DOUBLE) / CAST(3 AS DOUBLE))))`
 	for _, groups := range []string{"price / 3", "1", "third", "rollup (s, (price / 3))"} {

@@ -134,6 +134,7 @@ func (a *adapter) selection(s items) (string, relation) {
 	defer a.enter()()
 
 	clauses := clausesOf(s)
+	a.scope.clauses = clauses
 	texts := make([]string, len(clauses))
 	adapt := func(keyword string, body func(items) string) {
 		for i, c := range clauses {

@@ -55,7 +55,8 @@ func (r relation) renamed(names items) relation {
 
 // scope has the names of one query, or of one lambda.
 type scope struct {
-	outer *scope
+	outer   *scope
+	clauses []clause
 
 	named     []relation        // by WITH
 	tables    []relation        // of FROM
@@ -182,6 +183,25 @@ func (s *scope) star() (all relation) {
 	}
 	all.isOpen = s.hasUnknownColumns()
 	return all
+}
+
+// wouldHide reports whether an alias would change what a name means in this query. DuckDB finds the
+// query's own columns before its aliases, but those of an outer query after them.
+func (s *scope) wouldHide(name string) (isUsed bool) {
+	if _, isOwn := s.column(name); isOwn {
+		return false
+	}
+	if other, _ := s.find([]string{name}); other == nil {
+		return false
+	}
+
+	for _, c := range s.clauses {
+		c.body.walk(func(level items, i int) {
+			isBare := !level.at(i-1).isAny(".", "as") && !level.at(i+1).isAny(".", "(")
+			isUsed = isUsed || (isBare && strings.EqualFold(level[i].name(), name))
+		})
+	}
+	return isUsed
 }
 
 // noteOutput records an entry of the SELECT list. Two columns of a name may be spellings of the same one.

@@ -8,7 +8,8 @@ const (
 	unnamed = "?column?"
 
 	// unnamedSuffix follows the name of a result's column without an alias in edition 1. There, ORDER BY
-	// must not find the column by that name, because it did not in release 0.6.0.
+	// must not find the column by that name, because it did not in release 0.6.0. In edition 2, it
+	// follows a name that would hide another.
 	unnamedSuffix = " (no alias)"
 )
 
@@ -92,9 +93,9 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		a.scope.aliases.columns = append(a.scope.aliases.columns, Column{Name: column.Name, Type: v.typ, IsArray: column.IsArray})
 	case v.isColumn:
 		break
-	case a.isEdition2:
+	case a.isEdition2 && !a.scope.wouldHide(column.Name):
 		sql += " AS " + QuoteName(column.Name)
-	case a.subqueries == 0:
+	case a.isEdition2 || a.subqueries == 0:
 		sql += " AS " + QuoteName(column.Name+unnamedSuffix)
 	}
 	return sql, relation{columns: []Column{column}}

@@ -212,3 +212,6 @@ select round(sign(user_id::numeric) * 5, -1), round(sign(user_id::numeric), -1) 
 -- date_bin of an outer query's column
 select exists (select 1 from types where date_bin('1 day', event_time, '2026-01-01') > timestamptz '2026-02-01') as later
 from events order by event_id
+
+-- A subquery's column that is named after a column of the outer query
+select (select total::int), (select total::int from types where total <> round(total)) as fractional from events order by event_id
