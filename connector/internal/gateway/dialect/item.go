@@ -63,7 +63,7 @@ func nest(s Statement) (items, error) {
 
 // SyntaxError returns the error for an unexpected token. The zero Token is the end of the statement.
 func SyntaxError(at Token) error {
-	if at.Kind == 0 {
+	if at.Text == "" {
 		return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at end of input")
 	}
 	return sqlstate.Errorf(sqlstate.SyntaxError, "syntax error at or near %.100q", at.Text)
