@@ -185,6 +185,12 @@ func infix(left *value, operator string, right *value, t Type) *value {
 	return &value{sql: left.sql + " " + operatorText(operator) + " " + right.sql, typ: t, cost: left.cost + right.cost}
 }
 
+// engineInfix is infix for an operator that DuckDB applies by its own rules, so that it decides the type.
+func (a *adapter) engineInfix(left *value, operator string, right *value) *value {
+	write := func(x []string) string { return x[0] + " " + operatorText(operator) + " " + x[1] }
+	return infix(left, operator, right, a.typeOf(write, left, right))
+}
+
 func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *value {
 	operator := r.peek(0).Text
 	level := levelOf(operator)
@@ -225,8 +231,7 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 		}
 		return a.macro("contains_all", Boolean, left, right)
 	}
-	write := func(x []string) string { return x[0] + " " + operatorText(operator) + " " + x[1] }
-	return infix(left, operator, right, a.typeOf(write, left, right))
+	return a.engineInfix(left, operator, right)
 }
 
 func (a *adapter) wordOperator(r *reader, left *value, above precedence) *value {

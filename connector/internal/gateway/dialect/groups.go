@@ -87,9 +87,9 @@ func (a *adapter) dependentColumns(clauses []clause) (added []string) {
 		}
 
 		// Looking a key up takes a request, so only a query that would otherwise fail does that.
-		groupedColumns := table.plainColumns(grouped)
+		groupedColumns, selectedColumns := table.plainColumns(grouped), table.plainColumns(selected)
 		isUngrouped := func(name string) bool { return !groupedColumns[name] }
-		needsKey := slices.ContainsFunc(slices.Collect(maps.Keys(table.plainColumns(selected))), isUngrouped)
+		needsKey := slices.ContainsFunc(slices.Collect(maps.Keys(selectedColumns)), isUngrouped)
 		if table.stored == "" || a.PrimaryKey == nil || len(groupedColumns) == 0 || !needsKey {
 			continue
 		}
@@ -104,7 +104,7 @@ func (a *adapter) dependentColumns(clauses []clause) (added []string) {
 
 		// DuckDB reads each column of GROUP BY, so those that the query never names are left out.
 		named := namesIn(clauses)
-		selectsAll := len(table.plainColumns(selected)) == len(table.columns)
+		selectsAll := len(selectedColumns) == len(table.columns)
 		for _, c := range table.columns {
 			name := strings.ToLower(c.Name)
 			if isUngrouped(name) && (selectsAll || named[name]) {

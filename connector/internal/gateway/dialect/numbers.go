@@ -32,8 +32,7 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 		if operator == "/" && a.isEdition2 && !left.typ.isFloat() && !right.typ.isFloat() {
 			return a.divideUnknown(left, right)
 		}
-		write := func(x []string) string { return x[0] + " " + operator + " " + x[1] }
-		return infix(left, operator, right, a.typeOf(write, left, right))
+		return a.engineInfix(left, operator, right)
 	}
 
 	// DuckDB would round the other operand to a real, and keep a literal beside a smallint small.

@@ -77,8 +77,7 @@ func (a *adapter) timeArithmetic(left *value, operator string, right *value) *va
 		return infix(left, operator, right.castTo(Integer), Date)
 	}
 
-	write := func(x []string) string { return x[0] + " " + operator + " " + x[1] }
-	return infix(left, operator, right, a.typeOf(write, left, right))
+	return a.engineInfix(left, operator, right)
 }
 
 // timeOperand returns the type that PostgreSQL infers for an operand beside a date, a time or an interval.
