@@ -31,7 +31,7 @@ type Timeline struct {
 // Snapshot makes engines read all tables at one instant, which is a full second of the cluster's timestamps.
 //
 // A node lists an Iceberg snapshot for each recent second, whose id is that instant. Left alone, DuckDB takes the last one before
-// its transaction began, for each table anew. That differs between tables if its clock is ahead of the node's. So the first table
+// its transaction began, once for each table. That differs between tables if its clock is ahead of the node's. So the first table
 // that is loaded decides, by the same rule. Whenever DuckDB could then choose another instant for a table, the proxy loads
 // TABLE@INSTANT instead, which any node serves for as long as the table's history reaches back.
 //
