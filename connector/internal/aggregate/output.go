@@ -22,38 +22,55 @@ type Output struct {
 	builder *batch.Builder
 }
 
-func (g *Groups) output(columns []schema.Column, partial bool) *Output {
-	o := &Output{groups: g, left: make([]int32, g.count), partial: partial, builder: batch.NewBuilder(columns, min(g.count, outputRows))}
-	for i := range o.left {
-		o.left[i] = int32(i)
+func (g *Groups) output(columns []schema.Column, groups []int32, partial bool) *Output {
+	return &Output{groups: g, left: groups, partial: partial, builder: batch.NewBuilder(columns, min(len(groups), outputRows))}
+}
+
+func (g *Groups) all() []int32 {
+	groups := make([]int32, g.count)
+	for i := range groups {
+		groups[i] = int32(i)
 	}
-	return o
+	return groups
 }
 
 // Partial returns the state as batches for Merge.
-func (g *Groups) Partial() *Output { return g.output(g.plan.state, true) }
+func (g *Groups) Partial() *Output { return g.output(g.plan.state, g.all(), true) }
 
 // Result returns the plan's Columns, sorted by the keys. It fails with ErrOverflow before any row is
 // returned.
 func (g *Groups) Result() (*Output, error) {
-	o := g.output(g.plan.Columns, false)
+	if err := g.checkOverflow(); err != nil {
+		return nil, err
+	}
+
+	groups := g.all()
+	slices.SortFunc(groups, g.compareKeys)
+	return g.output(g.plan.Columns, groups, false), nil
+}
+
+func (g *Groups) checkOverflow() error {
 	for i, a := range g.accumulators {
-		c := g.plan.Columns[len(g.keys)+i]
-		for _, group := range o.left {
+		if _, counts := a.(*counter); counts {
+			continue
+		}
+		for group := range int32(g.count) {
 			if _, fits := a.result(group); !fits {
-				return nil, fmt.Errorf("aggregate: %q: %w %s: select fewer rows with a condition", c.Name, ErrOverflow, c.Type)
+				c := g.plan.Columns[len(g.keys)+i]
+				return fmt.Errorf("aggregate: %q: %w %s: select fewer rows with a condition", c.Name, ErrOverflow, c.Type)
 			}
 		}
 	}
-	slices.SortFunc(o.left, func(a, b int32) int {
-		for i := range g.keys {
-			if order := g.keys[i].compare(a, b); order != 0 {
-				return order
-			}
+	return nil
+}
+
+func (g *Groups) compareKeys(a, b int32) int {
+	for i := range g.keys {
+		if order := g.keys[i].compare(a, b); order != 0 {
+			return order
 		}
-		return 0
-	})
-	return o, nil
+	}
+	return 0
 }
 
 // Next returns the next rows, or io.EOF. They are valid until the next call.
@@ -80,7 +97,7 @@ func (o *Output) appendGroup(group int32) {
 			a.appendState(out, group)
 			out = out[len(g.plan.aggregates[i].state):]
 		} else {
-			v, _ := a.result(group) // Result has checked that it fits
+			v, _ := a.result(group) // checkOverflow has passed
 			out[i].AppendValue(v)
 		}
 	}
