@@ -145,6 +145,9 @@ const FeatureOldRecords Feature = "guards against old records, and start_from wi
 // FeatureNullSafeFiles: any node serves a live table's files in the form in which DuckDB skips no nulls.
 const FeatureNullSafeFiles Feature = "live files with all columns, and without misleading statistics"
 
+// FeatureNewestFilesFirst: any node generates a live table's manifests with the newest files first.
+const FeatureNewestFilesFirst Feature = "live manifests with the newest files first"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -240,6 +243,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureLastingExports:  10,
 	FeatureOldRecords:      10,
 	FeatureNullSafeFiles:   10,
+
+	FeatureNewestFilesFirst: 10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -12,7 +12,7 @@
 //     hide. Many old deletions keep their files, and only the file of the newest is generated again.
 //  3. The node builds the manifests, the manifest list and the metadata from these listings
 //     (snapshot.go), in the layout that suits the engine (layout.go). For DuckDB, it first combines
-//     the small delete files (combined.go).
+//     the small delete files (combined.go). The newest files come first (order.go).
 //  4. The engine reads these objects with range requests (s3.go). The node serves them from its
 //     cache, its replicas or other nodes (objects.go).
 //

@@ -61,8 +61,8 @@ func TestOlderRowsInMemoryKeepTheirFile(t *testing.T) {
 	n.write(1, 0, old)
 	n.clock.Add(32e6 - n.clock.Load()%16e6)
 	first, second := runsAfter(old), runsAfter(old+1)
-	if first[0] != second[0] {
-		t.Errorf("got %s for the old rows, had %s", second[0], first[0])
+	if first[1] != second[1] {
+		t.Errorf("got %s for the old rows, had %s", second[1], first[1])
 	}
 	want := [][]byte{n.get(second[0]), n.get(second[1])}
 	n.clock.Add(20e6)

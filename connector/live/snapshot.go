@@ -185,10 +185,7 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 	n.kind, n.ticket = kindAvro, ticket{}
 	made.bodies = map[digest][]byte{}
 	var manifests []iceberg.ManifestFile
-	for _, st := range made.groups {
-		manifests = append(manifests, st.manifests...)
-	}
-	for _, files := range [][]iceberg.File{all.RowSets, all.Runs, all.Deletes} {
+	for _, files := range p.manifestFiles(all) {
 		m, err := iceberg.Manifest("", iceberg.SchemaOf(p.Table.Schema.At(n.version)), files)
 		if err != nil {
 			return builtList{}, err
@@ -197,7 +194,7 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 		m.Path, made.bodies[published.digest] = published.uri(p.bucket), m.Body
 		manifests = append(manifests, m)
 	}
-	body, err := iceberg.ManifestList(p.snapshotOf(n), manifests...)
+	body, err := iceberg.ManifestList(p.snapshotOf(n), p.withStable(manifests, made.groups)...)
 	if err != nil {
 		return builtList{}, err
 	}

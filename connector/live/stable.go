@@ -83,6 +83,7 @@ func (s *Server) makeStable(ctx context.Context, p *present, g group, q listingR
 	for source, end := range ends {
 		st.merged.Positions = append(st.merged.Positions, store.Position{Source: source, NothingFrom: end, LaterFrom: math.MaxInt64})
 	}
+	p.sortFiles(data)
 	bodies := map[name][]byte{}
 	for _, files := range [][]iceberg.File{data, deletes} {
 		if len(files) == 0 {

@@ -167,7 +167,7 @@ func TestListingOfAMissingFileIsDiscarded(t *testing.T) {
 		n.query("after a request for a name that was never listed", 8, 1)
 		file := pageFile{1, 1, -16}
 		saved := n.server.saved.read(n.view, file)
-		saved[1].Listing.RowSets[0].Path = missing
+		saved[3].Listing.RowSets[0].Path = missing
 		n.check(n.server.saved.write(n.view, file, saved, 0))
 		n.restart("1")
 		if w := n.do("GET", n.namedBy(n.query("wrong", 8, 1)[0])[0], ""); w.Code != http.StatusNotFound {
@@ -206,22 +206,27 @@ func TestManifestListBoundsTheDays(t *testing.T) {
 		n.client = "PyIceberg 0.12.0"
 		before := n.query("at first", 60, 1)
 		var spans []string
-		for _, m := range n.records(n.load()[1].List)[:6] {
+		manifests := n.records(n.load()[1].List)
+		for _, m := range manifests[len(manifests)-6:] {
 			summary := m["partitions"].([]any)[0].(map[string]any)
 			day := func(key string) int32 { return int32(binary.LittleEndian.Uint32(summary[key].([]byte))) }
 			spans = append(spans, fmt.Sprint(day("lower_bound"), day("upper_bound"), m["sequence_number"]))
-			for i, entry := range n.records(m["manifest_path"].(string)) {
+			entries := n.records(m["manifest_path"].(string))
+			if m["content"].(int32) == 0 { // the newest data file is first
+				slices.Reverse(entries)
+			}
+			for i, entry := range entries {
 				got := entry["data_file"].(map[string]any)["partition"].(map[string]any)["nyala_range_day"].(time.Time)
 				if want := (int(day("lower_bound")) + i) * dayMicros; got.UnixMicro() != int64(want) {
 					t.Errorf("%s, file %d: got the day %s", m["manifest_path"], i, got)
 				}
 			}
 		}
-		if want := []string{"-9 -1 1", "-9 -1 1", "0 15 1", "0 15 1", "16 19 1", "16 19 1"}; !slices.Equal(spans, want) {
+		if want := []string{"16 19 1", "16 19 1", "0 15 1", "0 15 1", "-9 -1 1", "-9 -1 1"}; !slices.Equal(spans, want) {
 			t.Errorf("got days and sequence numbers %q, want %q", spans, want)
 		}
 		n.wake(1)
-		if after := n.query("after a wake", 60, 2); !slices.Equal(after[2:], before[2:]) {
+		if after := n.query("after a wake", 60, 2); !slices.Equal(after[:4], before[:4]) {
 			t.Errorf("the other groups have changed: got %v, had %v", after, before)
 		}
 	})
