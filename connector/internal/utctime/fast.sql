@@ -33,9 +33,16 @@ CREATE MACRO {{$s}}.{{.}}(moment) AS
 CREATE MACRO {{$s}}.is_common_unit(unit) AS regexp_full_match(lower(unit::TEXT),
   '((micro|milli)?second|minute|hour|day|week|month|quarter|year|decade|century|millennium)s?|isoyear|(iso)?dow|doy|dayof.*');
 
+-- Units of a fixed length need no calendar. The division rounds towards zero, so it is only for times since 1970.
+CREATE MACRO {{$s}}.micros_in(unit) AS
+  CASE lower(unit::TEXT) WHEN 'second' THEN 1000000 WHEN 'minute' THEN 60000000 WHEN 'hour' THEN 3600000000 WHEN 'day' THEN 86400000000 END;
+CREATE MACRO {{$s}}.round_down(moment, micros) AS make_timestamptz(epoch_us(try_cast(moment AS TIMESTAMPTZ)) // micros * micros);
+
 -- Without a zone, date_trunc rejects some units even in a branch that is dropped.
 {{range words "date_trunc datetrunc"}}
 CREATE MACRO {{$s}}.{{.}}(unit, moment) AS CASE
+  WHEN {{$s}}.micros_in(unit) IS NOT NULL AND {{$s}}.applies(moment, since := '1970-01-01')
+    THEN cast_to_type({{$s}}.round_down(moment, {{$s}}.micros_in(unit)), system.main.{{.}}(unit, moment))
   WHEN {{$s}}.is_common_unit(unit) AND lower(unit::TEXT) <> 'isoyear' AND {{$s}}.applies(moment) THEN cast_to_type(
     {{$s}}.with_zone(system.main.{{.}}(if({{$s}}.is_common_unit(unit), unit, 'day'), {{$s}}.without_zone(moment))),
     system.main.{{.}}(unit, moment))
