@@ -47,6 +47,10 @@ func (b *Budget) Lend(n int64) { b.inner().Lend(n) }
 // AddResident accounts for n bytes that the caller keeps for open tablets, or releases them if n is negative.
 func (b *Budget) AddResident(n int64) { b.inner().AddResident(n) }
 
+// OfferSpare lets one cache use the memory that nothing else does, up to a quarter of the limit. setLimit is
+// called with its capacity after each change of the usage. It must evict at once, and must not use the Budget.
+func (b *Budget) OfferSpare(setLimit func(bytes int64)) { b.inner().OfferSpare(setLimit) }
+
 // Limit returns the maximum number of bytes that Acquire grants.
 func (b *Budget) Limit() int64 { return b.inner().Limit() }
 

@@ -18,6 +18,7 @@ import (
 // memRowSet is a MemRowSet, with what Apply and the flush record beside its rows.
 type memRowSet struct {
 	mem.RowSet
+	serial  uint64          // unique in the process; see PieceSource
 	ranges  keyrange.Ranges // of the keys
 	bytes   atomic.Int64    // approximate memory of its rows
 	flushAt int64           // flush threshold for bytes; set by the tablet
@@ -31,9 +32,11 @@ type memRowSet struct {
 	families familyRows // if the table has qualifier columns
 }
 
+var memRowSetSerials atomic.Uint64
+
 // newMemRowSet returns a MemRowSet that expects hint rows, and allocates from a pool, which may be nil.
 func newMemRowSet(s *schema.Schema, hint int, from *mem.Pool) *memRowSet {
-	m := &memRowSet{ranges: keyrange.New(s), flushAt: math.MaxInt64}
+	m := &memRowSet{serial: memRowSetSerials.Add(1), ranges: keyrange.New(s), flushAt: math.MaxInt64}
 	m.Init(s, hint, from)
 	return m
 }

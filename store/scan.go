@@ -74,6 +74,7 @@ type Scanner struct {
 	at        Timestamp
 	after     Timestamp
 	deletedBy Timestamp // for ScanOptions.Deleted, and otherwise 0; at is then the earlier time
+	table     *schema.Schema
 	columns   []schema.Column
 	requested []schema.Column // columns, with the types in the reader's schema
 	fetch     []schema.Column // columns, plus the key columns for an ordered scan
@@ -100,6 +101,7 @@ type Scanner struct {
 	cold      *cold.Reader // nil unless one of disks is cold
 
 	search *disk.FloorSearch // for ScanOptions.Recurring, or nil
+	run    *pieceRun         // for PieceScan.Read, or nil
 
 	selection []uint64
 	refs      []batch.Ref
@@ -191,6 +193,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	} else if err := s.bindColumns(table, o); err != nil {
 		return err
 	}
+	s.table = table
 	s.fetch = s.columns
 	s.fields = o.Fields
 	s.borrow = o.Borrow
@@ -425,7 +428,7 @@ func (s *Scanner) nextOnDisk(d *disk.RowSet) (*rowset.ScanBatch, error) {
 			return &rowset.ScanBatch{Batch: batch.Batch{Rows: rows}}, nil
 		}
 		var err error
-		if s.scan, err = s.scanDisk(d, rowset.ScanOptions{Count: len(s.columns) == 0, Borrow: s.borrow}); err != nil {
+		if s.scan, err = s.scanRun(d, rowset.ScanOptions{Count: len(s.columns) == 0, Borrow: s.borrow}); err != nil {
 			return nil, err
 		}
 	}
@@ -481,7 +484,7 @@ func (s *Scanner) end() Timestamp { return cmp.Or(s.deletedBy, s.at) }
 // choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
 // their number.
 func (s *Scanner) choose(b *mem.Batch, dead *deletion.Vector) int {
-	s.steps.Add(1)
+	s.step(int(b.First))
 	if b.InsertTime > s.at || b.InsertTime <= s.after {
 		return 0
 	}

@@ -117,7 +117,7 @@ func (s *Scanner) scanDisk(rowSet *disk.RowSet, o rowset.ScanOptions) (_ *diskSc
 	// batch.
 	scan := &diskScan{atStart: *rowSet.DeadAt(s.at), atEnd: *rowSet.DeadAt(s.end()), markers: rowSet.Markers()}
 	o.Mask = func(first int, selection []uint64) {
-		s.steps.Add(1)
+		s.step(first)
 		if s.markers {
 			s.mask(first, selection, nil, scan.markers.Mask)
 		} else {

@@ -90,6 +90,24 @@ func (a *admission) admit(ctx context.Context, l *lane, bytes int64, timeout tim
 	}, nil
 }
 
+// tryBorrow reserves further memory for a running read, which must not wait for it. It fails unless a
+// quarter of the lane of scans stays free, and no read is queued there.
+func (a *admission) tryBorrow(bytes int64) bool {
+	margin := a.scans.bytes / 4
+	if !a.scans.free.TryAcquire(bytes + margin) {
+		return false
+	}
+	a.scans.free.Release(margin)
+	a.budget.Lend(bytes)
+	return true
+}
+
+// giveBack returns the memory of tryBorrow.
+func (a *admission) giveBack(bytes int64) {
+	a.budget.Lend(-bytes)
+	a.scans.free.Release(bytes)
+}
+
 // admitCold is admit for a read of cold ranges. One that needs more than their half runs alone in it.
 func (a *admission) admitCold(ctx context.Context, l *lane, bytes int64, timeout time.Duration) (release func(), err error) {
 	share := min(bytes, l.cold.bytes)

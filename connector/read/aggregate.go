@@ -6,26 +6,33 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync"
+	"slices"
 	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/aggregate"
+	"nyala/connector/internal/groupcache"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
+	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
-// aggregateTablets is how many tablets an aggregation reads at a time without idle cores. Other
-// nodes may do the work.
-const aggregateTablets = 4
+const (
+	// aggregateTabletsMin is how many tablets an aggregation reads at a time without idle cores. Other
+	// nodes may do the work.
+	aggregateTabletsMin = 4
+	// aggregateWorkersMax bounds the workers for which it reserves memory in case cores become idle.
+	aggregateWorkersMax = 4
+)
 
 // aggregation is the part of a tabletScan that groups its rows.
 type aggregation struct {
 	*aggregate.Plan
-	request query.Request // with a fixed Now, so that other nodes bind the same conditions
+	request  query.Request // with a fixed Now, so that other nodes bind the same conditions
+	relative relativity
 }
 
 // bindAggregation returns the aggregation of a request, and the plan that reads its input.
@@ -46,7 +53,11 @@ func bindAggregation(table string, s *schema.Schema, q query.Request) (*query.Pl
 	}
 	input := query.Request{Columns: schema.Names(a.Inputs), Count: len(a.Inputs) == 0, Where: q.Where, Now: a.request.Now, Exact: q.Exact}
 	plan, err := query.Bind(table, s, input)
-	return plan, a, err
+	if err != nil {
+		return nil, nil, err
+	}
+	a.relative = a.relativityOf(table, input, plan)
+	return plan, a, nil
 }
 
 // borrow returns how a tablet may pass its rows to the aggregation. Plan.Filter needs plain values.
@@ -57,18 +68,71 @@ func (a *aggregation) borrow(plan *query.Plan) *rowset.Borrow {
 	return &rowset.Borrow{Coded: a.Coded()}
 }
 
-// aggregate reads all tablets, and returns their groups in order.
-//
-// The tablets are decoded and filtered in parallel, which is most of the work. They share one state,
-// because a state for each would multiply the memory.
-func (r *Reader) aggregate(ctx context.Context, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
-	state := &sharedGroups{groups: scan.aggregation.NewGroups(scan.memory)}
-	var out *aggregate.Output
-	err := eachTablet(ctx, tablets, scan.parallel, func(ctx context.Context, id catalog.TabletID) error {
-		return r.aggregateTablet(ctx, id, scan, state)
-	})
+// hasPieces reports whether an aggregation may read enough rows to gain from the cache and from workers.
+// A plain count does not, because the manifests have most of it.
+func (scan *tabletScan) hasPieces() bool {
+	isPlainCount := len(scan.plan.Fetch) == 0 && len(scan.plan.Where) == 0
+	return !isPlainCount && scan.plan.Keys == nil && (scan.plan.KeysAtMost() > smallLimit || assert.Invariants)
+}
+
+// aggregateRead is what the tablets and workers of one aggregation share on one node.
+type aggregateRead struct {
+	plan     *aggregation
+	sink     *groupSink    // has the root state
+	slots    chan struct{} // has an element for each worker that may use a core
+	memory   stateMemory
+	question question
+	cache    *groupcache.Access // nil if the read does not use the cache
+	mergeKey groupcache.Key     // of the merge of the entries that it finds
+
+	rootBytes, groupsBytes int64 // the limits of the root state, and of each other one
+
+	// send, if not nil, passes partial groups to the node that has received the request.
+	send func(*batch.Batch) error
+}
+
+// beginAggregation prepares to aggregate some tablets of a table. The caller calls end.
+func (r *Reader) beginAggregation(table catalog.TableID, tablets []catalog.TabletID, scan tabletScan) *aggregateRead {
+	a := &aggregateRead{plan: scan.aggregation, rootBytes: scan.memory, groupsBytes: r.groupsBytes(scan.aggregation)}
+	a.memory.admission = r.admission
+	a.memory.mu.free = workerBytes(&scan) * int64(max(1, scan.parallel))
+
+	// Workers on cold files mostly wait, so there may be more of them than cores.
+	workers := max(1, scan.parallel)
+	if !slices.ContainsFunc(tablets, r.mayBeCold) {
+		workers = min(workers, coresMax())
+	}
+	a.slots = make(chan struct{}, workers)
+
+	isRepeatable := scan.since == 0 && a.plan.relative != relativeTerms
+	if r.Groups != nil && isRepeatable && scan.hasPieces() && len(tablets) > 0 {
+		a.cache = r.Groups.Begin()
+		a.question = a.plan.question(table, scan.plan)
+		a.mergeKey = groupcache.Key{Question: a.question.terms, Tablet: uint64(tablets[0]), Tablets: len(tablets)}
+	}
+
+	root := &groupState{read: a}
+	root.mu.groups = a.plan.NewGroups(a.rootBytes)
+	a.sink = newSink(root, true)
+	return a
+}
+
+// end returns the groups of the root state. err is the read's first error so far, or nil.
+func (a *aggregateRead) end(err error) (*aggregate.Groups, error) {
+	defer a.memory.release()
 	if err == nil {
-		out, err = state.groups.Result()
+		err = a.sink.finish()
+	}
+	return a.sink.state.end(), err
+}
+
+// aggregate reads all tablets, and returns their groups in order.
+func (r *Reader) aggregate(ctx context.Context, table *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	read := r.beginAggregation(table.ID, tablets, scan)
+	groups, err := read.end(r.aggregateTablets(ctx, tablets, scan, read))
+	var out *aggregate.Output
+	if err == nil {
+		out, err = groups.Result()
 	}
 	switch {
 	case err == nil:
@@ -81,23 +145,46 @@ func (r *Reader) aggregate(ctx context.Context, tablets []catalog.TabletID, scan
 	return nil, err
 }
 
-// aggregateTablet adds one tablet to the state. Another node sends partial groups, unless it has
-// another aggregate.Version: it then sends rows, which are handled like those of a local replica.
-func (r *Reader) aggregateTablet(ctx context.Context, id catalog.TabletID, scan tabletScan, state *sharedGroups) error {
-	scan.keys = scan.keysOf[id]
-	in, err := r.openTablet(ctx, id, scan)
+// aggregateTablets adds tablets to a read.
+func (r *Reader) aggregateTablets(ctx context.Context, tablets []catalog.TabletID, scan tabletScan, read *aggregateRead) error {
+	// Sleeping tablets are looked up first, because a goroutine for each would cost more than its entry.
+	var missed []catalog.TabletID
+	keepAs := map[catalog.TabletID]*sleepingGroups{}
+	for _, id := range tablets {
+		t, _ := scan.view.Tablet(id)
+		if isFound, place := read.lookUpSleeping(t, &scan); !isFound {
+			missed = append(missed, id)
+			keepAs[id] = place
+		}
+	}
+
+	return eachTablet(ctx, missed, scan.parallel, func(ctx context.Context, id catalog.TabletID) error {
+		return read.collect(keepAs[id], func(sink *groupSink) error {
+			scan := scan
+			scan.keys, scan.sink = scan.keysOf[id], sink
+			in, err := r.openTablet(ctx, id, scan)
+			if err != nil {
+				return err
+			}
+			return errors.Join(r.drain(in, scan), in.Close())
+		})
+	})
+}
+
+// drain adds an open tablet to the scan's sink. Another node sends partial groups, unless it has another
+// aggregate.Version: it then sends rows, like a local replica that is not read in pieces.
+func (r *Reader) drain(in query.Stream, scan tabletScan) error {
+	switch in.(type) {
+	case remoteGroups, *tabletGroups:
+		return Each(in, scan.sink.state.merge)
+	}
+	rows, err := r.aggregationInput(in, scan)
 	if err != nil {
 		return err
 	}
-	rows, add := in, state.groups.Merge
-	if _, partial := in.(remoteGroups); !partial {
-		add = state.groups.Adder()
-		rows, err = r.aggregationInput(in, scan)
-	}
-	if err == nil {
-		err = Each(rows, func(b *batch.Batch) error { return state.update(add, b) })
-	}
-	return errors.Join(err, in.Close())
+	state := scan.sink.takeState()
+	defer scan.sink.returnState(state)
+	return Each(rows, state.adder())
 }
 
 // aggregationInput turns the rows of a tablet into those that groups accumulate.
@@ -106,21 +193,16 @@ func (r *Reader) aggregationInput(in query.Stream, scan tabletScan) (query.Strea
 	return scan.aggregation.Expand(rows), err
 }
 
-// sharedGroups is a state that several tablets update.
-type sharedGroups struct {
-	sync.Mutex
-	groups *aggregate.Groups
-}
-
-// update calls an Adder or Merge.
-func (s *sharedGroups) update(add func(*batch.Batch) error, b *batch.Batch) error {
-	s.Lock()
-	defer s.Unlock()
-	if err := add(b); err != nil {
-		return err
-	}
-	return s.groups.Check()
-}
-
 // groupsBytes returns the memory of an aggregation's state. It leaves half of the lane to other scans.
 func (r *Reader) groupsBytes(a *aggregation) int64 { return min(a.Bytes(), r.admission.scans.bytes/2) }
+
+// workerBytes returns the memory that an aggregation reserves for the states of each worker.
+func workerBytes(scan *tabletScan) int64 {
+	switch {
+	case scan.aggregation == nil || !scan.hasPieces():
+		return 0
+	case scan.aggregation.Grouped():
+		return mib
+	}
+	return 16 * kib
+}

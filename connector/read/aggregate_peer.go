@@ -6,12 +6,13 @@ package read
 // aggregate.Version ignores them, and returns the rows. Only partial groups have aggregatedHeader.
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/aggregate"
 	"nyala/connector/read/query"
 	"nyala/store/batch"
@@ -34,6 +35,9 @@ func (a *aggregation) addParameters(values url.Values, plan *query.Plan) {
 		values.Set("time_zone", a.request.TimeZone)
 	}
 	values["group_by"], values["aggregate"] = a.request.GroupBy, a.request.Aggregate
+	if a.relative != relativeNothing {
+		values.Set("relative", string(a.relative)) // where= has the times that it stands for
+	}
 	if plan.Rest != nil {
 		values["condition"] = a.request.Where
 		values.Set("now", strconv.FormatInt(a.request.Now, 10))
@@ -48,49 +52,82 @@ func bindPartial(table string, s *schema.Schema, q query.Request, values url.Val
 			return nil, nil, fmt.Errorf("now %q: want a number", values.Get("now"))
 		}
 	}
-	return bindAggregation(table, s, q)
+	plan, groups, err := bindAggregation(table, s, q)
+	if err == nil && values.Has("relative") {
+		groups.relative = relativity(values.Get("relative"))
+	}
+	return plan, groups, err
 }
 
-// writePartial responds with the partial groups of a tablet's rows.
-func (r *Reader) writePartial(w http.ResponseWriter, in query.Stream, scan tabletScan) error {
-	rows, err := r.aggregationInput(in, scan)
+// servePartial responds with the partial groups of a tablet. format is as for reserve.
+func (r *Reader) servePartial(w http.ResponseWriter, req *http.Request, table catalog.TableID, q query.Request, scan tabletScan,
+	format string) error {
+	id, closed, err := requestedTablet(req)
 	if err != nil {
 		return err
 	}
-	w.Header().Set(aggregatedHeader, aggregate.Version)
-	return r.writeBatches(w, &partialGroups{Stream: rows, scan: scan})
-}
-
-// partialGroups turns rows into partial groups. When its state is full, it returns the state and
-// starts a new one, so only the node that has all groups rejects a read for their number.
-type partialGroups struct {
-	query.Stream
-	scan  tabletScan
-	out   *aggregate.Output // nil if the next state must be filled
-	ended bool              // all rows have been read
-}
-
-// Next implements query.Stream.
-func (p *partialGroups) Next() (*batch.Batch, error) {
-	for {
-		if p.out != nil {
-			if b, err := p.out.Next(); err != io.EOF || p.ended {
-				return b, err
-			}
-		}
-		p.out = nil
-		groups := p.scan.aggregation.NewGroups(p.scan.memory)
-		add := groups.Adder()
-		for full := false; !full && !p.ended; full = groups.Check() != nil {
-			b, err := p.Stream.Next()
-			if err == nil {
-				err = add(b)
-			}
-			p.ended = err == io.EOF
-			if err != nil && !p.ended {
-				return nil, err
-			}
-		}
-		p.out = groups.Partial()
+	ctx, tablets, to := req.Context(), []catalog.TabletID{id}, response{format: format}
+	scan.parallel = r.parallelism(q, scan, tablets, to)
+	release, err := r.reserve(ctx, q, scan, tablets, to)
+	if err != nil {
+		return err
 	}
+	defer release()
+
+	// The response starts with its first groups. Until then, an error sets the status, so that the other
+	// node tries another replica.
+	var out *query.StreamWriter
+	start := func() {
+		if out == nil {
+			repeatSince(w, q)
+			w.Header().Set(aggregatedHeader, aggregate.Version)
+			w.Header().Set("Content-Type", batchesContentType)
+			out = query.NewStreamWriter(w)
+		}
+	}
+	read := r.beginAggregation(table, tablets, scan)
+	read.send = func(b *batch.Batch) error {
+		start()
+		return out.Write(b)
+	}
+
+	// This node's catalog may be of another sleep than the one that the other node has seen.
+	t, ok := r.Node.Catalog().Tablet(id)
+	if !ok || t.Asleep == nil || t.Asleep.Closed != closed {
+		t = nil
+	}
+	if isFound, keepAs := read.lookUpSleeping(t, &scan); !isFound {
+		err = read.collect(keepAs, func(sink *groupSink) error {
+			scan.sink = sink
+			return r.aggregateRequested(req, scan)
+		})
+	}
+	groups, err := read.end(err)
+	if err == nil {
+		err = Each(groups.Partial(), read.send)
+	}
+
+	switch {
+	case err == nil:
+		start()
+		out.End()
+	case out == nil:
+		return err
+	default:
+		r.failBatches(w, out, err)
+	}
+	return nil
+}
+
+// aggregateRequested adds the replica that another node requests to the scan's sink.
+func (r *Reader) aggregateRequested(req *http.Request, scan tabletScan) error {
+	local, err := r.servingReplica(req, scan.at)
+	if err != nil {
+		return err
+	}
+	in, err := r.openRequested(req, local, scan)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.drain(in, scan), in.Close())
 }

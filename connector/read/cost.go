@@ -56,7 +56,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	if scan.ordered && len(tablets) > 1 && !to.byTablet() && lane == &r.admission.scans {
 		bytes += mergedBatchBytes
 	}
-	return lane, own + bytes*int64(max(1, scan.parallel)) + scan.memory
+	return lane, own + (bytes+workerBytes(&scan))*int64(max(1, scan.parallel)) + scan.memory
 }
 
 // isSmall reports whether a limit is small. A page reads one row more than it returns.

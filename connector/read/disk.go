@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"time"
 
+	"nyala/connector/read/query"
 	"nyala/store"
 	"nyala/store/batch"
 )
@@ -16,6 +17,15 @@ const diskTimeout = 3 * time.Second
 
 // codeDiskHangs is the error code of a node whose scan has made no progress for diskTimeout.
 const codeDiskHangs = "disk_hangs"
+
+// localStream is a read of this node's replica, which its caller may leave for another replica before Next.
+type localStream interface {
+	query.Stream
+	// answers waits for the first response of the disk. It fails if the read makes no progress for limit.
+	answers(limit time.Duration) bool
+	// readyError returns the error of that response, or nil.
+	readyError() error
+}
 
 // diskStream reads a stream from the local disk. Its caller can stop waiting, and the read then
 // continues in a goroutine until the disk responds. It is not safe for concurrent use.
@@ -70,22 +80,30 @@ func (d *diskStream) answers(limit time.Duration) bool {
 	if d.read() {
 		return true
 	}
+	r, ok := awaitProgress(d.ctx, d.next, d.from.Steps, limit)
+	if ok {
+		d.next, d.ready, d.isReady = nil, r, true
+	}
+	return ok
+}
+
+// awaitProgress receives from a channel. It fails once ctx ends, or steps has stayed the same for limit.
+func awaitProgress[T any](ctx context.Context, from <-chan T, steps func() int64, limit time.Duration) (received T, ok bool) {
 	tick := time.NewTicker(limit / 16)
 	defer tick.Stop()
-	for steps, moved := int64(0), time.Now(); time.Since(moved) < limit; {
+	for last, moved := int64(0), time.Now(); time.Since(moved) < limit; {
 		select {
-		case r := <-d.next:
-			d.next, d.ready, d.isReady = nil, r, true
-			return true
+		case received = <-from:
+			return received, true
 		case <-tick.C:
-			if now := d.from.Steps(); now != steps {
-				steps, moved = now, time.Now()
+			if now := steps(); now != last {
+				last, moved = now, time.Now()
 			}
-		case <-d.ctx.Done():
-			return false
+		case <-ctx.Done():
+			return received, false
 		}
 	}
-	return false
+	return received, false
 }
 
 // readyError returns the error of the batch that answers has waited for, or nil.

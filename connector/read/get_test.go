@@ -16,10 +16,13 @@ import (
 )
 
 // keyedCluster starts nodes that have one replica of each tablet of the table events.
-func keyedCluster(t *testing.T, nodes int, table string) *clustertest.Cluster {
+func keyedCluster(t *testing.T, nodes int, table string, options ...func(*clustertest.Cluster)) *clustertest.Cluster {
 	head, _, _ := strings.Cut(aggregateLimitsConfig, "  - name: events")
 	c := clustertest.NewOf(t, nodes, 1, 1, head+"  - {name: events, "+table+"}\n", kfake.NumBrokers(1), kfake.Ports(9092))
 	c.Flush = node.FlushOptions{}
+	for _, set := range options {
+		set(c)
+	}
 	c.StartAll()
 	c.AwaitFormat("n1")
 	return c

@@ -131,16 +131,22 @@ func writeCount(w http.ResponseWriter, s query.Stream) error {
 
 // writeBatches streams rows as frames for other nyala processes. An error is sent as its own frame.
 func (r *Reader) writeBatches(w http.ResponseWriter, s query.Stream) error {
-	w.Header().Set("Content-Type", "application/x-nyala-batches")
+	w.Header().Set("Content-Type", batchesContentType)
 	out := query.NewStreamWriter(w)
 	if err := Each(s, out.Write); err != nil {
-		r.Logger.Warn("stream of batches ended with an error", "error", err)
-		web.NoteFailure(w)
-		out.Fail(err)
+		r.failBatches(w, out, err)
 		return nil
 	}
 	out.End()
 	return nil
+}
+
+const batchesContentType = "application/x-nyala-batches"
+
+func (r *Reader) failBatches(w http.ResponseWriter, out *query.StreamWriter, err error) {
+	r.Logger.Warn("stream of batches ended with an error", "error", err)
+	web.NoteFailure(w)
+	out.Fail(err)
 }
 
 // repeatSince tells the client that this node supports since=. A node that does not would return
@@ -170,11 +176,8 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	id, local, err := r.requestedReplica(req, q.At)
+	id, _, err := requestedTablet(req)
 	if err != nil {
-		return err
-	}
-	if err := r.Decline(req.Context(), local.Tablet); err != nil {
 		return err
 	}
 	table, err := r.tableOf(req.Context(), id, values.Get("schema"))
@@ -192,35 +195,66 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if err != nil {
 		return err
 	}
+	if scan.aggregation != nil { // the cache may spare it from opening the replica
+		return r.servePartial(w, req, table.ID, q, scan, format)
+	}
+
+	local, err := r.servingReplica(req, q.At)
+	if err != nil {
+		return err
+	}
 	release, err := r.reserve(req.Context(), q, scan, []catalog.TabletID{id}, response{format: format})
 	if err != nil {
 		return err
 	}
 	defer release()
 	parts := r.keysFirst(req.Context(), []catalog.TabletID{id}, scan)
-	first, err := r.openLocal(req.Context(), local, parts[0])
+	first, err := r.openRequested(req, local, parts[0])
 	if err != nil {
-		return cmp.Or(r.declineAfter(req.Context(), local, err), err)
+		return err
 	}
 	s := &sequence{now: first}
 	for _, part := range parts[1:] {
 		s.left = append(s.left, func() (query.Stream, error) { return r.openLocal(req.Context(), local, part) })
 	}
 	defer s.Close()
-	if !values.Has("wait") && !first.answers(diskTimeout) {
-		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s",
-			r.Member.Node, diskTimeout)
-	}
-	if err := r.declineAfter(req.Context(), local, first.readyError()); err != nil {
-		return err
-	}
 	repeatSince(w, q)
-	if scan.aggregation != nil {
-		return r.writePartial(w, s, scan)
-	} else if scan.limit > 0 { // the other node filters none of these rows
+	if scan.limit > 0 { // the other node filters none of these rows
 		return r.writeBatches(w, &limited{s, scan.limit})
 	}
 	return r.writeBatches(w, s)
+}
+
+// servingReplica is requestedReplica for a read of rows, which the replica may leave to the others.
+func (r *Reader) servingReplica(req *http.Request, at int64) (Replica, error) {
+	_, local, err := r.requestedReplica(req, at)
+	if err != nil {
+		return Replica{}, err
+	}
+	return local, r.Decline(req.Context(), local.Tablet)
+}
+
+// openRequested opens a replica for another node. It fails if that node should try another one.
+func (r *Reader) openRequested(req *http.Request, local Replica, scan tabletScan) (localStream, error) {
+	ctx := req.Context()
+	s, err := r.openLocal(ctx, local, scan)
+	if err != nil {
+		return nil, cmp.Or(r.declineAfter(ctx, local, err), err)
+	}
+	if req.URL.Query().Has("wait") {
+		return s, nil
+	}
+
+	if s.answers(diskTimeout) {
+		err = r.declineAfter(ctx, local, s.readyError())
+	} else {
+		err = web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s",
+			r.Member.Node, diskTimeout)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
 }
 
 // requestedScan returns the scan that another node's openRemote has encoded.

@@ -185,22 +185,29 @@ func (r *Reader) ServeTabletLedger(w http.ResponseWriter, req *http.Request) err
 // requestedReplica finds the replica named in another node's request, and waits until it has
 // applied all entries up to at.
 func (r *Reader) requestedReplica(req *http.Request, at int64) (catalog.TabletID, Replica, error) {
-	text := req.PathValue("tablet")
-	number, err := strconv.ParseUint(text, 10, 64)
+	id, closed, err := requestedTablet(req)
 	if err != nil {
-		return 0, Replica{}, web.BadRequest("tablet %q: want a number", text)
+		return 0, Replica{}, err
 	}
-	closed := uint64(0)
-	if text := req.URL.Query().Get("closed"); text != "" {
-		if closed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return 0, Replica{}, web.BadRequest("closed %q: want a number", text)
-		}
-	}
-	id := catalog.TabletID(number)
 	local, ok := r.replicaAt(req.Context(), id, at, closed, time.Now().Add(localTimeout))
 	if !ok {
 		return 0, Replica{}, web.Errorf(http.StatusServiceUnavailable, "replica_behind",
 			"node %s has no replica of tablet %d, or it is still catching up", r.Member.Node, id)
 	}
 	return id, local, nil
+}
+
+// requestedTablet returns the tablet that another node requests, and the index of its Close entry if it sleeps.
+func requestedTablet(req *http.Request) (_ catalog.TabletID, closed uint64, _ error) {
+	text := req.PathValue("tablet")
+	number, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, 0, web.BadRequest("tablet %q: want a number", text)
+	}
+	if text := req.URL.Query().Get("closed"); text != "" {
+		if closed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			return 0, 0, web.BadRequest("closed %q: want a number", text)
+		}
+	}
+	return catalog.TabletID(number), closed, nil
 }

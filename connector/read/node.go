@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/groupcache"
 	"nyala/connector/internal/readers"
 	"nyala/internal/reserve"
 	"nyala/raftlog"
@@ -71,6 +72,7 @@ type Options struct {
 	Go      func(func(ctx context.Context)) // runs a function in a goroutine; on close, the node cancels ctx and waits for it
 	Scanned func(rows int)                  // called with the number of rows that tablets return
 	Readers *readers.Registry               // keeps the history for long reads; may be nil
+	Groups  *groupcache.Cache               // remembers the groups of aggregations; may be nil
 	// Reading, if not nil, is called when a read of a local replica starts, and done at its end.
 	//
 	// Deprecated: a node does not set it, because it does not identify the table.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"runtime"
 	"runtime/metrics"
 
 	"golang.org/x/sync/errgroup"
@@ -31,24 +32,43 @@ func idleCores() int {
 	return idle
 }
 
+// coresMax returns the number of cores that the node may use.
+func coresMax() int {
+	if assert.Invariants { // as in idleCores
+		return runtime.GOMAXPROCS(0) + 2
+	}
+	return runtime.GOMAXPROCS(0)
+}
+
 // parallelShare bounds the memory of a parallel read to a part of its lane, so that others still fit.
 const parallelShare = 4
 
-// parallelism returns how many tablets a read scans at a time. A limit and the node's own reads take
-// them in turn, so that they return the same rows in the same order when they are repeated.
+// parallelism returns how many tablets a read scans at a time, or how many workers an aggregation has. A
+// limit and the node's own reads take them in turn, so that they return the same rows in the same order when
+// they are repeated.
 func (r *Reader) parallelism(q query.Request, scan tabletScan, tablets []catalog.TabletID, to response) int {
-	least := 1
+	least, most := 1, len(tablets)
 	if scan.aggregation != nil {
-		least = min(aggregateTablets, max(1, len(tablets)))
-	} else if scan.ordered || q.Limit > 0 && !q.Count {
+		least = min(aggregateTabletsMin, max(1, len(tablets)))
+	} else if scan.ordered || (q.Limit > 0 && !q.Count) {
 		return 1
 	}
-	if len(tablets) <= least || to.format == "" || scan.get || scan.plan.KeysAtMost() <= smallLimit {
+
+	// Workers share the pieces of a tablet, and start whenever a core becomes idle.
+	hasWorkers := scan.aggregation != nil && scan.hasPieces()
+	isShort := to.format == "" || scan.get || scan.plan.KeysAtMost() <= smallLimit
+	switch {
+	case hasWorkers:
+		most = max(1+idleCores(), min(coresMax(), aggregateWorkersMax))
+	case most <= least || isShort:
 		return least
+	default:
+		most = min(most, 1+idleCores())
 	}
+
 	scan.memory = 0 // the tablets share it
 	lane, bytes := r.cost(q, scan, tablets, to)
-	return max(least, min(len(tablets), 1+idleCores(), int(lane.bytes/parallelShare/bytes)))
+	return max(least, min(most, int(lane.bytes/parallelShare/bytes)))
 }
 
 // interleaved returns the batches of several tablets as they become ready.

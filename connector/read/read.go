@@ -142,7 +142,7 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 	var stream query.Stream
 	switch {
 	case groups != nil:
-		stream, err = r.aggregate(ctx, s.Tablets, scan)
+		stream, err = r.aggregate(ctx, s.Table, s.Tablets, scan)
 	case to.byTablet():
 		stream = r.fromPosition(ctx, s, q, scan, to.position)
 	case scan.ordered:

@@ -50,6 +50,7 @@ type tabletScan struct {
 	recurring bool // see store.ScanOptions
 
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
+	sink        *groupSink   // if not nil, a local replica adds its groups to it instead
 
 	// localUntil is when the read stops waiting for local replicas. All tablets of a read share it,
 	// because they lag at the same time.
@@ -198,15 +199,23 @@ func (scan *tabletScan) options(t *store.Tablet) store.ScanOptions {
 }
 
 // openLocal reads this node's replica.
-func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
-	s, err := local.Tablet.Scan(scan.options(local.Tablet))
-	if errors.Is(err, store.ErrTooOld) {
-		return nil, tooOld(local.Tablet.Spec().Table, scan.at, local.Tablet.Horizon(), "its history begins there")
+func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (localStream, error) {
+	if scan.sink != nil && scan.hasPieces() {
+		return r.openGroups(ctx, local, scan)
 	}
+	s, err := local.Tablet.Scan(scan.options(local.Tablet))
 	if err != nil {
-		return nil, err
+		return nil, explainTooOld(local, scan, err)
 	}
 	return &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}, nil
+}
+
+// explainTooOld turns store.ErrTooOld into a response, and returns any other error as it is.
+func explainTooOld(local Replica, scan tabletScan, err error) error {
+	if errors.Is(err, store.ErrTooOld) {
+		return tooOld(local.Tablet.Spec().Table, scan.at, local.Tablet.Horizon(), "its history begins there")
+	}
+	return err
 }
 
 // AskReplicas tries the other nodes that have a tablet in turn, until one succeeds. The leader

@@ -22,6 +22,7 @@ import (
 	"nyala/connector/internal/cluster/router"
 	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/feature"
+	"nyala/connector/internal/groupcache"
 	"nyala/connector/internal/http/manual"
 	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job"
@@ -76,10 +77,12 @@ func (n *Node) assemblePeers(clock *clustertime.Clock) *peer.Handshakes {
 
 func (n *Node) assembleReads(reads *longReads) *live.Server {
 	o, config := n.options, n.options.Config
+	groups := new(groupcache.Cache)
+	n.Tablets.Budget().OfferSpare(groups.SetLimit)
 	n.Reader = read.New(read.Options{
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.Logger,
 		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Readers: &reads.Registry,
-		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
+		Index: n.System, Groups: groups, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
 		Leader: n.System.LikelyLeader, Order: n.FittestFirst, AlreadyOpen: n.Replicas.AlreadyOpen, Decline: n.Standins.Decline,
 	})
 	engines := live.New(n.Reader, n.Tablets)

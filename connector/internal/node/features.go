@@ -39,6 +39,7 @@ func (n *Node) newFeatures(engines *live.Server) []feature.Feature {
 	tabletWork := tabletwork.New(h, coldRanges.MoveBack)
 	caches := erase.Caches{
 		{Name: "the files and manifests for engines", Clear: engines.Purge},
+		{Name: "the groups of aggregates", Clear: n.Reader.Groups.Clear},
 		{Name: "the examples of rejected records", Clear: n.Connectors.ForgetExamples},
 		{Name: "the damaged catalog", Clear: n.data.removeDamagedCatalog},
 	}

@@ -177,6 +177,9 @@ var (
 	descCacheTotal  = Describe("cache_bytes", "Memory of the cache of filters, indexes, keys, deletions and pages.")
 	descCacheHits   = Describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
 	descCacheMisses = Describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
+	descGroupBytes  = Describe("group_cache_bytes", "Memory of the groups that aggregates have cached.")
+	descGroupHits   = Describe("group_cache_hits_total", "Blocks of rows and sleeping tablets whose groups an aggregate found cached.")
+	descGroupMisses = Describe("group_cache_misses_total", "Blocks of rows and sleeping tablets that an aggregate had to read.")
 	descDiskFree    = Describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.",
 		"directory")
 	descDiskTotal = Describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
@@ -257,6 +260,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descCacheTotal, float64(cache.Bytes))
 	ch <- prometheus.MustNewConstMetric(descCacheHits, prometheus.CounterValue, float64(cache.Hits))
 	ch <- prometheus.MustNewConstMetric(descCacheMisses, prometheus.CounterValue, float64(cache.Misses))
+	groups := n.Reader.Groups.Stats()
+	gauge(descGroupBytes, float64(groups.Bytes))
+	ch <- prometheus.MustNewConstMetric(descGroupHits, prometheus.CounterValue, float64(groups.Hits))
+	ch <- prometheus.MustNewConstMetric(descGroupMisses, prometheus.CounterValue, float64(groups.Misses))
 	for _, d := range n.Space.Disks() {
 		gauge(descDiskFree, float64(d.Free), d.Name)
 		gauge(descDiskTotal, float64(d.Total), d.Name)

@@ -47,6 +47,10 @@ type Request struct {
 	Now     int64    // what `5m ago` is relative to, in microseconds since 1970; 0 means now; never part of a URL
 	Exact   bool     // Where has the Conditions of another node's Plan; never part of a URL
 
+	// ColdBytesMax is about how many bytes the read may take from cold files; 0 means any number. It is
+	// never part of a user's URL.
+	ColdBytesMax int64
+
 	Cursor string // requests one page: api.CursorStart, or the cursor of the previous page; Bind ignores it
 	After  []byte // only rows that follow this key, which Plan.KeyOf has formatted; never part of a URL
 	Keys   []byte // a valid JSON array with the primary keys of a get, or nil; never part of a URL

@@ -25,7 +25,8 @@ import (
 //
 // Two shares are set aside: one for compactions, so that they never wait for memory, and one for the
 // cache, as far as it is filled. The cache also borrows what nothing else uses, and returns that as
-// soon as other use grows. Used excludes it.
+// soon as other use grows. Used excludes it. What is left after that holds the groups of aggregations
+// (OfferSpare), which are the first to give way.
 //
 // An open DiskRowSet takes about a kilobyte that nothing can free, and before data format 8 also its
 // deletions. If that exceeds three quarters of the limit, the reserved quarter stays available and
@@ -44,6 +45,8 @@ type Budget struct {
 		lent       int64     // lent to reads
 		compacting int64     // used by compactions
 		waiters    []*waiter // in order of arrival
+
+		limitSpare func(bytes int64) // from OfferSpare, or nil
 	}
 	released struct { // wakes the callers of Await
 		sync.Mutex
@@ -65,6 +68,8 @@ const (
 	idleShare = 8
 	// limit/workShare is reserved for work, regardless of how much DiskRowSets use.
 	workShare = 4
+	// OfferSpare offers at most limit/spareShare.
+	spareShare = 4
 )
 
 // New returns a Budget of limit bytes, of which nothing is set aside.
@@ -198,6 +203,15 @@ func (b *Budget) SetAside(cache, compactions int64) {
 	b.fitCacheLocked()
 }
 
+// OfferSpare lets one further cache use what nothing else does. setLimit is called with its capacity
+// after each change of the usage. It must evict at once, and must not use the Budget.
+func (b *Budget) OfferSpare(setLimit func(bytes int64)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.limitSpare = setLimit
+	b.fitCacheLocked()
+}
+
 // AddCompaction accounts for n bytes of a compaction, or releases them if n is negative.
 func (b *Budget) AddCompaction(n int64) {
 	b.mu.Lock()
@@ -293,6 +307,10 @@ func (b *Budget) grantLocked() {
 // fitCacheLocked must follow every change of the usage.
 func (b *Budget) fitCacheLocked() {
 	b.cache.SetLimit(max(b.cacheShareLocked(), min(b.cacheMax, b.limit-b.usedLocked())))
+	if b.mu.limitSpare != nil {
+		spare := b.limit - b.usedLocked() - b.cache.Shared().Bytes()
+		b.mu.limitSpare(max(0, min(spare, b.limit/spareShare)))
+	}
 }
 
 // cacheShareLocked returns the memory that the cache need not return to rows.

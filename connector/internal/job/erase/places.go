@@ -23,8 +23,8 @@ const (
 	notDry             // not in a dry run
 )
 
-// holders are in the order that the package comment explains. Reads and aggregates cache no rows, and
-// the files of a verification have only keyed digests.
+// holders are in the order that the package comment explains. The files of a verification have only
+// keyed digests.
 var holders = []holder{
 	{"dropped columns", (*run).removeDroppedColumns, ofRows | notDry},
 	{"records that connectors will read again", (*run).awaitCheckpoints, ofRows | notDry},
