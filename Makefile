@@ -359,7 +359,7 @@ bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of updated tab
 	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates|Changes' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: compare
-compare: build ## benchmarks beside HBase, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only ycsb"
+compare: build ## benchmarks beside HBase, Kudu, ClickHouse and QuestDB; needs a JDK, mvn and python3 with venv; ARGS="-only dashboard"
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/compare ./test/compare
 	@$(BIN)/compare $(ARGS)

@@ -1,4 +1,4 @@
-// The consumer loop that feeds Kudu and HBase. doc.go describes the protocol.
+// The consumer loop that feeds Kudu, QuestDB and HBase. doc.go describes the protocol.
 
 import java.io.IOException;
 import java.time.Duration;

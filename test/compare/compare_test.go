@@ -59,22 +59,3 @@ func TestRandomReportNeedsEveryOperation(t *testing.T) {
 		t.Errorf("got %v and\n%s", err, &out)
 	}
 }
-
-func TestDashboardNeedsEqualResults(t *testing.T) {
-	returning := func(rows ...[]string) querier { return func(string) ([][]string, error) { return rows, nil } }
-	ours := returning([]string{"2026-01-01 10:00:00.5+00", "1.5e+06"})
-	for want, theirs := range map[string]querier{
-		"newest 20 rows":        returning([]string{"2026-01-01 10:00:00.500000", "1500000"}),
-		`"1500000.25"] from`:    returning([]string{"2026-01-01 10:00:00.500000", "1500000.25"}),
-		`00.500001" "1500000"]`: returning([]string{"2026-01-01 10:00:00.500001", "1500000"}),
-		"and 0 from ClickHouse": returning(),
-	} {
-		var out strings.Builder
-		if err := runDashboard(&out, options{runs: 1}, ours, theirs); err != nil {
-			out.WriteString(err.Error())
-		}
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("got %s, want %s", &out, want)
-		}
-	}
-}

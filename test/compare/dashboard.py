@@ -1,11 +1,10 @@
-"""Runs ClickHouse's statements for dashboard.go, one for each line of the standard input.
+"""Runs ClickHouse's statements for dashboard_clickhouse.go, until the standard input ends.
 
-Each statement and each result is a JSON string. A result is CSV.
+Each statement and each result is a line with its length in bytes, followed by these bytes. A result is in the format TabSeparated.
 
 Usage: dashboard.py DIRECTORY
 """
 
-import json
 import sys
 
 from chdb.session import Session
@@ -13,8 +12,13 @@ from chdb.session import Session
 
 def main(directory: str) -> None:
     session = Session(directory)
-    for line in sys.stdin:
-        print(json.dumps(str(session.query(json.loads(line), "CSV"))), flush=True)
+    statements, results = sys.stdin.buffer, sys.stdout.buffer
+    while length := statements.readline():
+        statement = statements.read(int(length)).decode()
+        result = session.query(statement, "TabSeparated").bytes()
+        results.write(b"%d\n%b" % (len(result), result))
+        results.flush()
+    session.close()
 
 
 if __name__ == "__main__":

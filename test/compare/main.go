@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -66,52 +67,59 @@ func compare(ctx context.Context, o options) error {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		return fmt.Errorf("got %s/%s, want linux/amd64, for which Kudu's servers are published", runtime.GOOS, runtime.GOARCH)
 	}
-	if o.only == "" || o.only == "ycsb" {
-		if err := compareYCSB(ctx, o); err != nil || o.only == "ycsb" {
+	if o.includes("ycsb") {
+		if err := compareYCSB(ctx, o); err != nil {
 			return err
 		}
 	}
-	if o.only == "" || o.only == "dashboard" {
-		if err := compareDashboards(ctx, o); err != nil || o.only == "dashboard" {
+	if o.includes("dashboard") {
+		if err := withDashboard(ctx, o, compareQueries); err != nil {
 			return err
 		}
 	}
-	return compareColumnStores(ctx, o.binaries[0], o.only, o.events, o.runs)
+	if o.includes("dashboard-ingest") || o.includes("random") || o.includes("ingest") {
+		return compareWithKafka(ctx, o)
+	}
+	return nil
 }
 
-func compareColumnStores(ctx context.Context, binary, only string, events int64, runs int) (err error) {
-	fmt.Fprintln(os.Stderr, "installing Kudu and ClickHouse, and starting Kafka; the first run downloads them")
-	version, err := exec.CommandContext(ctx, binary, "version").Output()
-	if err != nil {
-		return fmt.Errorf("-binary %s: %w", binary, err)
-	}
-	kudu, err := installKudu(ctx)
-	if err != nil {
-		return err
-	}
+// compareWithKafka runs the parts that need a broker.
+func compareWithKafka(ctx context.Context, o options) (err error) {
+	fmt.Fprintln(os.Stderr, "starting Kafka; the first run downloads it and the peers")
 	server, err := kafka.Start(ctx, kafka.Options{})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, server.Close()) }()
-	if only != "ingest" {
-		if err := compareRandom(ctx, binary, server.Addr(), kudu, runs); err != nil || only == "random" {
+
+	if o.includes("dashboard-ingest") {
+		err := withDashboard(ctx, o, func(ctx context.Context, d *dashboard) error { return d.compareIngestion(ctx, server.Addr()) })
+		if err != nil {
 			return err
 		}
 	}
-	clickHouse, err := installClickHouse()
+	if o.includes("random") {
+		if err := compareRandom(ctx, o.binaries[0], server.Addr(), o.runs); err != nil {
+			return err
+		}
+	}
+	if o.includes("ingest") {
+		return compareIngest(ctx, o, backlog{server.Addr(), o.events})
+	}
+	return nil
+}
+
+func compareIngest(ctx context.Context, o options, b backlog) error {
+	systems, err := ingestSystems(ctx, o)
 	if err != nil {
 		return err
 	}
-	b := backlog{server.Addr(), events}
 	if err := b.produce(ctx); err != nil {
 		return err
 	}
-	short, _, _ := strings.Cut(strings.TrimPrefix(string(version), "nyala "), ",")
-	systems := []*system{nyala(binary, short, 3), kudu.system(), nyala(binary, short, 1), clickHouse, hbaseSystem()}
-	for i := range runs {
+	for i := range o.runs {
 		for _, s := range systems {
-			fmt.Fprintf(os.Stderr, "run %d of %d: %s, replicas: %d\n", i+1, runs, s.name, s.replicas)
+			fmt.Fprintf(os.Stderr, "run %d of %d: %s, replicas: %d\n", i+1, o.runs, s.name, s.replicas)
 			if err := s.run(ctx, b); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
@@ -120,7 +128,59 @@ func compareColumnStores(ctx context.Context, binary, only string, events int64,
 	return report(os.Stdout, b, systems)
 }
 
-func compareRandom(ctx context.Context, binary, broker string, k *kudu, runs int) error {
+// ingestSystems installs the chosen systems. Each peer follows the cluster of Nyala that has as many replicas.
+func ingestSystems(ctx context.Context, o options) (systems []*system, _ error) {
+	version, err := nyalaVersion(ctx, o.binaries[0])
+	if err != nil {
+		return nil, err
+	}
+	for _, nodes := range o.nodes {
+		systems = append(systems, nyala(o.binaries[0], version, nodes))
+	}
+	for _, name := range o.peers {
+		peer, err := installPeer(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		systems = append(systems, peer)
+	}
+	slices.SortStableFunc(systems, func(a, b *system) int { return b.replicas - a.replicas })
+	return systems, nil
+}
+
+// installPeer installs one of peerNames.
+func installPeer(ctx context.Context, name string) (*system, error) {
+	switch name {
+	case "kudu":
+		k, err := installKudu(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return k.system(), nil
+	case "clickhouse":
+		return installClickHouse()
+	case "questdb":
+		q, err := installQuestDB(ctx)
+		return q.system(), err
+	default:
+		return hbaseSystem(), nil
+	}
+}
+
+func nyalaVersion(ctx context.Context, binary string) (string, error) {
+	line, err := exec.CommandContext(ctx, binary, "version").Output()
+	if err != nil {
+		return "", fmt.Errorf("-binary %s: %w", binary, err)
+	}
+	version, _, _ := strings.Cut(strings.TrimPrefix(string(line), "nyala "), ",")
+	return version, nil
+}
+
+func compareRandom(ctx context.Context, binary, broker string, runs int) error {
+	k, err := installKudu(ctx)
+	if err != nil {
+		return err
+	}
 	ours, theirs := rates{}, rates{}
 	for i := range runs {
 		fmt.Fprintf(os.Stderr, "run %d of %d: gets and puts of Nyala and Kudu\n", i+1, runs)
