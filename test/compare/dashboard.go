@@ -51,9 +51,10 @@ func compareQueries(ctx context.Context, d *dashboard) error {
 	if err != nil {
 		return err
 	}
-	if err := d.data.load(ctx, systems); err != nil {
+	if err := d.data.load(ctx, systems); err != nil || len(d.scenarios) == 0 {
 		return err
 	}
+
 	for _, name := range d.scenarios {
 		p := plan{Scenario: name, Rows: d.dashboardRows, Runs: d.runs, Refreshes: d.refreshes}
 		if err := d.compareScenario(ctx, systems, p); err != nil {

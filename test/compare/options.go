@@ -53,7 +53,7 @@ func parseOptions(args []string) (o options, err error) {
 	rows := f.Int64("rows", 0, "number of rows to load (default 1,000,000 for ycsb, and 12,000,000 for the dashboard)")
 	nodes := f.String("nodes", "1,3", "dashboard, dashboard-ingest and ingest: the sizes of Nyala's clusters")
 	peers := f.String("peers", strings.Join(peerNames, ","), "dashboard and ingest: the other systems; may be empty")
-	scenarioNames := f.String("scenarios", "static,append,scattered", "dashboard: how the table changes")
+	scenarioNames := f.String("scenarios", "static,append,scattered", "dashboard: how the table changes; if empty, it is only loaded")
 	f.IntVar(&o.refreshes, "refreshes", 2, "dashboard: refreshes after each first run")
 	f.StringVar(&o.data, "data", "", "dashboard and dashboard-ingest: keep the loaded systems in this `directory`, and reuse them")
 	f.BoolVar(&o.reusePeers, "reuse-peers", false, "dashboard: take the peers' times and results from an earlier run with the same -data")
@@ -68,7 +68,7 @@ func parseOptions(args []string) (o options, err error) {
 	o.binaries, o.systems = strings.Split(*binaries, ","), strings.Split(*systems, ",")
 	o.workloads = splitList(*names)
 	o.peers = splitList(*peers)
-	o.scenarios = strings.Split(*scenarioNames, ",")
+	o.scenarios = splitList(*scenarioNames)
 	o.events, o.dashboardEvents = cmp.Or(*events, 4_000_000), cmp.Or(*events, 12_000_000)
 	o.rows, o.dashboardRows = cmp.Or(*rows, 1_000_000), cmp.Or(*rows, 12_000_000)
 	for size := range strings.SplitSeq(*nodes, ",") {
