@@ -21,7 +21,8 @@ func DefaultFormat(s *schema.Schema) rowset.Format {
 	return rowset.SmallPages
 }
 
-// format returns the format that this node would propose. Files have that of their Freeze or Compact.
+// format returns the format that this node would propose for a compaction. A flush uses its Basic
+// form. Files have the format of their Freeze or Compact.
 func (t *Tablet) format() rowset.Format { return t.manager.options.Format(t.spec) }
 
 // outputFS returns the file system for the files of a flush or a compaction. Small pages stay in the
@@ -34,10 +35,10 @@ func (t *Tablet) outputFS() vfs.FS {
 }
 
 // pickOtherFormat selects one rowset that lacks the tablet's format, or returns nil. An unreadable one
-// is left to the scrubber.
+// is left to the scrubber. Larger dictionaries alone are not worth a rewrite.
 func (t *Tablet) pickOtherFormat(disks []*disk.RowSet) []*disk.RowSet {
 	for _, d := range disks {
-		if format, err := d.Format(); err == nil && format != t.format() {
+		if format, err := d.Format(); err == nil && format.Basic() != t.format().Basic() {
 			return []*disk.RowSet{d}
 		}
 	}

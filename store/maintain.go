@@ -189,7 +189,7 @@ func (t *Tablet) startsWork() bool {
 
 // freezeEntry returns a Freeze command for the state s.
 func (t *Tablet) freezeEntry(s *state) []byte {
-	return freezeCommand{horizon: max(t.horizonNow(), s.purgeHorizon()), after: s.lastFreeze, format: t.format()}.entry()
+	return freezeCommand{horizon: max(t.horizonNow(), s.purgeHorizon()), after: s.lastFreeze, format: t.format().Basic()}.entry()
 }
 
 // horizonNow returns the time up to which the tablet's history may be discarded now.

@@ -67,8 +67,8 @@ type ManagerOptions struct {
 	SecondSemantics, ThirdSemantics, FourthSemantics func() bool
 	// Joins is the same for joined entries.
 	Joins func() bool
-	// Format returns the format of a tablet's new files, which all nodes must support. Nil means
-	// DefaultFormat.
+	// Format returns the format of a tablet's new files, which all nodes must support. A flush uses
+	// its Basic form. Nil means DefaultFormat.
 	Format func(Spec) rowset.Format
 	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
 	// still waiting. Only the leader's bound has an effect. It may be nil.

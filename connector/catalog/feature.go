@@ -148,6 +148,9 @@ const FeatureNullSafeFiles Feature = "live files with all columns, and without m
 // FeatureNewestFilesFirst: any node generates a live table's manifests with the newest files first.
 const FeatureNewestFilesFirst Feature = "live manifests with the newest files first"
 
+// FeatureLargeDictionaries: a compaction may write files in the format rowset.LargeDictionaries.
+const FeatureLargeDictionaries Feature = "large dictionaries of floats in compacted files"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -244,7 +247,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureOldRecords:      10,
 	FeatureNullSafeFiles:   10,
 
-	FeatureNewestFilesFirst: 10,
+	FeatureNewestFilesFirst:  10,
+	FeatureLargeDictionaries: 10,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -100,7 +100,11 @@ func TestPageSizeAppliesToNewAndCompactedFiles(t *testing.T) {
 		c := keyedCluster(t, 1, costTable)
 		defer c.StopAll()
 		writeSpread(c, 0, 1)
-		for i, step := range [][2]string{{"", "small"}, {", page_size: large", "large"}, {", page_size: small", "small"}} {
+		for i, step := range [][3]string{
+			{"", "small", "small pages"},
+			{", page_size: large", "large", "large dictionaries"},
+			{", page_size: small", "small", "small pages"},
+		} {
 			if i > 0 {
 				c.Apply(clustertest.Adding("tables: [{name: events, " + costTable + step[0] + "}]"))
 				c.AwaitThat("the catalog has it", func() bool { return string(c.EventsTable().PageSize) == step[1] })
@@ -114,8 +118,8 @@ func TestPageSizeAppliesToNewAndCompactedFiles(t *testing.T) {
 			c.Must(err)
 			var dump strings.Builder
 			c.Must(errors.Join(newest.Dump(&dump), newest.Close()))
-			if !strings.Contains(dump.String(), "format: "+step[1]+" pages") {
-				t.Errorf("got %s, want %s pages", &dump, step[1])
+			if !strings.Contains(dump.String(), "format: "+step[2]) {
+				t.Errorf("got %s, want %s", &dump, step[2])
 			}
 		}
 	})

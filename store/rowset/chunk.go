@@ -222,6 +222,8 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 func (w *parquetWriter) continueDictPages(c *writtenChunk, tally *dictTally, n int) int {
 	// The pages are only held so far, so restoring the chunk is enough to abandon them.
 	empty := *c
+	largeLimit := w.largeDictLimit(c.plan, n)
+	isProvisional := false
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
 		rows := w.takeIDs(c, tally, at, n, page)
@@ -229,11 +231,17 @@ func (w *parquetWriter) continueDictPages(c *writtenChunk, tally *dictTally, n i
 		// The dictionary is judged once, by its first page. Small pages are judged by as many rows
 		// as the first large one.
 		if end := at + rows.rows; !tally.judged && (w.format != SmallPages || end >= min(dictRows, n) || tally.full) {
-			if end == 0 || (!c.plan.dictAlways && !tally.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n)) {
-				*c = empty
-				return 0
-			}
+			isProvisional = end == 0 || (!c.plan.dictAlways && !tally.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n))
 			tally.judged = true
+		}
+
+		// A dictionary that has failed that test stays only if it may be a large one, and pays for
+		// the complete chunk.
+		isTooLarge := tally.full || w.dict.n == 0 || w.dict.n > largeLimit
+		isWasteful := at+rows.rows == n && !tally.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n)
+		if isProvisional && (isTooLarge || isWasteful) {
+			*c = empty
+			return 0
 		}
 
 		// A page is empty if its first rows did not fit into the dictionary.
@@ -269,7 +277,7 @@ type dictTally struct {
 	plain  int  // their size without a dictionary
 	full   bool // the dictionary accepts no more
 	futile bool // nearly all are distinct
-	judged bool // the dictionary is kept
+	judged bool // its first page is complete
 }
 
 // isWorthwhile reports whether a dictionary of this size and number of values saves at least a
@@ -290,6 +298,12 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, tally *dictTally, at, n int, pa
 	rowsMax, levelsMax := dictRows, pageLevels
 	if w.format == SmallPages {
 		rowsMax, levelsMax = smallDictRows, smallDictRows
+	}
+
+	// The sample of a column with largeDictValues equally frequent values repeats one in 32.
+	distinctShare := 30
+	if w.largeDictLimit(c.plan, n) > 0 {
+		distinctShare = 31
 	}
 
 	// Rows are added in steps, so that the dictionary stops growing soon after it is full.
@@ -325,7 +339,7 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, tally *dictTally, at, n int, pa
 
 		// If nearly all values of the sample are distinct, hashing the rest of the page is wasted.
 		tally.full = w.dict.size(c.plan.kind) > w.dictLimit(c.plan)
-		if early && !tally.judged && tally.values >= dictSample && w.dict.n > tally.values*15/16 {
+		if early && !tally.judged && tally.values >= dictSample && w.dict.n > tally.values*distinctShare/32 {
 			tally.futile, tally.full = true, true
 		}
 	}

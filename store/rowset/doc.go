@@ -64,7 +64,8 @@
 // the column ids. The codec is ZSTD, and a page that does not shrink is stored uncompressed. The
 // encodings are PLAIN for uuid, floats and bool, DELTA_BINARY_PACKED for integers, and
 // DELTA_LENGTH_BYTE_ARRAY for text. A dictionary is used where it pays off, except for integer key
-// columns. A chunk that contains a NaN has neither bounds nor a column index, because a reader that
+// columns. That is judged by a chunk's first rows, and with LargeDictionaries by all rows of a chunk
+// of floats. A chunk that contains a NaN has neither bounds nor a column index, because a reader that
 // sorts NaN highest would wrongly prune its rows. The footer has the keys nyala.format,
 // nyala.schema (JSON), and any that the caller adds.
 //

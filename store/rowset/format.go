@@ -7,23 +7,33 @@ import "fmt"
 // Format determines the bytes that a Writer produces for given rows. Readers accept every Format.
 type Format uint8
 
-// The formats. The later two need data format 8: they store a uuid of the key only once, and compress
-// a page only if that pays off.
+// The formats. The later ones need data format 8: they store a uuid of the key only once, and compress
+// a page only if that pays off. LargeDictionaries needs data format 10.
 const (
-	FirstFormat Format = iota // as releases up to 0.4.0 write it, with large pages
-	LargePages                // for scans
-	SmallPages                // for reads by key
+	FirstFormat       Format = iota // as releases up to 0.4.0 write it, with large pages
+	LargePages                      // for scans
+	SmallPages                      // for reads by key
+	LargeDictionaries               // LargePages, with dictionaries for more columns of floats
 )
 
 // Valid reports whether this release knows f.
-func (f Format) Valid() bool { return f <= SmallPages }
+func (f Format) Valid() bool { return f <= LargeDictionaries }
 
 // String implements fmt.Stringer.
 func (f Format) String() string {
 	if !f.Valid() {
 		return fmt.Sprintf("format %d", uint8(f))
 	}
-	return [...]string{"first format", "large pages", "small pages"}[f]
+	return [...]string{"first format", "large pages", "small pages", "large dictionaries"}[f]
+}
+
+// Basic returns the format that has the pages of f, without the dictionaries that only a compaction
+// should spend its time on.
+func (f Format) Basic() Format {
+	if f == LargeDictionaries {
+		return LargePages
+	}
+	return f
 }
 
 const (
@@ -87,8 +97,26 @@ func (w *parquetWriter) compressPage(c *writtenChunk, body []byte) (_ []byte, co
 // dictLimit returns the size at which a dictionary is full. Keys are sorted, so their first rows say
 // little about the rest: they may be the versions of one hot key.
 func (w *parquetWriter) dictLimit(p *columnPlan) int {
-	if p.inKey && (w.format == SmallPages || (w.format == LargePages && len(w.schema.Key) == 1)) {
+	if p.inKey && (w.format == SmallPages || (w.format.Basic() == LargePages && len(w.schema.Key) == 1)) {
 		return 2 * smallPageBytes
 	}
 	return dictMax
+}
+
+// largeDictValues is the most values in a dictionary that only LargeDictionaries keeps. A get must
+// decode all of them.
+const largeDictValues = 1 << 16
+
+// largeDictLimit returns how many values the dictionary of a chunk of n rows may have, although its
+// first page does not pay for it. That is 0 for most chunks.
+//
+// Prices and measurements often have tens of thousands of values, which a row group repeats several
+// times. zstd finds these repeats too, but then takes ten times as long as ids do to read. Integers
+// gain nothing, because their deltas are read as fast as ids.
+func (w *parquetWriter) largeDictLimit(p *columnPlan, n int) int {
+	isFloat := p.kind == physFloat || p.kind == physDouble
+	if w.format != LargeDictionaries || !isFloat || p.leaf.parent != nil {
+		return 0
+	}
+	return min(largeDictValues, n/4)
 }

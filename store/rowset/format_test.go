@@ -12,7 +12,7 @@ import (
 	"nyala/store/vfs"
 )
 
-var formats = []Format{FirstFormat, LargePages, SmallPages}
+var formats = []Format{FirstFormat, LargePages, SmallPages, LargeDictionaries}
 
 // Row groups of 1,100 rows end inside key blocks.
 func TestRandomUUIDsAreStoredOnce(t *testing.T) {

@@ -9,6 +9,14 @@ import (
 )
 
 func formatOf(view *catalog.Snapshot, spec store.Spec) rowset.Format {
+	format := basicFormatOf(view, spec)
+	if format == rowset.LargePages && view.Supports(catalog.FeatureLargeDictionaries) {
+		return rowset.LargeDictionaries
+	}
+	return format
+}
+
+func basicFormatOf(view *catalog.Snapshot, spec store.Spec) rowset.Format {
 	if !view.Supports(catalog.FeaturePageSizes) {
 		return rowset.FirstFormat
 	}
