@@ -93,6 +93,7 @@ type cells struct {
 	codes []int64  // unless wide
 	texts [][]byte // if wide
 	text  int64    // the capacity of all texts
+	spare []byte   // memory for the next calls of setTextOnce
 }
 
 func newCells(t schema.Type) cells { return cells{typ: t, wide: isWide(t)} }
@@ -110,6 +111,23 @@ func (c *cells) setText(i int32, v []byte) {
 	c.text -= int64(cap(c.texts[i]))
 	c.texts[i] = append(c.texts[i][:0], v...)
 	c.text += int64(cap(c.texts[i]))
+}
+
+// textChunkBytes is the most memory that setTextOnce allocates ahead.
+const textChunkBytes = 32 << 10
+
+// setTextOnce is setText for a value that will not change. Short ones share an allocation.
+func (c *cells) setTextOnce(i int32, v []byte) {
+	if len(v) > textChunkBytes/16 {
+		c.setText(i, v)
+		return
+	}
+	if len(v) > len(c.spare) {
+		c.spare = make([]byte, max(len(v), min(int(c.text), textChunkBytes), 256))
+		c.text += int64(len(c.spare))
+	}
+	n := copy(c.spare, v)
+	c.texts[i], c.spare = c.spare[:n:n], c.spare[n:]
 }
 
 func (c *cells) compareTexts(a, b []byte) int {

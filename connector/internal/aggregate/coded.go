@@ -41,10 +41,7 @@ func (g *Groups) countByCodes(b *batch.Batch, translations []translation) bool {
 		return false
 	}
 	counts := resized(&g.counts, c.Coded.Dictionary.Rows)
-	clear(counts)
-	for _, code := range c.Coded.IDs {
-		counts[code]++
-	}
+	countEach(counts, c.Coded.IDs)
 	distinct := batch.Coded{Dictionary: c.Coded.Dictionary, IDs: g.groups[:0]}
 	for code, n := range counts {
 		if n > 0 {
@@ -57,6 +54,32 @@ func (g *Groups) countByCodes(b *batch.Batch, translations []translation) bool {
 		g.accumulators[0].(*counter).counts[group] += int64(counts[distinct.IDs[i]])
 	}
 	return true
+}
+
+// fewValues is the number of values up to which countEach has several counters for each.
+const fewValues = 256
+
+// countEach sets counts[v] to the number of values that equal v.
+func countEach(counts, values []int32) {
+	clear(counts)
+
+	// An increment waits for the previous one of its counter, which among few values is often recent.
+	if len(counts) <= fewValues && len(values) >= 4*fewValues {
+		var lanes [4][fewValues]int32
+		for ; len(values) >= 4; values = values[4:] {
+			lanes[0][uint8(values[0])]++
+			lanes[1][uint8(values[1])]++
+			lanes[2][uint8(values[2])]++
+			lanes[3][uint8(values[3])]++
+		}
+		for v := range counts {
+			counts[v] = lanes[0][v] + lanes[1][v] + lanes[2][v] + lanes[3][v]
+		}
+	}
+
+	for _, v := range values {
+		counts[v]++
+	}
 }
 
 // identifyCoded is identify for a column that has Coded.

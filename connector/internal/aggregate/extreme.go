@@ -58,6 +58,50 @@ func (e *extremes) add(groups []int32, in []*batch.Column, scratch *[2][]int64) 
 	if len(in) > 1 { // the value that is returned keeps its sign
 		equateZeros(in[0], codes[0])
 	}
+
+	// Numbers and times without nulls need none of the general loop's tests.
+	last := len(in) - 1
+	isPlain := !e.best[0].wide && !e.best[last].wide && in[0].Nulls == 0 && in[last].Nulls == 0
+	switch {
+	case isPlain && last == 0:
+		e.addCodes(groups, codes[0])
+	case isPlain:
+		e.addLast(groups, codes[0], codes[1])
+	default:
+		e.addEach(groups, in, &codes)
+	}
+}
+
+// addCodes is add for min and max.
+func (e *extremes) addCodes(groups []int32, codes []int64) {
+	codes, best := codes[:len(groups)], e.best[0].codes
+	found := e.found[:len(best)]
+
+	// Inverting all bits reverses the order, so one loop serves both.
+	invert := int64(e.sign >> 1)
+	for i, g := range groups {
+		if !found[g] {
+			found[g], best[g] = true, codes[i]
+		}
+		best[g] = max(best[g]^invert, codes[i]^invert) ^ invert
+	}
+}
+
+// addLast is add for last.
+func (e *extremes) addLast(groups []int32, times, values []int64) {
+	times, values = times[:len(groups)], values[:len(groups)]
+	found := e.found
+	bestTimes, bestValues := e.best[0].codes[:len(found)], e.best[1].codes[:len(found)]
+	for i, g := range groups {
+		if times[i] > bestTimes[g] || !found[g] || (times[i] == bestTimes[g] && values[i] > bestValues[g]) {
+			found[g] = true
+			bestTimes[g], bestValues[g] = times[i], values[i]
+		}
+	}
+}
+
+// addEach is add for any values. codes has those of the columns that are not wide.
+func (e *extremes) addEach(groups []int32, in []*batch.Column, codes *[2][]int64) {
 	for i, g := range groups {
 		if in[0].IsNull(i) || in[len(in)-1].IsNull(i) {
 			continue

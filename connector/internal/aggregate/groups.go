@@ -175,7 +175,7 @@ func (g *Groups) Check() error {
 func (g *Groups) bytes() int64 {
 	n := int64(g.count) * g.plan.groupBytes
 	for i := range g.keys {
-		n += 2 * g.keys[i].values.text // the map has a copy
+		n += g.keys[i].values.text
 	}
 	for _, a := range g.accumulators {
 		n += a.textBytes()

@@ -12,7 +12,7 @@ import (
 // Upper estimates of memory for each group.
 const (
 	idBytes    = 64           // of an idTable: up to four slots
-	keyBytes   = idBytes + 40 // of a key: its id in a table or a map, its cell, and its entry in key.of
+	keyBytes   = idBytes + 40 // of a key: its id in a table, its cell, and its entry in key.of
 	orderBytes = 4            // of the sorted result
 )
 
@@ -61,17 +61,23 @@ func (t *idTable) resize(slots int) {
 
 // key numbers the distinct values of one term of group_by, in the order of their first rows.
 type key struct {
-	values cells            // by id
-	count  int32            // of ids
-	null   int32            // the id of null, or -1
-	byCode idTable          // unless wide
-	byText map[string]int32 // if wide
-	pairs  idTable          // numbers the pairs of a group of the earlier keys and an id of this one
-	of     []int32          // the id of each group
+	values cells     // by id
+	count  int32     // of ids
+	null   int32     // the id of null, or -1
+	small  []int32   // the id plus one of each code below smallCodes; 0 if it has none
+	byCode idTable   // the other codes
+	byText textTable // if wide
+	pairs  idTable   // numbers the pairs of a group of the earlier keys and an id of this one
+	of     []int32   // the id of each group
+	inRun  []int32   // scratch for splitRun
 }
 
+// smallCodes bounds the codes that index a list. Devices, tenants and statuses often have such numbers,
+// and a collision in a table costs a mispredicted branch.
+const smallCodes = 1 << 14
+
 func newKey(t schema.Type) key {
-	k := key{values: newCells(t), null: -1, byText: map[string]int32{}}
+	k := key{values: newCells(t), null: -1}
 	k.byCode.resize(16)
 	k.pairs.resize(16)
 	return k
@@ -110,59 +116,107 @@ func (k *key) identify(c *batch.Column, b bucket, ids []int32, scratch *[]int64)
 		b.round(codes[done:], resized(scratch, c.Rows)[done:])
 		codes = *scratch
 	}
-	for i := done; i < len(codes); i++ {
-		if nulls && c.IsNull(i) {
+	if !nulls {
+		k.identifyCodes(codes[done:], ids[done:])
+		return
+	}
+	for i, code := range codes {
+		if c.IsNull(i) {
 			ids[i] = k.nullID()
-		} else if s := k.byCode.find(codes[i]); s.next > 0 { // the usual case, without a call
-			ids[i] = s.next - 1
 		} else {
-			ids[i] = k.codeID(codes[i])
+			ids[i] = k.codeID(code)
 		}
 	}
 }
 
+// identifyCodes is codeID for each code. It handles those that have an id without a call.
+func (k *key) identifyCodes(codes []int64, ids []int32) {
+	ids, small := ids[:len(codes)], k.small
+	for i, code := range codes {
+		var next int32
+		if uint64(code) < uint64(len(small)) {
+			next = small[code]
+		} else {
+			next = k.byCode.find(code).next
+		}
+		if next == 0 {
+			next = k.codeID(code) + 1
+			small = k.small
+		}
+		ids[i] = next - 1
+	}
+}
+
 func (k *key) codeID(code int64) int32 {
+	if uint64(code) < smallCodes {
+		if int(code) >= len(k.small) {
+			k.small = extended(k.small, 1<<bits.Len64(uint64(code)))
+		}
+		if k.small[code] == 0 {
+			k.small[code] = k.newCodeID(code) + 1
+		}
+		return k.small[code] - 1
+	}
+
 	s := k.byCode.find(code)
 	id := s.next - 1
 	if id < 0 {
-		id = k.newID()
-		k.values.codes[id] = code
+		id = k.newCodeID(code)
 		k.byCode.fill(s, code, id)
 	}
 	return id
 }
 
-func (k *key) identifyTexts(c *batch.Column, ids []int32) {
-	for i := range ids {
-		if c.IsNull(i) {
-			ids[i] = k.nullID()
-		} else {
-			ids[i] = k.textID(wideAt(c, i))
-		}
-	}
-}
-
-func (k *key) textID(text []byte) int32 {
-	id, ok := k.byText[string(text)]
-	if !ok {
-		id = k.newID()
-		k.values.setText(id, text)
-		k.byText[string(text)] = id
-	}
+func (k *key) newCodeID(code int64) int32 {
+	id := k.newID()
+	k.values.codes[id] = code
 	return id
 }
 
 // split divides the rows' groups by their ids. New groups are numbered in the order of their rows.
 func (k *key) split(groups, ids []int32) {
+	done := eachRun(groups, func(group int32, first, next int) {
+		if next-first >= int(k.count) {
+			k.splitRun(group, groups[first:next], ids[first:next])
+		} else {
+			k.splitEach(groups[first:next], ids[first:next])
+		}
+	})
+	k.splitEach(groups[done:], ids[done:])
+}
+
+func (k *key) splitEach(groups, ids []int32) {
 	for i, id := range ids {
 		pair := int64(groups[i])<<32 | int64(id)
-		s := k.pairs.find(pair)
-		groups[i] = s.next - 1
-		if groups[i] < 0 {
-			groups[i] = int32(k.pairs.used)
-			k.pairs.fill(s, pair, groups[i])
+		if s := k.pairs.find(pair); s.next > 0 { // the usual case, without a call
+			groups[i] = s.next - 1
+		} else {
+			groups[i] = k.pairID(pair)
 		}
 	}
+}
+
+// splitRun is split for rows of one group, such as a day. It looks each id up only once.
+func (k *key) splitRun(group int32, groups, ids []int32) {
+	next := resized(&k.inRun, int(k.count))
+	clear(next)
+	groups = groups[:len(ids)]
+	for i, id := range ids {
+		if next[id] == 0 {
+			next[id] = k.pairID(int64(group)<<32|int64(id)) + 1
+		}
+		groups[i] = next[id] - 1
+	}
+}
+
+func (k *key) pairID(pair int64) int32 {
+	s := k.pairs.find(pair)
+	id := s.next - 1
+	if id < 0 {
+		id = int32(k.pairs.used)
+		k.pairs.fill(s, pair, id)
+	}
+	return id
 }
 
 // compare orders two groups by this key. Null comes first.
