@@ -3,7 +3,6 @@ package rowset
 // Reads the pages of one leaf.
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"sort"
@@ -227,15 +226,18 @@ func (c *cursor) decode(i, until int, decoder *pageDecoder, p *page) error {
 // addition sets the top bit of an id that reaches the limit, and a negative one has it already.
 func allBelow(ids []int32, limit uint32) bool {
 	const both, top = 1<<32 | 1, 1 << 31
-	b := batch.BytesOf(ids)
 	bias := uint64(top-limit) * both
 	sums := uint64(0)
-	for ; len(b) >= 16; b = b[16:] {
-		first, second := binary.NativeEndian.Uint64(b), binary.NativeEndian.Uint64(b[8:])
-		sums |= first | (first + bias) | second | (second + bias)
+	for ; len(ids) >= 8; ids = ids[8:] {
+		eight := (*[8]int32)(ids)
+		a, b, c, d := pairOf(eight[0], eight[1]), pairOf(eight[2], eight[3]), pairOf(eight[4], eight[5]), pairOf(eight[6], eight[7])
+		sums |= (a | (a + bias)) | (b | (b + bias)) | (c | (c + bias)) | (d | (d + bias))
 	}
-	return sums&(top*both) == 0 && !slices.ContainsFunc(ids[len(ids)&^3:], func(id int32) bool { return uint32(id) >= limit })
+	return sums&(top*both) == 0 && !slices.ContainsFunc(ids, func(id int32) bool { return uint32(id) >= limit })
 }
+
+// pairOf returns two ids as one word. The compiler loads adjacent ones at once.
+func pairOf(low, high int32) uint64 { return uint64(uint32(low)) | uint64(uint32(high))<<32 }
 
 // bytes returns the raw bytes of page i, and reads ahead.
 func (c *cursor) bytes(i, until int) ([]byte, error) {

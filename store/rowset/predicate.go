@@ -308,44 +308,6 @@ func ordered(op Op, cmp int) bool {
 	return cmp >= 0
 }
 
-// keepInts is the branch-free loop for integers. It handles one word of the selection at a time.
-func keepInts[T int8 | int16 | int32 | int64](m *matcher, values []T, selection []uint64, at int) {
-	if m.op == In || m.lo > m.hi {
-		keepWhere(len(values), selection, at, func(i int) bool { return m.matches(int64(values[i])) })
-		return
-	}
-	lo := m.lo
-	width := uint64(m.hi) - uint64(m.lo)
-	for len(values) > 0 {
-		shift := at & 63
-		n := min(64-shift, len(values))
-		keep := uint64(0)
-		for i, v := range values[:n] {
-			in := uint64(0)
-			if uint64(int64(v))-uint64(lo) <= width {
-				in = 1
-			}
-			keep |= in << (i & 63)
-		}
-		if m.negate {
-			keep = ^keep
-		}
-		selection[at>>6] &= keep<<shift | ^(^uint64(0) >> (64 - n) << shift)
-		values = values[n:]
-		at += n
-	}
-}
-
-// keepWhere clears those of the bits [at, at+n) whose rows do not satisfy keep.
-func keepWhere(n int, selection []uint64, at int, keep func(i int) bool) {
-	for i := range n {
-		b := at + i
-		if selection[b>>6]>>(b&63)&1 != 0 && !keep(i) {
-			selection[b>>6] &^= 1 << (b & 63)
-		}
-	}
-}
-
 // mayMatch reports whether any row of a page could match, given its plain-encoded bounds, if it has
 // any, and its null count.
 func (m *matcher) mayMatch(lo, hi []byte, bounded bool, rows, nulls int64) bool {

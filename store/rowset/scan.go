@@ -25,6 +25,8 @@ type ScanOptions struct {
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
 	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
 	Cached  bool  // use the RowSet's Cache; for scans of few rows
+	// OnlyNumbers leaves out the Columns, so that a ScanBatch says only which rows are selected.
+	OnlyNumbers bool
 	// CachedDictionaries uses the Cache for dictionaries, as Cached does, but not for pages. It is
 	// for repeated scans of scattered rows that are too many for Cached. Each of them needs the
 	// dictionary, which may be a hundred times as large as a page.
@@ -92,6 +94,9 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	buffers, err := takeScanBuffers()
 	if err != nil {
 		return nil, err
+	}
+	if o.OnlyNumbers {
+		o.Columns = nil
 	}
 	s := &Scan{file: f, options: o, buffers: buffers, group: -1, fitting: max(1, batchBytes/(8*len(o.Columns)+1))}
 
@@ -491,24 +496,5 @@ func (t *predicateTable) work(m *matcher, dict *batch.Column) {
 	t.hit = grow(t.hit, dict.Rows)
 	for i := range t.hit {
 		t.hit[i] = byte(selection[i>>6] >> (i & 63) & 1)
-	}
-}
-
-func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
-	if p.col.Nulls > 0 {
-		keepWhere(n, selection, at, func(i int) bool { return !p.col.IsNull(from+i) && hit[p.ids[from+i]] != 0 })
-		return
-	}
-	ids := p.ids[from : from+n]
-	for len(ids) > 0 {
-		shift := at & 63
-		k := min(64-shift, len(ids))
-		keep := uint64(0)
-		for i, id := range ids[:k] {
-			keep |= uint64(hit[id]) << (i & 63)
-		}
-		selection[at>>6] &= keep<<shift | ^(^uint64(0) >> (64 - k) << shift)
-		ids = ids[k:]
-		at += k
 	}
 }

@@ -155,16 +155,23 @@ func (o *columnOut) takeRange(p *page, dict *batch.Column, first, next int) bool
 		o.values = append(o.values, p.col.Values[first*w:next*w]...)
 	case w == 8:
 		o.values = o.values[:n+(next-first)*w]
-		ids := p.ids[first:next]
-		out, in := view[uint64](o.values[n:])[:len(ids)], view[uint64](dict.Values)
-		for i, id := range ids {
-			out[i] = in[id]
-		}
+		lookUp(view[uint64](o.values[n:]), view[uint64](dict.Values), p.ids[first:next])
+	case w == 4:
+		o.values = o.values[:n+(next-first)*w]
+		lookUp(view[uint32](o.values[n:]), view[uint32](dict.Values), p.ids[first:next])
 	default:
 		return false
 	}
 	o.rows += next - first
 	return true
+}
+
+// lookUp writes the value of each id to out.
+func lookUp[T uint32 | uint64](out, dictionary []T, ids []int32) {
+	out = out[:len(ids)]
+	for i, id := range ids {
+		out[i] = dictionary[id]
+	}
 }
 
 // nextSelected returns the first set bit from at on. There must be one.
