@@ -4,10 +4,12 @@ package store
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 
 	"nyala/store/internal/deletion"
 	"nyala/store/internal/disk"
+	"nyala/store/internal/manifest"
 	"nyala/store/internal/mem"
 	"nyala/store/internal/ordered"
 	"nyala/store/rowset"
@@ -45,6 +47,20 @@ type orderedReader struct{ s *Scanner }
 // ScanFile implements ordered.Reader.
 func (r orderedReader) ScanFile(d *disk.RowSet, o rowset.ScanOptions) (ordered.FileScan, error) {
 	scan, err := r.s.scanDisk(d, o)
+	if err != nil {
+		return nil, err
+	}
+	return scan, nil
+}
+
+// ScanRows implements ordered.Reader. It uses the cache as a get does.
+func (r orderedReader) ScanRows(d *disk.RowSet, rows rowset.Spans) (ordered.FileScan, error) {
+	r.s.steps.Add(1)
+	file, err := d.Load()
+	if err != nil {
+		return nil, fmt.Errorf("store: rowset %s: %w", manifest.RowSetName(d.ID), err)
+	}
+	scan, err := file.Scan(rowset.ScanOptions{Columns: r.s.fetch, Fields: r.s.fields, Only: rows, Cached: true})
 	if err != nil {
 		return nil, err
 	}

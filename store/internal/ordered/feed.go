@@ -164,11 +164,18 @@ func (f *diskFeed) readWindow(bytes int64) error {
 	next := min(int(f.disk.Rows)-f.next, end)
 
 	rows := f.rowsIn(bytes)
+	if f.plan.selectsFirst {
+		return f.readLastSelected(first, next, rows, bytes)
+	}
 	if f.plan.limit == 0 { // the reader may still stop early, so start small
 		rows = min(rows, max(f.next, mergeRows))
 	}
 	for window := rows; next > first; next, window = next-window, 4*window {
-		f.parts, err = f.lastParts(rowset.ScanOptions{First: max(first, next-window), Next: next, Rows: max(rows, pausedRows)}, bytes)
+		part := rowset.ScanOptions{First: max(first, next-window), Next: next, Rows: max(rows, pausedRows)}
+		scan, err := f.s.reader.ScanFile(f.disk, part)
+		if err == nil {
+			f.parts, err = f.lastParts(scan, bytes)
+		}
 		if err != nil || len(f.parts) > 0 {
 			return err
 		}
@@ -176,12 +183,8 @@ func (f *diskFeed) readWindow(bytes int64) error {
 	return io.EOF
 }
 
-// lastParts scans some rows, and returns as many of the last batches as have this size.
-func (f *diskFeed) lastParts(o rowset.ScanOptions, bytes int64) (parts []*rowset.ScanBatch, _ error) {
-	scan, err := f.s.reader.ScanFile(f.disk, o)
-	if err != nil {
-		return nil, err
-	}
+// lastParts reads and closes a scan, and returns as many of the last batches as have this size.
+func (f *diskFeed) lastParts(scan FileScan, bytes int64) (parts []*rowset.ScanBatch, _ error) {
 	defer scan.Close()
 	for held := int64(0); ; {
 		c, err := f.s.nextOf(scan)

@@ -21,6 +21,8 @@ type mergePlan struct {
 	batchBytes int64
 	limit      int64 // number of rows that the reader wants; 0 means all
 
+	selectsFirst bool // a descending scan finds its few rows before it reads their columns (last_rows.go)
+
 	keepOpen    bool  // all files that overlap fit; otherwise each has a spool, and the fields below apply
 	fanIn       int   // the most spools in one merge
 	shareBytes  int64 // rows that all spools can hold at once
@@ -46,6 +48,7 @@ func (s *Scan) plan(o *Options) (*mergePlan, error) {
 	if o.Limit > 0 {
 		p.batchRows = int(min(o.Limit, mergeRows))
 	}
+	p.selectsFirst = !s.short && o.Limit > 0 && o.Limit <= selectedRowsMax
 	depth := int64(max(1, overlap(s.disks)))
 	s.planBlocks(p, memory/2, depth)
 	p.aheadBytes = p.blockBytes

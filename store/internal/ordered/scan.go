@@ -29,6 +29,8 @@ type Reader interface {
 	// ScanFile starts a scan of the part of a file that o.First, o.Next and o.Rows select. Its batches
 	// have the columns of Scan.Fetched.
 	ScanFile(d *disk.RowSet, o rowset.ScanOptions) (FileScan, error)
+	// ScanRows starts a scan of a few rows that ScanFile has selected.
+	ScanRows(d *disk.RowSet, rows rowset.Spans) (FileScan, error)
 	// RowsWithKeys returns bounds of the rows of a file that have the wanted keys, or io.EOF if none has.
 	RowsWithKeys(d *disk.RowSet) (first, end int, err error)
 	// Select returns a bit for each row of a batch in memory, or nil if no row is selected. The bits
