@@ -51,7 +51,7 @@ func compareQueries(ctx context.Context, d *dashboard) error {
 	if err != nil {
 		return err
 	}
-	if err := d.data.load(ctx, systems); err != nil || len(d.scenarios) == 0 {
+	if err := d.data.load(ctx, systems); err != nil {
 		return err
 	}
 
@@ -61,8 +61,7 @@ func compareQueries(ctx context.Context, d *dashboard) error {
 			return err
 		}
 	}
-	_, err = fmt.Print(dashboardConditions, "\n\n")
-	return err
+	return nil
 }
 
 // contenders returns the chosen systems, with Nyala first.

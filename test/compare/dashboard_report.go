@@ -15,8 +15,9 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-const dashboardConditions = `All results were compared with Nyala's. They were equal, except that QuestDB's p95 is approximate, within 2 %.
-A speedup is the peer's time divided by Nyala's. docs/reference/performance.md describes the method and the settings.`
+const peerNotes = `All results equal Nyala's, and those that a peer approximates are within %.0f %%.
+A speedup is the peer's time divided by Nyala's. docs/reference/performance.md describes the method and the settings.
+`
 
 // reportDashboard prints a table for each of Nyala's clusters beside each peer, or alone if there is no peer.
 func reportDashboard(w io.Writer, clusters, peers []measured) error {
@@ -25,6 +26,9 @@ func reportDashboard(w io.Writer, clusters, peers []measured) error {
 		scenarios[p.Scenario].title, humanize.Comma(p.Rows), runtime.NumCPU(), p.Runs, p.Runs*p.Refreshes)
 	for _, m := range slices.Concat(clusters, peers) {
 		report += fmt.Sprintf("%s: %s; measured until %s UTC, at a load of %s.\n", m.name, m.Version, m.Time.Format(time.DateTime), m.Load)
+	}
+	if len(peers) > 0 {
+		report += fmt.Sprintf(peerNotes, 100*approximationError)
 	}
 
 	for _, ours := range clusters {
