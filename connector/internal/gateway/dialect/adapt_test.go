@@ -190,6 +190,15 @@ func TestFirstEditionKeepsTheFractionOfAComparedParameter(t *testing.T) {
 	if got[0] != Numeric || got[1] != Bigint {
 		t.Errorf("got %v, want a numeric and a bigint", got)
 	}
+
+	for _, condition := range []string{
+		"id between $1 and 9", "id not between 0 and $1", "$1 between id and n", "id in ($1, n)", "id in (1, $1)",
+		"$1 in (select id from t)", "$1 < all (select n from t)", "$1 = any(array[1, 2])",
+	} {
+		if got := adapted(t, "from t where "+condition, options(1, Argument{})).Parameters; got[0] != Numeric {
+			t.Errorf("%s: got %v, want a numeric", condition, got)
+		}
+	}
 }
 
 func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {

@@ -20,11 +20,7 @@ func (a *adapter) comparable(operands []*value) []*value {
 
 	hasOtherNumber := false
 	for i, v := range operands {
-		// Release 0.6.0 has promised to keep a parameter's fraction here, and pgx would truncate it for an integer.
-		if !a.isEdition2 && common.isInteger() && v.isUntyped && v.parameter > 0 {
-			v = a.coerce(v, Numeric)
-		}
-		operands[i] = a.coerce(v, common)
+		operands[i] = a.coerceCompared(v, common)
 		hasOtherNumber = hasOtherNumber || (operands[i].typ.isExact() && !fitsReal(operands[i]))
 	}
 
@@ -37,9 +33,18 @@ func (a *adapter) comparable(operands []*value) []*value {
 	return operands
 }
 
+// coerceCompared is coerce for an operand of a comparison. Release 0.6.0 has promised to keep a parameter's
+// fraction there, and pgx would truncate it for an integer.
+func (a *adapter) coerceCompared(v *value, t Type) *value {
+	if !a.isEdition2 && t.isInteger() && v.parameter > 0 {
+		t = Numeric
+	}
+	return a.coerce(v, t)
+}
+
 // comparableWith converts a value that is compared with the column of a subquery, which cannot be converted itself.
 func (a *adapter) comparableWith(v *value, column Type) *value {
-	v = a.coerce(v, column)
+	v = a.coerceCompared(v, column)
 	meetsReal := (v.typ == Real && column.isExact()) || (v.typ.isExact() && column == Real)
 	if meetsReal && a.isEdition2 {
 		return v.toDouble()
@@ -181,7 +186,7 @@ func (a *adapter) between(r *reader, left *value, not string, isSymmetric bool) 
 	}
 	high := a.expression(r, likeLevel)
 	if !left.isUntyped { // PostgreSQL compares with each bound separately
-		low, high = a.coerce(low, left.typ), a.coerce(high, left.typ)
+		low, high = a.coerceCompared(low, left.typ), a.coerceCompared(high, left.typ)
 	}
 	x := a.comparable([]*value{left, low, high})
 	a.checkOrdered(x[0].typ)
@@ -274,7 +279,7 @@ func (a *adapter) inList(left *value, operator string, list []*value) *value {
 	if slices.ContainsFunc(list, isVariable) && !left.isUntyped {
 		common, _ := typeInCommon(append(slices.DeleteFunc(slices.Clone(list), isVariable), left))
 		for i, v := range all {
-			all[i] = a.coerce(v, common)
+			all[i] = a.coerceCompared(v, common)
 		}
 	}
 
@@ -323,7 +328,7 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 	}
 
 	array := a.coerce(a.whole(inside), left.typ.array()).asArray()
-	left = a.coerce(left, array.typ.Element())
+	left = a.coerceCompared(left, array.typ.Element())
 
 	// DuckDB skips files by a list after IN. It runs ANY as a join, which it rejects in some places.
 	switch {
