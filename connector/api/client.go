@@ -21,6 +21,9 @@ const TimestampHeader = "Nyala-Timestamp"
 // SchemaHeader is the version of the table's schema that a read has used.
 const SchemaHeader = "Nyala-Schema"
 
+// TableIDHeader is the id of the table that the SQL gateway has read. A rebuilt or recreated table has another one.
+const TableIDHeader = "Nyala-Table-Id"
+
 // WarningHeader is in the response to a read whose condition may not mean what was intended.
 const WarningHeader = "Nyala-Warning"
 

@@ -33,6 +33,7 @@ type aggregation struct {
 	*aggregate.Plan
 	request  query.Request // with a fixed Now, so that other nodes bind the same conditions
 	relative relativity
+	sort     []aggregate.Order // of the result; nil means by its keys
 }
 
 // bindAggregation returns the aggregation of a request, and the plan that reads its input.
@@ -132,7 +133,7 @@ func (r *Reader) aggregate(ctx context.Context, table *catalog.Table, tablets []
 	groups, err := read.end(r.aggregateTablets(ctx, tablets, scan, read))
 	var out *aggregate.Output
 	if err == nil {
-		out, err = groups.Result()
+		out, err = scan.aggregation.result(groups)
 	}
 	switch {
 	case err == nil:

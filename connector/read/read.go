@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/aggregate"
 	"nyala/connector/internal/schematag"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -41,6 +42,11 @@ type response struct {
 	admitted func() // called once the read has its timestamp and its memory; may be nil
 
 	admitTimeout time.Duration // 0 means AdmitTimeout
+
+	// Only ServeSelect sets these.
+	ids          string            // the tag of the columns' ids that the client expects, or ""
+	sort         []aggregate.Order // of the groups
+	atFullSecond bool
 }
 
 // byTablet reports whether the read is in key order only so that it can be resumed.
@@ -89,6 +95,9 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 		return pruneTablets(now, plan, q.Tablet)
 	}
 	s, err := r.settleVisible(ctx, table, q.At, choose, to.format != "")
+	if err == nil && to.atFullSecond {
+		err = r.rewindToFullSecond(s, choose)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -165,10 +174,13 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 
 // bind resolves a request against a table, and returns its errors as responses.
 func (to response) bind(t *catalog.Table, q query.Request) (*query.Plan, *aggregation, error) {
-	if err := schematag.Check(to.schema, t.Name, t.Schema); err != nil {
+	if err := cmp.Or(schematag.Check(to.schema, t.Name, t.Schema), schematag.CheckIDs(to.ids, t.Name, t.Schema)); err != nil {
 		return nil, nil, err
 	}
 	plan, groups, err := bind(t.Name, t.Schema, q)
+	if err == nil && groups != nil {
+		err = groups.sortBy(to.sort)
+	}
 	if err == nil && contentTypes[to.format] != "" {
 		err = plan.Repeated()
 	}

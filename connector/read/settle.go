@@ -119,12 +119,17 @@ func (r *Reader) settle(ctx context.Context, table string, at int64, choose choi
 	if at <= 0 {
 		return s, nil
 	}
+	return s, r.rewind(s, at, choose)
+}
+
+// rewind moves a settled table to a timestamp that is not later, and checks that its history has that.
+func (r *Reader) rewind(s *Settled, at int64, choose choice) error {
 	if s.Timestamp != at { // ranges may have been dropped between the two
-		t, _ := s.View.Table(table)
+		t, _ := s.View.Table(s.Table.Name)
 		s.Timestamp, s.Table = at, t.AsOf(at)
 		s.Tablets = choose(s.Table)
 	}
-	return s, r.reachesBack(s)
+	return r.reachesBack(s)
 }
 
 // catchUpLimit bounds CatchUp, so that a misspelled name is also reported without a quorum.

@@ -28,6 +28,29 @@ func Check(tag, table string, s *schema.Schema) error {
 	if tag == "" || tag == Of(s) {
 		return nil
 	}
+	return changed(table)
+}
+
+// OfIDs returns a tag of the ids of some columns and their fields. A client that decodes the cells of
+// structs relies on them too.
+func OfIDs(columns []schema.Column) string {
+	var text []byte
+	for c := range schema.Walk(columns) {
+		text = binary.AppendUvarint(text, uint64(c.ID))
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:8])
+}
+
+// CheckIDs is Check for a result of OfIDs.
+func CheckIDs(tag, table string, s *schema.Schema) error {
+	if tag == "" || tag == OfIDs(s.Columns) {
+		return nil
+	}
+	return changed(table)
+}
+
+func changed(table string) error {
 	return web.Errorf(http.StatusConflict, "schema_changed",
 		"the columns of table %s have changed, and the request had no effect: fetch its schema again", table)
 }

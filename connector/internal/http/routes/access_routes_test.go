@@ -53,6 +53,7 @@ var routeRights = map[string]string{
 	"GET /api/v1/tables/{table}/completeness": "read",
 	"POST /api/v1/tables/{table}/get":         "read",
 	"POST /api/v1/tables/{table}/scan":        "read",
+	"GET /api/v1/tables/{table}/select":       "read",
 	"POST /api/v1/tables/{table}/rows":        "write", "GET /api/v1/tables/{table}/sources/{source...}": "write",
 	"DELETE /api/v1/tables/{table}/sources/{source...}": "write",
 
