@@ -16,7 +16,7 @@ import (
 var (
 	writeKeywords = strings.Fields("insert update delete merge truncate create alter drop grant revoke comment vacuum analyze " +
 		"reindex cluster refresh lock import checkpoint")
-	unsupportedKeywords = strings.Fields("explain prepare execute listen notify do call attach detach install load pragma use export")
+	unsupportedKeywords = strings.Fields("prepare execute listen notify do call attach detach install load pragma use export")
 	sessionKeywords     = strings.Fields("begin start commit end rollback abort savepoint release set reset show discard deallocate " +
 		"copy declare fetch move close unlisten")
 )
@@ -53,6 +53,9 @@ type reply struct {
 func (c *session) describedColumns(s *statement) ([]column, error) {
 	if s.wrapping.hidesColumns() {
 		return nil, nil
+	}
+	if s.wrapping.explanation != nil {
+		return explanationColumns, nil
 	}
 	if s.isQuery {
 		return s.columns, nil

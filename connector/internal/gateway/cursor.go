@@ -41,7 +41,9 @@ type cursor struct {
 	usesCatalog bool
 	columns     []column // set by start
 	attempts    int
-	isPaused    bool // the client's request has ended since the token was checked
+	route       route    // set by describe and by the fast path
+	fetched     *fetched // the rows from a node, from takeFastPath to start
+	isPaused    bool     // the client's request has ended since the token was checked
 
 	waited      time.Duration // for an engine
 	rows, bytes int64         // sent to the client
@@ -97,6 +99,7 @@ func (cur *cursor) describe(arguments []dialect.Argument) (columns []column, err
 		return nil, err
 	}
 
+	cur.route.path = pathDuckDB
 	for {
 		cur.release()
 		cur.attempts++
@@ -197,6 +200,13 @@ func (cur *cursor) start(columns []column) error {
 	query := cur.query
 	cur.columns = columns
 	cur.tokens, cur.query = nil, dialect.Query{}
+	if cur.fetched != nil {
+		return cur.withLease(func(*engine.Lease) error {
+			cur.fetched, cur.result = nil, cur.newResult(cur.fetched)
+			return nil
+		})
+	}
+
 	values := make([]string, len(columns))
 	for i, column := range columns {
 		values[i] = column.Expression(i + 1)
@@ -235,6 +245,7 @@ func (cur *cursor) close() {
 	}
 	cur.release() // before the cancellation, which would kill the engine
 	cur.tokens, cur.query = nil, dialect.Query{}
+	cur.dropFetched()
 	cur.cancel(nil)
 	cur.timeout.Stop()
 	cur.idle.Stop()
@@ -247,6 +258,9 @@ func (cur *cursor) finish(err error) {
 	c, result, took := cur.session, resultOf(err), time.Since(cur.began)
 	m := c.server.metrics
 	m.statements.WithLabelValues(result).Inc()
+	if cur.route.path != "" {
+		m.paths.WithLabelValues(cur.route.path).Inc()
+	}
 	m.seconds.Observe(took.Seconds())
 	m.rows.Add(float64(cur.rows))
 	m.bytes.Add(float64(cur.bytes))
@@ -257,7 +271,7 @@ func (cur *cursor) finish(err error) {
 	}
 	logger := c.server.options.Logger.With("who", c.user, "address", c.input.conn.RemoteAddr().String(),
 		"application", c.settings.current["application_name"], "result", result, "took", took, "waited", cur.waited, "rows", cur.rows,
-		"statement", c.withoutLiterals(cur.statement.text))
+		"path", cur.route.path, "statement", c.withoutLiterals(cur.statement.text))
 	if hasFailed {
 		logger.Warn("statement failed", "error", err)
 	} else {

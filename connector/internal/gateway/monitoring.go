@@ -46,11 +46,12 @@ func (s *Server) ready() error {
 }
 
 type metrics struct {
-	registry     *prometheus.Registry
-	statements   *prometheus.CounterVec
-	seconds      prometheus.Histogram
-	rows, bytes  prometheus.Counter
-	failedLogins prometheus.Counter
+	registry          *prometheus.Registry
+	statements, paths *prometheus.CounterVec
+	fallbacks         prometheus.Counter
+	seconds           prometheus.Histogram
+	rows, bytes       prometheus.Counter
+	failedLogins      prometheus.Counter
 }
 
 func newMetrics(s *Server) *metrics {
@@ -65,6 +66,13 @@ func newMetrics(s *Server) *metrics {
 	for _, result := range []string{"ok", "invalid", "cancelled", "limit", "failed"} {
 		m.statements.WithLabelValues(result)
 	}
+	m.paths = with.NewCounterVec(prometheus.CounterOpts{
+		Name: "nyala_sql_path_statements_total", Help: "Queries that have ended, by what has computed their result.",
+	}, []string{"path"})
+	for _, path := range []string{pathNode, pathBoth, pathDuckDB} {
+		m.paths.WithLabelValues(path)
+	}
+	m.fallbacks = counter("nyala_sql_fast_path_fallbacks_total", "Queries that were sent to a node, but that DuckDB had to run after all.")
 	m.seconds = with.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_sql_statement_seconds", Help: "Time from a query's arrival to its last row.",
 		Buckets: prometheus.ExponentialBuckets(0.01, 2, 16),

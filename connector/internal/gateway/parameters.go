@@ -54,7 +54,7 @@ func (c *session) describeWithoutArguments(s *statement) error {
 		return err
 	}
 	cur := c.newCursor(s)
-	columns, err := cur.describe(arguments)
+	columns, err := cur.describeByAnyPath(arguments)
 	inferred := cur.query.Parameters
 
 	// DuckDB rejects a null in a few places, such as the fraction of a percentile.

@@ -154,10 +154,16 @@ func (c *session) open(p *portal) error {
 }
 
 // start describes a query and starts it, on one engine and in one transaction.
-func (c *session) start(p *portal) error {
-	columns, err := p.cursor.describe(p.arguments)
-	if err != nil {
-		return err
+func (c *session) start(p *portal) (err error) {
+	if p.wrapping.explanation != nil {
+		return c.explain(p)
+	}
+
+	columns := p.cursor.takeFastPath(p.arguments, p.statement.columns)
+	if columns == nil {
+		if columns, err = p.cursor.describe(p.arguments); err != nil {
+			return err
+		}
 	}
 	if p.statement.columns == nil {
 		err = c.recordColumns(p.statement, columns, p.arguments)

@@ -15,13 +15,15 @@ import (
 
 var queryStarts = strings.Fields("select with from values table pivot unpivot describe summarize (")
 
+func isQueryStart(t dialect.Token) bool { return slices.ContainsFunc(queryStarts, t.Is) }
+
 // queryTokens returns the tokens of a query, or why it cannot run.
 func queryTokens(text string) (dialect.Statement, error) {
 	tokens, err := tokensOf(text)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(queryStarts, tokens.At(0).Is) { // DESCRIBE would take any other word for a table
+	if !isQueryStart(tokens.At(0)) { // DESCRIBE would take any other word for a table
 		return nil, dialect.SyntaxError(tokens.At(0))
 	}
 	if err := tokens.Check(); err != nil {
@@ -32,16 +34,23 @@ func queryTokens(text string) (dialect.Statement, error) {
 
 // adapt returns the query for some arguments. It needs the cursor's engine, in which it looks up types.
 func (cur *cursor) adapt(arguments []dialect.Argument) (dialect.Query, error) {
-	return cur.tokens.Adapt(dialect.Options{
+	return cur.tokens.Adapt(cur.dialectOptions(arguments))
+}
+
+func (cur *cursor) dialectOptions(arguments []dialect.Argument) dialect.Options {
+	return dialect.Options{
 		Edition: cur.session.server.options.Edition, Zone: cur.zone.String(), Arguments: arguments, PrimaryKey: cur.primaryKey,
-		Describe: func(sql string) ([]dialect.Column, error) {
-			columns, err := cur.describeSQL(sql)
-			if resultOf(err) == "invalid" {
-				return nil, nil
-			}
-			return columns, err
-		},
-	})
+		Describe: cur.describeIfValid,
+	}
+}
+
+// describeIfValid returns no columns and no error for a query that DuckDB rejects.
+func (cur *cursor) describeIfValid(sql string) ([]dialect.Column, error) {
+	columns, err := cur.describeSQL(sql)
+	if resultOf(err) == "invalid" {
+		return nil, nil
+	}
+	return columns, err
 }
 
 func (cur *cursor) describeSQL(sql string) (columns []dialect.Column, _ error) {
@@ -61,6 +70,11 @@ func (cur *cursor) columnsOf(query dialect.Query) ([]column, error) {
 	if err := cmp.Or(err, query.Doubt); err != nil {
 		return nil, err
 	}
+	return cur.clientColumns(query, described)
+}
+
+// clientColumns is columnsOf for the columns that DuckDB would describe.
+func (cur *cursor) clientColumns(query dialect.Query, described []dialect.Column) ([]column, error) {
 	if len(described) > dialect.ColumnsMax {
 		return nil, sqlstate.Errorf(sqlstate.ProgramLimitExceeded, "got %d columns, want at most %d", len(described), dialect.ColumnsMax)
 	}

@@ -26,6 +26,15 @@ var errSpoolFull = sqlstate.Errorf(sqlstate.DiskFull, "canceling statement, beca
 	"its client has read none for %s while other statements were waiting: read without a pause, or raise the gateway's --max-spool",
 	spool.StallMax)
 
+// source produces the rows of a result. It is an engine.Lease, or the rows that a node has sent.
+type source interface {
+	Next() ([]byte, error)
+	Context() context.Context
+	HasExtraTurn() bool
+	Abandon()
+	Release()
+}
+
 // result has a goroutine that moves an engine's rows to a spool as fast as they come, and then
 // releases the engine. The rows are still in the engine's format, because each request for some of
 // them may choose text or binary.
@@ -42,14 +51,14 @@ type result struct {
 	row    [][]byte
 }
 
-// newResult takes over a lease whose query has started.
-func (cur *cursor) newResult(lease *engine.Lease) *result {
+// newResult takes over a source, such as a lease whose query has started.
+func (cur *cursor) newResult(from source) *result {
 	s := cur.session.server
-	r := &result{hasExtraTurn: lease.HasExtraTurn(), abandon: lease.Abandon, spool: s.spools.NewSpool(), drained: make(chan struct{})}
+	r := &result{hasExtraTurn: from.HasExtraTurn(), abandon: from.Abandon, spool: s.spools.NewSpool(), drained: make(chan struct{})}
 	go func() {
 		defer close(r.drained)
-		r.outcome = r.drain(s, lease)
-		lease.Release()
+		r.outcome = r.drain(s, from)
+		from.Release()
 		if !isTransient(r.outcome) {
 			cur.timeout.Stop() // the client's time no longer costs an engine
 		}
@@ -58,18 +67,18 @@ func (cur *cursor) newResult(lease *engine.Lease) *result {
 	return r
 }
 
-func (r *result) drain(s *Server, lease *engine.Lease) error {
+func (r *result) drain(s *Server, from source) error {
 	// sendRow applies the exact limit. A value may be twice as long here as in the binary format.
 	remaining := 2 * s.options.ResultBytes
 	isCrowded := func() bool { return s.pool.Stats().Waiting > 0 }
 	for remaining >= 0 {
-		rows, err := lease.Next()
+		rows, err := from.Next()
 		if err != nil {
 			return err
 		}
 		remaining -= int64(len(rows))
 
-		switch err := r.spool.Write(lease.Context(), rows, isCrowded); err {
+		switch err := r.spool.Write(from.Context(), rows, isCrowded); err {
 		case nil:
 		case spool.ErrClosed:
 			remaining = min(remaining, restBytesMax)

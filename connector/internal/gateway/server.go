@@ -21,6 +21,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/internal/gateway/engine"
+	"nyala/connector/internal/gateway/fastpath"
 	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/spool"
 	"nyala/connector/internal/gateway/sqlstate"
@@ -64,6 +65,8 @@ type Server struct {
 	pool        *engine.Pool
 	spools      *spool.Store
 	tokenizing  *semaphore.Weighted // see reserveTokens
+	planner     fastpath.Planner
+	fetching    *semaphore.Weighted // the memory of the nodes' responses; see fetchedBytesMax
 	certificate *certificate        // nil without TLS
 	metrics     *metrics
 
@@ -99,10 +102,11 @@ func newServer(ctx context.Context, o Options) (_ *Server, err error) {
 	s.cluster.ColdBytesMax = o.ColdBytes
 	s.spools = spool.NewStore(os.TempDir(), o.SpoolBytes, o.Logger)
 	s.tokenizing = semaphore.NewWeighted(messageBytesMax)
+	s.fetching = semaphore.NewWeighted(allFetchedBytesMax)
 	s.mu.sessions = map[cancelKey]*session{}
 	s.pool = engine.NewPool(engine.Options{
 		Program: o.Program, Cluster: s.cluster, Concurrency: o.Concurrency, MemoryBytes: o.MemoryBytes,
-		Setup: dialect.Setup + utctime.Setup(o.Program.Version),
+		Setup: dialect.Setup + fastpath.Setup + utctime.Setup(o.Program.Version),
 	})
 	if o.CertFile != "" {
 		if s.certificate, err = loadCertificate(o); err != nil {

@@ -34,6 +34,7 @@ var settingRules = map[string]settingRule{
 	"client_min_messages": oneOf("notice", "warning", "error", "info", "log", "debug", "debug1", "debug2", "debug3", "debug4", "debug5"),
 	isolation:             oneOf(isolationLevels...),
 	defaultIsolation:      oneOf(isolationLevels...),
+	fastPathSetting:       {"on", parseSwitch},
 
 	// Drivers set these. The gateway accepts the values that describe what it does anyway.
 	"client_encoding":               fixed("UTF8", "utf-8", "'utf-8'", "unicode", "sql_ascii"),

@@ -7,11 +7,12 @@ import (
 	"nyala/connector/internal/gateway/sqlstate"
 )
 
-// wrapping is what COPY or DECLARE does with the query inside it. Such a statement is prepared, bound and run as that
+// wrapping is what COPY, DECLARE or EXPLAIN does with the query inside it. Such a statement is prepared, bound and run as that
 // query, so it has the query's parameters, checks and limits. The zero value is a statement that wraps nothing.
 type wrapping struct {
 	copy        *copyFormat
 	declaration *declaration
+	explanation *explanation
 }
 
 // hidesColumns reports whether the statement is described as one without a result.
@@ -41,6 +42,8 @@ func prepare(tokens dialect.Statement, types []uint32) (*statement, error) {
 		tokens, w.copy = r.copy()
 	case r.accept("declare"):
 		tokens, w.declaration = r.declare()
+	case r.accept("explain"):
+		tokens, w.explanation = r.explain()
 	case len(tokens) == 2 && r.accept("show", "tables"):
 		tokens, r.err = tokensOf(showTables)
 	default:
@@ -54,7 +57,7 @@ func prepare(tokens dialect.Statement, types []uint32) (*statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.hidesColumns() && !s.isQuery {
+	if w != (wrapping{}) && !s.isQuery {
 		return nil, dialect.SyntaxError(tokens.At(0))
 	}
 	if !s.isQuery && len(tokens) > commandTokensMax {

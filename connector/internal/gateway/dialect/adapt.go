@@ -48,6 +48,9 @@ type Options struct {
 	// Describe returns the columns of a query in DuckDB's dialect, without running it. It returns no
 	// columns and no error if DuckDB rejects the query. Without it, the columns of tables are unknown.
 	Describe func(sql string) ([]Column, error)
+	// DescribeTable replaces Describe for the tables and the table functions in a FROM, unless it is nil.
+	// name has the parts of a table's name. It is empty for a function, and for an earlier version of a table.
+	DescribeTable func(name []string) ([]Column, error)
 	// PrimaryKey returns the key's columns of a table of the schema main, or none if they are unknown.
 	PrimaryKey func(table string) ([]string, error)
 }

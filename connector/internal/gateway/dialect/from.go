@@ -200,11 +200,11 @@ func (a *adapter) namedTable(r *reader) (sql string, table relation, function st
 	}
 
 	// An earlier version of the table may have other columns.
-	described := sql
 	if r.peek(0).Is("at") && r.peek(1).Is("(") {
-		described += " AT (" + a.loose(r.peek(1).inside, Unknown) + ")"
+		table = a.describeTable("SELECT * FROM " + sql + " AT (" + a.loose(r.peek(1).inside, Unknown) + ")")
+	} else {
+		table = a.describeTable("SELECT * FROM "+sql, parts...)
 	}
-	table = a.describeTable("SELECT * FROM " + described)
 	table.name = name
 	if len(parts) == 1 || parts[len(parts)-2].name() == "main" {
 		table.stored = name
@@ -212,8 +212,21 @@ func (a *adapter) namedTable(r *reader) (sql string, table relation, function st
 	return sql, table, ""
 }
 
-func (a *adapter) describeTable(sql string) relation {
-	columns := a.describe(sql)
+// describeTable returns the columns of a query. If that selects all of a table, parts is the table's name.
+func (a *adapter) describeTable(sql string, parts ...Token) relation {
+	if a.DescribeTable == nil || a.err != nil {
+		columns := a.describe(sql)
+		return relation{columns: columns, isOpen: columns == nil}
+	}
+
+	var name []string
+	for _, part := range parts {
+		name = append(name, part.Value())
+	}
+	columns, err := a.DescribeTable(name)
+	if err != nil {
+		a.fail(err)
+	}
 	return relation{columns: columns, isOpen: columns == nil}
 }
 

@@ -141,14 +141,15 @@ func (a *adapter) truncate(unit, moment *value) *value {
 		// They begin with the year 1, whereas DuckDB starts them with the year 0.
 		c.arguments[1] = moment.with("("+moment.sql+") - INTERVAL 1 YEAR", t)
 		return moment.with("("+c.as(c.name, t).sql+" + INTERVAL 1 YEAR)", t)
-	case unitMicros[name] > 0 && t == Timestamptz && !isUTC(a.Zone):
+	case unitMicros[name] > 0 && t == Timestamptz && !IsUTC(a.Zone):
 		// DuckDB would put the hour that occurs twice, when the clocks go back, into one group.
 		return a.repeat(func(x []string) string { return fmt.Sprintf("truncate_locally(%s, %d)", x[0], unitMicros[name]) }, t, moment)
 	}
 	return a.withTimeMacro(c, t)
 }
 
-func isUTC(zone string) bool {
+// IsUTC reports whether a name of a time zone is one of those for UTC.
+func IsUTC(zone string) bool {
 	zone = strings.TrimPrefix(zone, "Etc/")
 	return zone == "UTC" || zone == "GMT" || zone == ""
 }

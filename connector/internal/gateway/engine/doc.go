@@ -4,7 +4,8 @@
 // # Confinement
 //
 //  1. No text of a client reaches DuckDB's shell, which has commands such as .system. A statement is
-//     hex-encoded inside query(), which accepts only one SELECT (engine.go).
+//     hex-encoded inside query(), which accepts only one SELECT (engine.go), or inside the function
+//     that only parses it (parse.go).
 //  2. DuckDB's settings allow only the cluster's catalog and bucket and the engine's own output, and are then
 //     locked, except for the time zone (confine.go).
 //  3. Those settings still let a URL name another S3 server. So all requests go to a relay.Proxy.

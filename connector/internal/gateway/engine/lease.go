@@ -144,6 +144,13 @@ func (l *Lease) Describe(sql string) (columns []Column, _ error) {
 	return columns, l.explain(err)
 }
 
+// Value returns the text of the only value of a query. The transaction may have ended after an error.
+func (l *Lease) Value(sql string) (string, error) {
+	l.engine.noteSeed(sql)
+	value, err := l.engine.value(l.ctx, selectScript(sql, "#1::VARCHAR"))
+	return value, l.explain(err)
+}
+
 // abortsTransaction is false for the errors in a statement's syntax and names. It is true, for
 // example, for a constant that DuckDB cannot convert.
 func abortsTransaction(err error) bool {

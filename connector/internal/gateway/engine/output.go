@@ -107,6 +107,21 @@ func CutRow(row [][]byte, block []byte) (_ [][]byte, rest []byte) {
 	return row, block[at+1:]
 }
 
+// AppendRow is the inverse of CutRow.
+func AppendRow(block []byte, row [][]byte) []byte {
+	for _, value := range row {
+		block = append(block, ',')
+		if value == nil || (len(value) > 0 && !bytes.ContainsAny(value, ",\"\n")) {
+			block = append(block, value...)
+			continue
+		}
+		block = append(block, '"')
+		block = append(block, bytes.ReplaceAll(value, []byte(`"`), []byte(`""`))...)
+		block = append(block, '"')
+	}
+	return append(block, '\n')
+}
+
 func unescape(value []byte) []byte {
 	if bytes.IndexByte(value, '"') < 0 {
 		return value
