@@ -36,7 +36,9 @@ const (
 )
 
 func TestGeneratedStatementsMeanTheSameAsInPostgreSQL(t *testing.T) {
-	s := &survey{grammar: readGrammar(), tolerated: readTolerated(t), outcomes: map[string]int{}, causes: map[string]*cause{}}
+	s := &survey{
+		grammar: readGrammar("testdata/grammar.txt"), tolerated: readTolerated(t), outcomes: map[string]int{}, causes: map[string]*cause{},
+	}
 	gatewayURL, postgresURL := startSamples(t, rand.New(rand.NewPCG(*generatedSeed, 0)))
 	var pairs []*pair
 	for _, zone := range []string{"UTC", "Europe/Berlin"} {

@@ -42,10 +42,10 @@ var (
 	placeholder   = regexp.MustCompile(`<(\$*)([a-z_]+)(?:@([a-z,]+))?>|<=(\d)>|@([a-z]+)`)
 )
 
-func readGrammar() grammar {
+func readGrammar(file string) grammar {
 	g := grammar{}
 	var current *symbol
-	for line := range strings.SplitSeq(string(rig.Must(os.ReadFile("testdata/grammar.txt"))), "\n") {
+	for line := range strings.SplitSeq(string(rig.Must(os.ReadFile(file))), "\n") {
 		if line == "" || line[0] == '#' {
 			continue
 		}
