@@ -248,6 +248,9 @@ func (s *Scanner) step(first int) {
 func (s *Scanner) scanRun(d *disk.RowSet, o rowset.ScanOptions) (*diskScan, error) {
 	run := cmp.Or(s.run, &pieceRun{})
 	o.First, o.Next = run.first, run.next
+
+	// Each refresh reads the same few pieces, and a large dictionary costs more than their pages.
+	o.CachedDictionaries = s.run != nil && run.next-run.first <= 2*diskPieceRows
 	scan, err := s.scanDisk(d, o)
 	if err == nil && run.splits && scan != emptyScan {
 		scan.SplitEvery(diskPieceRows)
