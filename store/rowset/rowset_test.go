@@ -335,6 +335,8 @@ func TestGolden(t *testing.T) {
 		out := write(t, vfs.NewMem(), "a", uuidSchema(6), uuidRows(seeded(4), uuidSchema(6), 40_000, 9), Options{Format: f})
 		got += fmt.Sprintf("%s\n%s\n", out.Parquet.Hash, out.Keys.Hash)
 	}
+	s, prices := priceRows(schema.Type{Kind: schema.Float64}, 170_000, 40_000, 1)
+	got += fmt.Sprintf("%s\n", write(t, vfs.NewMem(), "a", s, prices, Options{Format: LargeDictionaries}).Parquet.Hash)
 	want, err := os.ReadFile("testdata/golden.txt")
 	if err != nil || got != string(want) {
 		t.Fatalf("got\n%s, want\n%s (%v): a change of format needs a new format version; one of klauspost/compress does not",
