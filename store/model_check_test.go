@@ -45,6 +45,9 @@ func (m *model) check(r *modelReplica) {
 			m.failf("replica at %d (durable %d), scan at %d: got %s %v, want %s", r.applied, r.durable, at, got, err, want)
 			return
 		}
+		if at%8 == 0 || at == h.last { // all would double the time of the test
+			m.checkPieces(r, h, o, got)
+		}
 	}
 	m.checkOldReader(r, h)
 	m.checkNested(r)
@@ -92,16 +95,7 @@ func modelText(next func() (*batch.Batch, error), ordered bool) (string, error) 
 			return "", err
 		}
 		for i := range b.Rows {
-			key := string(b.Columns[1].Value(i).Bytes)
-			if b.Columns[1].Type.Kind != schema.String {
-				key = string(rune(b.Columns[1].Int(i)))
-			}
-			text := schema.AppendText(nil, b.Columns[0].Type, b.Columns[0].Value(i))
-			row := fmt.Sprintf("%s=%d/%s", key, b.Columns[2].Int(i), text)
-			for _, c := range b.Columns[3:] {
-				row += "/" + string(schema.AppendText(nil, c.Type, c.Value(i)))
-			}
-			out = append(out, row)
+			out = append(out, modelRowText(b, i))
 		}
 	}
 	if ordered && !slices.IsSorted(out) {
@@ -109,6 +103,19 @@ func modelText(next func() (*batch.Batch, error), ordered bool) (string, error) 
 	}
 	slices.Sort(out)
 	return fmt.Sprint(out), nil
+}
+
+func modelRowText(b *batch.Batch, i int) string {
+	key := string(b.Columns[1].Value(i).Bytes)
+	if b.Columns[1].Type.Kind != schema.String {
+		key = string(rune(b.Columns[1].Int(i)))
+	}
+	text := schema.AppendText(nil, b.Columns[0].Type, b.Columns[0].Value(i))
+	row := fmt.Sprintf("%s=%d/%s", key, b.Columns[2].Int(i), text)
+	for _, c := range b.Columns[3:] {
+		row += "/" + string(schema.AppendText(nil, c.Type, c.Value(i)))
+	}
+	return row
 }
 
 // checkDurable checks the durable position against the log, and the manifest against other

@@ -72,6 +72,7 @@ type model struct {
 	files     map[string]rowset.Hash
 	manifests map[[2]uint64][]byte // by durable index and index of the last Commit or Compact
 	replicas  []*modelReplica
+	pieces    map[string][]string // the rows of final pieces, as a cache would remember them
 	encoder   rowset.Encoder
 	fault     error
 }

@@ -3,7 +3,7 @@ package store
 // Finds the pieces that lie wholly inside the bounds of a scan, such as a window of time.
 
 import (
-	"bytes"
+	"fmt"
 	"math"
 	"slices"
 
@@ -15,11 +15,17 @@ import (
 	"nyala/store/schema"
 )
 
+// BoundSet has bit i for bound i of SplitBounds.
+type BoundSet uint16
+
+// boundsMax is the size of a BoundSet.
+const boundsMax = 16
+
 // SplitBounds separates the predicates that bound a time, an integer of the key or the first key
 // column. The rows of a file are often in the order of such a column, so a bound cuts few pieces.
 func SplitBounds(table *schema.Schema, where []rowset.Predicate) (bounds, others []rowset.Predicate) {
 	for _, p := range where {
-		if isBound(table, &p) {
+		if len(bounds) < boundsMax && isBound(table, &p) {
 			bounds = append(bounds, p)
 		} else {
 			others = append(others, p)
@@ -40,111 +46,128 @@ func isBound(table *schema.Schema, p *rowset.Predicate) bool {
 	return isTime || isKeyInteger || position == table.Key[0]
 }
 
-// pieceBounds are the bounds of a PieceScan. The index of the keys decides those of the first key
-// column, and statistics the others.
-type pieceBounds struct {
-	keys      rowset.KeySet
-	intervals []columnInterval
-	filter    *rowset.Filter // all bounds; nil if there are none
-	selection []uint64       // scratch
+// pieceBound is one bound of a PieceScan. The index of the keys decides it for the first key column, and
+// statistics do for any other.
+type pieceBound struct {
+	column     *schema.Column
+	filter     *rowset.Filter
+	isFirstKey bool
+	keys       rowset.KeySet // what it accepts, if isFirstKey
+	low, high  int64         // otherwise
 }
 
-// columnInterval is the values of an integer column that one bound accepts.
-type columnInterval struct {
-	column    *schema.Column
-	low, high int64
-}
-
-func newPieceBounds(table *schema.Schema, bounds []rowset.Predicate) (_ *pieceBounds, err error) {
-	b := &pieceBounds{}
-	if len(bounds) == 0 {
-		return b, nil
+func newPieceBound(table *schema.Schema, p rowset.Predicate) (b pieceBound, err error) {
+	position := table.PositionOf(p.Column)
+	b = pieceBound{column: &table.Columns[position], isFirstKey: position == table.Key[0]}
+	if b.isFirstKey {
+		b.keys = keysWithin(b.column, p)
+	} else {
+		b.low, b.high = intervalOf(p)
 	}
-	firstKey := &table.Columns[table.Key[0]]
-	var narrowed Scanner
-	narrowed.bindRange(firstKey, [][]byte{nil}, bounds)
-	b.keys = narrowed.keys
-
-	for _, p := range bounds {
-		if p.Column != firstKey.ID {
-			b.intervals = append(b.intervals, intervalOf(&table.Columns[table.PositionOf(p.Column)], &p))
-		} else if isAboveAllKeys(firstKey, &p) {
-			b.keys.To = []byte{}
-		}
-	}
-	b.filter, err = rowset.NewFilter(bounds, table.Columns)
+	b.filter, err = rowset.NewFilter([]rowset.Predicate{p}, table.Columns)
 	return b, err
 }
 
-// isAboveAllKeys reports whether a bound accepts only what follows the greatest possible key. A range
-// of keys cannot start there.
-func isAboveAllKeys(c *schema.Column, p *rowset.Predicate) bool {
-	return p.Op == rowset.Greater && rowset.AfterPrefix(schema.AppendKeyValue(nil, c.Type, p.Values[0])) == nil
-}
-
-func intervalOf(c *schema.Column, p *rowset.Predicate) columnInterval {
-	in := columnInterval{column: c, low: math.MinInt64, high: math.MaxInt64}
-	switch value := p.Values[0].Int; {
-	case p.Op == rowset.GreaterEqual:
-		in.low = value
+// keysWithin returns exactly the keys that a bound of the first key column accepts.
+func keysWithin(c *schema.Column, p rowset.Predicate) rowset.KeySet {
+	at := schema.AppendKeyValue(nil, c.Type, p.Values[0])
+	after := rowset.AfterPrefix(at) // nil for the greatest possible value
+	switch {
+	case p.Op == rowset.Less:
+		return rowset.KeySet{To: at}
 	case p.Op == rowset.LessEqual:
-		in.high = value
+		return rowset.KeySet{To: after}
+	case p.Op == rowset.GreaterEqual:
+		return rowset.KeySet{From: at}
+	case after == nil:
+		return rowset.KeySet{From: at, To: at}
+	}
+	return rowset.KeySet{From: after}
+}
+
+// intervalOf returns the least and the greatest integer that a bound accepts.
+func intervalOf(p rowset.Predicate) (low, high int64) {
+	value := p.Values[0].Int
+	switch {
+	case p.Op == rowset.GreaterEqual:
+		return value, math.MaxInt64
+	case p.Op == rowset.LessEqual:
+		return math.MinInt64, value
 	case p.Op == rowset.Greater && value < math.MaxInt64:
-		in.low = value + 1
+		return value + 1, math.MaxInt64
 	case p.Op == rowset.Less && value > math.MinInt64:
-		in.high = value - 1
-	default:
-		in.low, in.high = math.MaxInt64, math.MinInt64
+		return math.MinInt64, value - 1
 	}
-	return in
+	return math.MaxInt64, math.MinInt64
 }
 
-// excludes reports whether the manifest shows that no row of a file is inside the bounds.
-func (b *pieceBounds) excludes(d *disk.RowSet) bool {
-	return slices.ContainsFunc(b.intervals, func(in columnInterval) bool {
-		least, greatest := keyrange.OfColumn(d.Summary, in.column.ID)
-		return greatest < in.low || least > in.high
-	})
+// excludes reports whether the manifest shows that no row of a file satisfies the bound. It leaves the first
+// key column to the scan's range of keys.
+func (b *pieceBound) excludes(d *disk.RowSet) bool {
+	least, greatest := keyrange.OfColumn(d.Summary, b.column.ID)
+	return !b.isFirstKey && (greatest < b.low || least > b.high)
 }
 
-// rowsInside returns rows of a file that satisfy all bounds. It reads nothing if the manifest decides.
-func (b *pieceBounds) rowsInside(d *disk.RowSet) (rows rowset.Spans, err error) {
-	rows = rows.Add(0, int(d.Rows))
-	hasAllKeys := bytes.Compare(b.keys.From, d.Summary.Least) <= 0 && b.keys.Contains(d.Summary.Greatest)
-	if !hasAllKeys {
-		if rows, err = d.Locate(&b.keys); err != nil {
-			return nil, err
+// rowsInside returns rows of a file that satisfy the bound: all of them if isFirstKey, and otherwise those
+// of the pages that have no other. It reads nothing if the manifest decides.
+func (b *pieceBound) rowsInside(d *disk.RowSet) (rowset.Spans, error) {
+	all := rowset.Spans{}.Add(0, int(d.Rows))
+	if b.isFirstKey {
+		if b.keys.Contains(d.Summary.Least) && b.keys.Contains(d.Summary.Greatest) {
+			return all, nil
 		}
+		return d.Locate(&b.keys)
 	}
 
-	for _, in := range b.intervals {
-		least, greatest := keyrange.OfColumn(d.Summary, in.column.ID)
-		if !in.column.Nullable && in.low <= least && greatest <= in.high {
-			continue
-		}
-		file, err := d.Load()
+	least, greatest := keyrange.OfColumn(d.Summary, b.column.ID)
+	if !b.column.Nullable && b.low <= least && greatest <= b.high {
+		return all, nil
+	}
+	file, err := d.Load()
+	if err != nil {
+		return nil, err
+	}
+	return file.Within(b.column, b.low, b.high)
+}
+
+// rowsInside returns the rows of a file for each bound.
+func (p *PieceScan) rowsInside(d *disk.RowSet) (inside []rowset.Spans, _ error) {
+	for i := range p.bounds {
+		rows, err := p.bounds[i].rowsInside(d)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("store: rowset %d: %w", d.ID, err)
 		}
-		within, err := file.Within(in.column, in.low, in.high)
-		if err != nil {
-			return nil, err
-		}
-		rows = rows.Intersect(within)
+		inside = append(inside, rows)
 	}
-	return rows, nil
+	return inside, nil
 }
 
-// holdFor reports whether all rows of some batches satisfy the bounds. Batches have no statistics,
-// but this is far cheaper than to aggregate them.
-func (b *pieceBounds) holdFor(batches []mem.Batch) bool {
-	for i := 0; b.filter != nil && i < len(batches); i++ {
-		rows := batches[i].Rows
-		b.selection = batch.SelectAll(b.selection, rows.Rows)
-		b.filter.Apply(rows, b.selection)
-		if batch.CountBits(b.selection) < rows.Rows {
-			return false
+// cutsOf returns the bounds that some of the rows [first, next) may not satisfy, given rowsInside.
+func cutsOf(inside []rowset.Spans, first, next int) (cuts BoundSet) {
+	for i, rows := range inside {
+		if !rows.Covers(first, next) {
+			cuts |= 1 << i
 		}
 	}
-	return true
+	return cuts
+}
+
+// allCuts returns the set of all bounds.
+func (p *PieceScan) allCuts() BoundSet { return BoundSet(1<<len(p.bounds) - 1) }
+
+// cutsOfBatches returns the bounds that some row does not satisfy. Batches have no statistics, but to test
+// their rows is far cheaper than to aggregate them.
+func (p *PieceScan) cutsOfBatches(batches []mem.Batch) (cuts BoundSet) {
+	s := p.whole
+	for i := range p.bounds {
+		isCut := slices.ContainsFunc(batches, func(b mem.Batch) bool {
+			s.selection = batch.SelectAll(s.selection, b.Rows.Rows)
+			p.bounds[i].filter.Apply(b.Rows, s.selection)
+			return batch.CountBits(s.selection) < b.Rows.Rows
+		})
+		if isCut {
+			cuts |= 1 << i
+		}
+	}
+	return cuts
 }

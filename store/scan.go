@@ -66,6 +66,8 @@ type ScanOptions struct {
 	// Recurring is a hint that the rows will be deleted, and the scan repeated. If its only predicate is Less
 	// or IsNull on a time column, later such scans skip the pages without a live match (liveFloors).
 	Recurring bool
+	// CountsCold allows Scanner.ColdBytes. The scan then pins its cold files until it is closed.
+	CountsCold bool
 }
 
 // Scanner returns the rows of a tablet at one timestamp. It pins the rowsets that it started with,
@@ -98,7 +100,8 @@ type Scanner struct {
 	found     int           // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
-	cold      *cold.Reader // nil unless one of disks is cold
+	cold      *cold.Reader   // nil unless one of disks is cold
+	coldDisks []*disk.RowSet // for ScanOptions.CountsCold; each is held once more
 
 	search *disk.FloorSearch // for ScanOptions.Recurring, or nil
 	run    *pieceRun         // for PieceScan.Read, or nil
@@ -169,6 +172,10 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if !held || !scan.narrow(t) {
 		scan.Close()
 		return t.Scan(o)
+	}
+
+	if o.CountsCold {
+		scan.coldDisks = holdCold(scan.disks)
 	}
 
 	// The merge takes over the rowsets, and divides its memory among those that remain, so it comes
@@ -456,6 +463,7 @@ func (s *Scanner) Close() error {
 		s.merge.Close()
 	}
 	disk.ReleaseAll(s.disks)
+	disk.ReleaseAll(s.coldDisks)
 	s.spills.release()
 	s.disks = nil
 	s.spills = nil

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/offsets/assert"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -34,6 +35,7 @@ type aggregation struct {
 	request  query.Request // with a fixed Now, so that other nodes bind the same conditions
 	relative relativity
 	sort     []aggregate.Order // of the result; nil means by its keys
+	extremes store.Extremes
 }
 
 // bindAggregation returns the aggregation of a request, and the plan that reads its input.
@@ -58,6 +60,7 @@ func bindAggregation(table string, s *schema.Schema, q query.Request) (*query.Pl
 		return nil, nil, err
 	}
 	a.relative = a.relativityOf(table, input, plan)
+	a.extremes = extremesOf(terms, plan)
 	return plan, a, nil
 }
 
@@ -130,7 +133,15 @@ func (a *aggregateRead) end(err error) (*aggregate.Groups, error) {
 // aggregate reads all tablets, and returns their groups in order.
 func (r *Reader) aggregate(ctx context.Context, table *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	read := r.beginAggregation(table.ID, tablets, scan)
-	groups, err := read.end(r.aggregateTablets(ctx, tablets, scan, read))
+	scan.sink = read.sink
+	var err error
+	if scan.wantsEndsOfRanges() {
+		err = r.aggregateEnds(ctx, byRange(table, tablets), scan)
+	} else {
+		err = r.aggregateTablets(ctx, tablets, scan)
+	}
+
+	groups, err := read.end(err)
 	var out *aggregate.Output
 	if err == nil {
 		out, err = scan.aggregation.result(groups)
@@ -146,21 +157,21 @@ func (r *Reader) aggregate(ctx context.Context, table *catalog.Table, tablets []
 	return nil, err
 }
 
-// aggregateTablets adds tablets to a read.
-func (r *Reader) aggregateTablets(ctx context.Context, tablets []catalog.TabletID, scan tabletScan, read *aggregateRead) error {
+// aggregateTablets adds tablets to the scan's sink.
+func (r *Reader) aggregateTablets(ctx context.Context, tablets []catalog.TabletID, scan tabletScan) error {
 	// Sleeping tablets are looked up first, because a goroutine for each would cost more than its entry.
 	var missed []catalog.TabletID
-	keepAs := map[catalog.TabletID]*sleepingGroups{}
+	keepAs := map[catalog.TabletID]*cachePlace{}
 	for _, id := range tablets {
 		t, _ := scan.view.Tablet(id)
-		if isFound, place := read.lookUpSleeping(t, &scan); !isFound {
+		if isFound, place := scan.sink.lookUpSleeping(t, &scan); !isFound {
 			missed = append(missed, id)
 			keepAs[id] = place
 		}
 	}
 
 	return eachTablet(ctx, missed, scan.parallel, func(ctx context.Context, id catalog.TabletID) error {
-		return read.collect(keepAs[id], func(sink *groupSink) error {
+		return scan.sink.collect(keepAs[id], func(sink *groupSink) error {
 			scan := scan
 			scan.keys, scan.sink = scan.keysOf[id], sink
 			in, err := r.openTablet(ctx, id, scan)

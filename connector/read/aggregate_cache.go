@@ -38,37 +38,37 @@ func (a *aggregateRead) lookUpPieces(id catalog.TabletID, pieces []store.Piece, 
 // lookUpSpan looks up the entry that starts with the first piece, and returns how many pieces it decides.
 func (a *aggregateRead) lookUpSpan(id catalog.TabletID, pieces []store.Piece) (n int, _ *groupcache.Entry, isWorthKeeping bool) {
 	first := &pieces[0]
-	if !first.IsFinal || !a.mayRemember(first.IsCut) {
+	if !first.IsFinal || !a.mayRemember(first.Cuts) {
 		return 1, nil, false
 	}
-	key := a.pieceKey(id, first)
-	entry := a.cache.Get(key)
+	place := a.placeOfPiece(id, first)
+	entry := a.cache.Get(place.key)
 	if entry == nil {
 		return 1, nil, true
 	}
 
 	// The entry may have several pieces. It is of no use if a bound has reached one of them since.
-	dead := first.Dead
+	place.version.Dead = first.Dead
 	for n = 1; n < len(pieces) && pieces[n].First < entry.Version.Next && pieces[n].IsFinal && pieces[n].Follows(&pieces[n-1]); n++ {
-		dead += pieces[n].Dead
+		place.version.Dead += pieces[n].Dead
 	}
 	if pieces[n-1].Next != entry.Version.Next {
 		return 1, nil, true
 	}
-	entry, isWorthKeeping = a.compare(key, entry, a.versionOf(key, groupcache.Version{Next: entry.Version.Next, Dead: dead}))
+	place.version.Next = entry.Version.Next
+	entry, isWorthKeeping = a.compare(entry, place)
 	return n, entry, isWorthKeeping
 }
 
 // compare returns an entry if it has the groups of a version. Rows that have changed since the last
 // read will probably change again. They are remembered only after two reads have seen the same version,
 // so scattered updates cost no more than without the cache.
-func (a *aggregateRead) compare(key groupcache.Key, entry *groupcache.Entry, now groupcache.Version) (_ *groupcache.Entry,
-	isWorthKeeping bool) {
+func (a *aggregateRead) compare(entry *groupcache.Entry, now cachePlace) (_ *groupcache.Entry, isWorthKeeping bool) {
 	switch {
 	case entry == nil:
 		return nil, true
-	case entry.Version != now:
-		a.cache.Put(key, &groupcache.Entry{Version: now, IsChanging: true})
+	case entry.Version != now.version:
+		a.cache.Put(now.key, &groupcache.Entry{Version: now.version, IsChanging: true})
 		return nil, false
 	case entry.IsChanging:
 		return nil, true
@@ -76,63 +76,71 @@ func (a *aggregateRead) compare(key groupcache.Key, entry *groupcache.Entry, now
 	return entry, false
 }
 
-// mayRemember reports whether the read uses the cache for rows that its bounds cut, or for others.
-func (a *aggregateRead) mayRemember(isCut bool) bool {
-	return a.cache != nil && (!isCut || a.plan.relative == relativeNothing)
+// mayRemember reports whether the read uses the cache for rows that these bounds cut.
+func (a *aggregateRead) mayRemember(cuts store.BoundSet) bool {
+	return a.cache != nil && a.plan.relative&relativity(cuts) == 0
 }
 
-func (a *aggregateRead) pieceKey(id catalog.TabletID, first *store.Piece) groupcache.Key {
-	return groupcache.Key{Question: a.question.terms, Tablet: uint64(id), Source: first.Source, First: first.First, IsCut: first.IsCut}
-}
-
-// versionOf adds the bounds to a version, if they matter.
-func (a *aggregateRead) versionOf(key groupcache.Key, v groupcache.Version) groupcache.Version {
-	if key.IsCut {
-		v.Bounds = a.question.bounds
-	}
-	return v
-}
-
-// sleepingGroups is the place of all groups of a sleeping tablet in the cache.
-type sleepingGroups struct {
+// cachePlace is where the groups of some rows belong in the cache.
+type cachePlace struct {
 	key     groupcache.Key
 	version groupcache.Version
 }
 
-// lookUpSleeping adds the groups of a sleeping tablet to the read if the cache has them. That needs only the
+// placeOf returns the part of a place that the question and the tablet determine.
+func (a *aggregateRead) placeOf(id catalog.TabletID, cuts store.BoundSet) cachePlace {
+	bounds := a.question.digestOfCuts(cuts)
+	return cachePlace{
+		key:     groupcache.Key{Question: a.question.terms, Tablet: uint64(id), Cuts: bounds.key},
+		version: groupcache.Version{Bounds: bounds.version},
+	}
+}
+
+// placeOfPiece returns the place of an entry that starts with a piece. Its version has no rows yet.
+func (a *aggregateRead) placeOfPiece(id catalog.TabletID, first *store.Piece) cachePlace {
+	place := a.placeOf(id, first.Cuts)
+	place.key.Source, place.key.First = first.Source, first.First
+	return place
+}
+
+// lookUpSleeping adds the groups of a sleeping tablet to s if the cache has them. That needs only the
 // catalog, so the tablet is not opened, and may be on another node. Otherwise keepAs, if not nil, is
 // where they belong.
-func (a *aggregateRead) lookUpSleeping(t *catalog.Tablet, scan *tabletScan) (isFound bool, keepAs *sleepingGroups) {
+func (s *groupSink) lookUpSleeping(t *catalog.Tablet, scan *tabletScan) (isFound bool, keepAs *cachePlace) {
+	a := s.state.read
 	if t == nil || t.Asleep == nil || scan.at < int64(t.Asleep.Last) {
 		return false, nil
 	}
-	key := groupcache.Key{Question: a.question.terms, Tablet: uint64(t.ID), IsCut: !isInsideBounds(t, scan.plan)}
-	if !a.mayRemember(key.IsCut) {
+	bounds, _ := store.SplitBounds(scan.plan.Schema, scan.plan.Where)
+	cuts := cutsOfTablet(t, scan.plan.Schema, bounds)
+	if !a.mayRemember(cuts) {
 		return false, nil
 	}
 
-	version := a.versionOf(key, groupcache.Version{Closed: t.Asleep.Closed, Wakes: t.Wakes, Last: int64(t.Asleep.Last)})
-	entry, isWorthKeeping := a.compare(key, a.cache.Get(key), version)
+	place := a.placeOf(t.ID, cuts)
+	place.version.Closed, place.version.Wakes, place.version.Last = t.Asleep.Closed, t.Wakes, int64(t.Asleep.Last)
+	entry, isWorthKeeping := a.compare(a.cache.Get(place.key), place)
 	if entry != nil {
 		a.cache.Count(1, 0)
-		a.sink.addFound(entry)
+		s.addFound(entry)
 		return true, nil
 	}
 	a.cache.Count(0, 1)
 	if !isWorthKeeping {
 		return false, nil
 	}
-	return false, &sleepingGroups{key: key, version: version}
+	return false, &place
 }
 
 // collect calls add with the sink for a tablet's groups, and remembers them at keepAs, which may be nil.
-func (a *aggregateRead) collect(keepAs *sleepingGroups, add func(*groupSink) error) error {
-	if keepAs == nil || !a.cache.HasSpace() {
-		return add(a.sink)
+func (s *groupSink) collect(keepAs *cachePlace, add func(*groupSink) error) error {
+	if keepAs == nil || !s.state.read.cache.HasSpace() {
+		return add(s)
 	}
 
 	// A bound that cuts the tablet may slide, and then only its pieces are found again.
-	sink := newSink(a.sink.state.newChild(), keepAs.key.IsCut)
+	isCut := keepAs.key.Cuts != groupcache.Digest{}
+	sink := newSink(s.state.newChild(), isCut)
 	if err := add(sink); err != nil {
 		return err
 	}

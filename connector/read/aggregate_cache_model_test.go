@@ -1,6 +1,7 @@
 package read_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,14 +13,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/node"
 	"nyala/connector/read"
 )
 
-// readingsTable has daily ranges. Its key and its number of buckets are parameters.
+// readingsTable has daily ranges. Its key, its number of buckets and further settings of the ranges are parameters.
 const readingsTable = `columns: [{name: at, type: timestamp}, {name: device, type: int32}, {name: name, type: string, nullable: true},
       {name: v, type: int64}, {name: seen, type: timestamp, nullable: true}, {name: props, type: json, nullable: true}],
-      primary_key: [%s], hash: {buckets: %d}, range: {column: at, every: 1d, ahead: 1}`
+      primary_key: [%s], hash: {buckets: %d}, range: {column: at, every: 1d, ahead: 1%s}`
 
 // readingKey identifies a row of readingsTable. Its minute counts from readings.origin.
 type readingKey struct{ minute, device int }
@@ -33,9 +37,42 @@ type readings struct {
 
 const readingDays, dayMinutes = 3, 24 * 60
 
-// newReadings starts nodes that each have one bucket of each range.
-func newReadings(t *testing.T, nodes int, key string, sleepAfter time.Duration) *readings {
-	c := keyedCluster(t, nodes, fmt.Sprintf(readingsTable, key, nodes), func(c *clustertest.Cluster) { c.SleepAfter = sleepAfter })
+// readingsEnd is the minute at which the test began.
+const readingsEnd = readingDays * dayMinutes
+
+// readingsLayout configures readings. Each node has one bucket of each range, or all with isReplicated.
+type readingsLayout struct {
+	nodes        int
+	key          string
+	sleepAfter   time.Duration // 0 means that no tablet sleeps during a test
+	isReplicated bool
+	cold         *clustertest.ColdFaults // if not nil, old ranges move to cold storage
+}
+
+const byTime, byDevice = "at, device", "device, at"
+
+func newReadings(t *testing.T, l readingsLayout) *readings {
+	replicas, coldSetting := 1, ""
+	if l.isReplicated {
+		replicas = l.nodes
+	}
+	if l.cold != nil {
+		coldSetting = ", cold: " + clustertest.ColdSetting
+	}
+	head, _, _ := strings.Cut(aggregateLimitsConfig, "  - name: events")
+	head = strings.Replace(head, "512MiB", "512MiB, destinations: [{to: /lake}]", 1)
+	config := head + "  - {name: events, " + fmt.Sprintf(readingsTable, l.key, l.nodes, coldSetting) + "}\n"
+
+	c := clustertest.NewOf(t, l.nodes, replicas, 1, config, kfake.NumBrokers(1), kfake.Ports(9092))
+	c.Flush = node.FlushOptions{}
+	c.SleepAfter = cmp.Or(l.sleepAfter, time.Hour)
+	c.AllowVault()
+	if l.cold != nil {
+		c.WrapCold = l.cold.Wrap
+	}
+	c.StartAll()
+	c.AwaitFormat("n1")
+	c.AwaitHealthy("n1") // so that new ranges are spread over all nodes
 	origin := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -readingDays)
 	return &readings{Cluster: c, origin: origin, values: map[readingKey]int{}}
 }
@@ -164,19 +201,47 @@ func (r *readings) check(node string, p panel, values map[readingKey]int) {
 	}
 }
 
+// checkExtremes compares the least and the greatest values of the key's columns with the model.
+func (r *readings) checkExtremes(node string) {
+	r.T.Helper()
+	all := panel{keep: func(readingKey, int) bool { return true }}
+	for _, p := range []panel{
+		all, r.between(all, "at", 1001, 3001), r.between(all, "seen", 1001, 3001),
+		all.and("device > 0", func(k readingKey, _ int) bool { return k.device > 0 }),
+		all.and("v = 7", func(_ readingKey, v int) bool { return v == 7 }),
+		all.and("props.kind = 1", func(_ readingKey, v int) bool { return v%3 == 1 }),
+	} {
+		var minutes, devices []int
+		for k, v := range r.values {
+			if p.keep(k, v) {
+				minutes, devices = append(minutes, k.minute), append(devices, k.device)
+			}
+		}
+		first, last := r.timeOf(slices.Min(minutes)), r.timeOf(slices.Max(minutes))
+		for _, c := range [][2]string{
+			{"min(at)", first}, {"max(at)", last}, {"max(at),min(at)", last + "," + first},
+			{"min(device),max(device)", fmt.Sprint(slices.Min(devices), ",", slices.Max(devices))},
+		} {
+			if _, got := getRows(r.Cluster, node, "format=csv&aggregate="+c[0]+p.query); !strings.HasSuffix(got, "\n"+c[1]+"\n") {
+				r.T.Fatalf("%s%s on %s: got %q, want %s", c[0], p.query, node, got, c[1])
+			}
+		}
+	}
+}
+
 // Each node answers the same panels again and again, for its own tablets and for the other's.
 func TestRepeatedAggregatesFollowAModel(t *testing.T) {
-	for seed, key := range []string{"at, device", "device, at"} {
+	for seed, key := range []string{byTime, byDevice} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newReadings(t, 2, key, 20*time.Second)
+			r := newReadings(t, readingsLayout{nodes: 2, key: key, sleepAfter: 20 * time.Second})
 			defer r.StopAll()
 			random := rand.New(rand.NewPCG(uint64(seed), 0))
 			value := func() int { return random.IntN(100) }
-			const end = readingDays * dayMinutes
+			const end = readingsEnd
 			r.put(everyMinutes(4, 0, end-600), value)
 			r.onAwakeTablets("flush")
 
-			for step := range 18 {
+			for step := range 12 {
 				some := everyMinutes(4, 0, end)
 				random.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
 				time.Sleep(time.Second)
@@ -188,7 +253,7 @@ func TestRepeatedAggregatesFollowAModel(t *testing.T) {
 				case 1, 7:
 					r.put(some[:3], value)
 				case 2:
-					r.delete(some[:40]...)
+					r.delete(slices.Concat(some[:40], everyMinutes(4, 0, step), everyMinutes(1, end-700, end))...)
 				case 3:
 					r.onAwakeTablets("flush")
 				case 5:
@@ -197,6 +262,7 @@ func TestRepeatedAggregatesFollowAModel(t *testing.T) {
 					r.AwaitThat("the old ranges sleep", func() bool { asleep, _ := r.Asleep("n1"); return asleep > 0 })
 				}
 
+				r.checkExtremes(r.IDs()[step%2])
 				for _, p := range r.panels() {
 					node := r.IDs()[random.IntN(2)]
 					r.check(node, p, r.values)

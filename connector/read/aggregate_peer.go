@@ -35,8 +35,8 @@ func (a *aggregation) addParameters(values url.Values, plan *query.Plan) {
 		values.Set("time_zone", a.request.TimeZone)
 	}
 	values["group_by"], values["aggregate"] = a.request.GroupBy, a.request.Aggregate
-	if a.relative != relativeNothing {
-		values.Set("relative", string(a.relative)) // where= has the times that it stands for
+	if a.relative != 0 {
+		values.Set("relative", strconv.FormatInt(int64(a.relative), 10)) // where= has the times that it stands for
 	}
 	if plan.Rest != nil {
 		values["condition"] = a.request.Where
@@ -53,10 +53,15 @@ func bindPartial(table string, s *schema.Schema, q query.Request, values url.Val
 		}
 	}
 	plan, groups, err := bindAggregation(table, s, q)
-	if err == nil && values.Has("relative") {
-		groups.relative = relativity(values.Get("relative"))
+	if err != nil || !values.Has("relative") {
+		return plan, groups, err
 	}
-	return plan, groups, err
+	relative, err := strconv.ParseInt(values.Get("relative"), 10, 64)
+	if err != nil {
+		return nil, nil, fmt.Errorf("relative %q: want a number", values.Get("relative"))
+	}
+	groups.relative = relativity(relative)
+	return plan, groups, nil
 }
 
 // servePartial responds with the partial groups of a tablet. format is as for reserve.
@@ -80,6 +85,7 @@ func (r *Reader) servePartial(w http.ResponseWriter, req *http.Request, table ca
 	start := func() {
 		if out == nil {
 			repeatSince(w, q)
+			scan.cold.report(w)
 			w.Header().Set(aggregatedHeader, aggregate.Version)
 			w.Header().Set("Content-Type", batchesContentType)
 			out = query.NewStreamWriter(w)
@@ -96,8 +102,9 @@ func (r *Reader) servePartial(w http.ResponseWriter, req *http.Request, table ca
 	if !ok || t.Asleep == nil || t.Asleep.Closed != closed {
 		t = nil
 	}
-	if isFound, keepAs := read.lookUpSleeping(t, &scan); !isFound {
-		err = read.collect(keepAs, func(sink *groupSink) error {
+	if isFound, keepAs := read.sink.lookUpSleeping(t, &scan); !isFound {
+		err = read.sink.collect(keepAs, func(sink *groupSink) error {
+			scan := scan
 			scan.sink = sink
 			return r.aggregateRequested(req, scan)
 		})

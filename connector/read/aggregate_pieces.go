@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"sync"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/aggregate"
 	"nyala/connector/internal/groupcache"
 	"nyala/offsets/assert"
 	"nyala/store"
@@ -61,9 +63,8 @@ func (r *Reader) openGroups(ctx context.Context, local Replica, scan tabletScan)
 // run is the first worker.
 func (t *tabletGroups) run() {
 	w := &pieceWorker{tablet: t}
-	all, err := t.pieces.List()
-	if err == nil {
-		t.found, w.todo = t.read().lookUpPieces(t.id, all, t.scan.sink.remembersPieces)
+	var err error
+	if t.found, w.todo, err = t.divide(); err == nil {
 		err = w.work()
 	}
 	if err != nil {
@@ -79,6 +80,33 @@ func (t *tabletGroups) run() {
 		t.firstErr = err
 		close(t.isReady)
 	}
+}
+
+// divide returns what the cache has of the tablet, and the pieces that have to be read.
+func (t *tabletGroups) divide() (found []*groupcache.Entry, missed []missedPiece, err error) {
+	var all []store.Piece
+	if a := t.scan.aggregation; a.wantsOnlyExtremes() && t.scan.plan.Rest == nil {
+		all, err = t.pieces.ListExtremes(a.extremes)
+	} else {
+		all, err = t.pieces.List()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	found, missed = t.read().lookUpPieces(t.id, all, t.scan.sink.remembersPieces)
+	if t.scan.cold == nil {
+		return found, missed, nil
+	}
+
+	coldBytes := int64(0)
+	for i := range missed {
+		bytes, err := t.pieces.ColdBytes(&missed[i].Piece)
+		if err != nil {
+			return nil, nil, err
+		}
+		coldBytes += bytes
+	}
+	return found, missed, t.scan.cold.spend(coldBytes)
 }
 
 func (t *tabletGroups) read() *aggregateRead { return t.scan.sink.state.read }
@@ -123,7 +151,9 @@ type pieceWorker struct {
 	isReady bool          // it has had a response of the disk
 	hasSlot bool          // it holds an element of aggregateRead.slots
 
-	hasBegunPiece bool // it has added rows of todo[0]
+	scanner       *store.Scanner // of the current run
+	runLength     int            // how many pieces of todo it has
+	hasBegunPiece bool           // it has added rows of todo[0]
 
 	shared *groupState // from the sink, for the rows that are not remembered; nil until it has some
 	span   *pieceSpan  // nil unless it has read pieces that will be remembered
@@ -132,9 +162,8 @@ type pieceWorker struct {
 
 // pieceSpan is consecutive pieces whose groups become one entry.
 type pieceSpan struct {
-	key     groupcache.Key
-	version groupcache.Version
-	state   *groupState
+	cachePlace
+	state *groupState
 }
 
 // rowsPerGroupMin is the ratio of rows to groups from which an entry ends with its piece. With more
@@ -165,37 +194,26 @@ func (w *pieceWorker) readRun() error {
 		}
 		run = append(run, next.Piece)
 	}
-	scanner := t.pieces.Read(run)
-	defer scanner.Close()
-	rows, err := t.reader.aggregationInput(scanner, t.scan)
+	w.scanner, w.runLength = t.pieces.Read(run), len(run)
+	defer w.scanner.Close()
+	rows, err := t.reader.aggregationInput(w.scanner, t.scan)
 	if err != nil {
 		return err
 	}
 
-	// Passing pieces on may shorten the run, so it also ends with w.todo.
-	for left := len(run); left > 0 && len(w.todo) > 0; {
-		b, err := rows.Next()
-		if err != nil && err != io.EOF {
-			return err
-		}
-		if err := w.awaitTurn(); err != nil {
-			return err
-		}
-
-		// The batch completes all earlier pieces, including those without a matching row.
-		for left > 0 && len(w.todo) > 0 && (b == nil || scanner.Position() >= w.todo[0].Next) {
-			left--
-			if err := w.endPiece(left == 0 || len(w.todo) == 1); err != nil {
-				return err
-			}
-		}
-		if b != nil && len(w.todo) > 0 {
-			if err := w.addRows(b); err != nil {
-				return err
-			}
-		}
+	if err := Each(rows, w.addRows); err != nil {
+		return err
 	}
-	return nil
+	return w.advanceTo(math.MaxInt)
+}
+
+// advanceTo ends the pieces of the run that precede a row, including those without a match.
+func (w *pieceWorker) advanceTo(row int) error {
+	err := w.awaitTurn()
+	for err == nil && w.runLength > 0 && row >= w.todo[0].Next {
+		err = w.endPiece()
+	}
+	return err
 }
 
 // awaitTurn returns once the worker may use the sink and a core. The first worker takes its slot only
@@ -221,8 +239,11 @@ func (w *pieceWorker) awaitTurn() error {
 	}
 }
 
-// addRows accumulates a batch of the current piece.
+// addRows accumulates the last batch of the scanner.
 func (w *pieceWorker) addRows(b *batch.Batch) error {
+	if err := w.advanceTo(w.scanner.Position()); err != nil {
+		return err
+	}
 	if !w.hasBegunPiece {
 		w.hasBegunPiece = true
 		w.shareIfIdle()
@@ -237,8 +258,7 @@ func (w *pieceWorker) addRows(b *batch.Batch) error {
 func (w *pieceWorker) beginState() {
 	t, piece := w.tablet, &w.todo[0]
 	if piece.remembers && t.read().cache.HasSpace() {
-		key := t.read().pieceKey(t.id, &piece.Piece)
-		w.span = &pieceSpan{key: key, version: t.read().versionOf(key, groupcache.Version{}), state: t.scan.sink.state.newChild()}
+		w.span = &pieceSpan{cachePlace: t.read().placeOfPiece(t.id, &piece.Piece), state: t.scan.sink.state.newChild()}
 		w.add = w.span.state.adder()
 		return
 	}
@@ -249,13 +269,15 @@ func (w *pieceWorker) beginState() {
 }
 
 // endPiece moves on to the next piece.
-func (w *pieceWorker) endPiece(endsRun bool) error {
+func (w *pieceWorker) endPiece() error {
 	if w.add == nil {
 		w.beginState()
 	}
 	piece, span := &w.todo[0], w.span
 	w.todo = w.todo[1:]
 	w.hasBegunPiece = false
+	w.runLength--
+	endsRun := w.runLength == 0
 	if endsRun {
 		w.add, w.span = nil, nil
 	}
@@ -265,7 +287,8 @@ func (w *pieceWorker) endPiece(endsRun bool) error {
 
 	span.version.Next = piece.Next
 	span.version.Dead += piece.Dead
-	if !endsRun && !span.state.hasAtMost((piece.Next-span.key.First)/rowsPerGroupMin) {
+	hasFewGroups := func(g *aggregate.Groups) bool { return rowsPerGroupMin*g.Len() <= piece.Next-span.key.First }
+	if !endsRun && !span.state.satisfies(hasFewGroups) {
 		return nil
 	}
 	w.add, w.span = nil, nil
@@ -298,6 +321,10 @@ func (w *pieceWorker) shareIfIdle() {
 	}
 
 	helper := &pieceWorker{tablet: t, todo: w.todo[keep:], isReady: true, hasSlot: true}
+	if keep < w.runLength {
+		w.scanner.StopAt(w.todo[keep].First)
+		w.runLength = keep
+	}
 	w.todo = w.todo[:keep]
 	t.helpers.Go(func() {
 		if err := helper.work(); err != nil {

@@ -99,11 +99,11 @@ func (s *groupState) mergeEntry(e *groupcache.Entry) error {
 	return nil
 }
 
-// hasAtMost reports whether s has at most that many groups, and has not spilled.
-func (s *groupState) hasAtMost(groups int) bool {
+// satisfies reports whether s has not spilled, and its groups pass a test.
+func (s *groupState) satisfies(test func(*aggregate.Groups) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.mu.groups != nil && s.mu.groups.Len() <= groups
+	return s.mu.groups != nil && test(s.mu.groups)
 }
 
 // spill passes the groups to the parent.

@@ -127,14 +127,23 @@ func (r *Reader) allLackKeys(tablets []catalog.TabletID, scan *tabletScan) bool 
 	return true
 }
 
-// countAsleep serves a count of a sleeping tablet's rows without opening its files. It also serves a scan
-// for rows that were written after the tablet's last entry.
-func countAsleep(content *catalog.Content, scan *tabletScan) (query.Stream, bool) {
-	if content != nil && int64(content.Last) < store.LowestWriteTime(scan.plan.Schema, scan.plan.Where) {
+// countAsleep serves a count of all rows of a sleeping tablet without opening its files. It also serves a
+// scan for rows that were written after the tablet's last entry.
+func countAsleep(view *catalog.Snapshot, id catalog.TabletID, scan *tabletScan) (query.Stream, bool) {
+	t, ok := view.Tablet(id)
+	if !ok || t.Asleep == nil {
+		return nil, false
+	}
+	content, plan := t.Asleep, scan.plan
+	if int64(content.Last) < store.LowestWriteTime(plan.Schema, plan.Where) {
 		return &rowCount{}, true
 	}
-	if content == nil || scan.since != 0 || scan.at < int64(content.Last) || len(scan.plan.Fetch) > 0 || len(scan.plan.Where) > 0 ||
-		scan.plan.Rest != nil || scan.dead {
+
+	isCount := len(plan.Fetch) == 0 && plan.Rest == nil && !scan.dead
+	if !isCount || scan.since != 0 || scan.at < int64(content.Last) {
+		return nil, false
+	}
+	if bounds, others := store.SplitBounds(plan.Schema, plan.Where); len(others) > 0 || cutsOfTablet(t, plan.Schema, bounds) != 0 {
 		return nil, false
 	}
 	return &rowCount{content.Rows}, true

@@ -35,6 +35,8 @@ type diskStream struct {
 	from *store.Scanner
 	next chan diskBatch // receives the batch being read; nil if there is none
 	done func()         // called by Close
+	// unpaid, if not nil, has yet to count the scan's cold bytes. The first read resets it.
+	unpaid *coldLimit
 
 	ready   diskBatch // the next batch, if isReady
 	isReady bool
@@ -51,7 +53,11 @@ func (d *diskStream) read() bool {
 	if d.next != nil || d.isReady {
 		return d.isReady
 	}
-	d.ready.b, d.isReady, d.ready.err = d.from.TryNext()
+	unpaid := d.unpaid
+	d.unpaid = nil
+	if unpaid == nil {
+		d.ready.b, d.isReady, d.ready.err = d.from.TryNext()
+	}
 	if d.isReady {
 		return true
 	}
@@ -59,10 +65,24 @@ func (d *diskStream) read() bool {
 	d.next = next
 	d.r.Go(func(context.Context) {
 		growStack()
-		b, err := d.from.Next()
+		b, err := d.payAndRead(unpaid)
 		next <- diskBatch{b, err}
 	})
 	return false
+}
+
+// payAndRead reads a batch, unless the scan would exceed a limit, which may be nil.
+func (d *diskStream) payAndRead(limit *coldLimit) (*batch.Batch, error) {
+	if limit != nil {
+		bytes, err := d.from.ColdBytes()
+		if err == nil {
+			err = limit.spend(bytes)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return d.from.Next()
 }
 
 // growStack gives a new goroutine the stack that a scan needs. Growing it several times from deep within the

@@ -16,13 +16,10 @@ import (
 )
 
 // keyedCluster starts nodes that have one replica of each tablet of the table events.
-func keyedCluster(t *testing.T, nodes int, table string, options ...func(*clustertest.Cluster)) *clustertest.Cluster {
+func keyedCluster(t *testing.T, nodes int, table string) *clustertest.Cluster {
 	head, _, _ := strings.Cut(aggregateLimitsConfig, "  - name: events")
 	c := clustertest.NewOf(t, nodes, 1, 1, head+"  - {name: events, "+table+"}\n", kfake.NumBrokers(1), kfake.Ports(9092))
 	c.Flush = node.FlushOptions{}
-	for _, set := range options {
-		set(c)
-	}
 	c.StartAll()
 	c.AwaitFormat("n1")
 	return c

@@ -219,6 +219,9 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	}
 	defer s.Close()
 	repeatSince(w, q)
+	if !values.Has("wait") { // otherwise the scan has not counted them yet
+		scan.cold.report(w)
+	}
 	if scan.limit > 0 { // the other node filters none of these rows
 		return r.writeBatches(w, &limited{s, scan.limit})
 	}
@@ -261,6 +264,9 @@ func (r *Reader) openRequested(req *http.Request, local Replica, scan tabletScan
 func (r *Reader) requestedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
 	scan = tabletScan{at: q.At, since: q.Since, recurring: values.Has("recurring")}
 	if scan.keys, err = keysOf(values, "keys"); err != nil {
+		return scan, err
+	}
+	if scan.cold, err = requestedColdLimit(values); err != nil {
 		return scan, err
 	}
 	if v := values.Get("partial"); v == aggregate.Version || v == aggregate.CalendarVersion || v == aggregate.JSONVersion {

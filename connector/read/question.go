@@ -4,8 +4,8 @@ package read
 
 import (
 	"crypto/sha256"
+	"crypto/subtle"
 	"fmt"
-	"slices"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/groupcache"
@@ -17,37 +17,52 @@ import (
 )
 
 // question is everything but the rows that determines an aggregation's groups. The bounds are apart,
-// because they do not matter for a piece that lies inside them. So a window of time may slide.
+// because each matters only for the pieces that it cuts. So a window of time may slide.
 type question struct {
 	terms  groupcache.Digest // the table, its schema, the zone, the terms, and the conditions that are not bounds
-	bounds groupcache.Digest
+	bounds []boundDigest     // in the order of store.SplitBounds
 }
 
-// relativity is the part of a question that depends on the time of the request. What depends on that
-// part is not remembered, because no later read would find it.
-type relativity string
+// boundDigest is a bound's part of a groupcache.Key, and of a Version. The value of a time is only in
+// the Version, so each position of a window replaces the entries of the previous one.
+type boundDigest struct{ key, version groupcache.Digest }
 
-const (
-	relativeNothing relativity = ""
-	relativeBounds  relativity = "bounds"
-	relativeTerms   relativity = "terms"
-)
+// relativity is the parts of a question that depend on the time of the request: a store.BoundSet, or
+// relativeTerms. What depends on them is not remembered, because no later read would find it.
+type relativity int64
+
+const relativeTerms relativity = -1
 
 // question returns the question of an aggregation whose input is a plan.
-func (a *aggregation) question(table catalog.TableID, plan *query.Plan) question {
-	q := a.request
-	bounds, others := store.SplitBounds(plan.Schema, plan.Where)
-	text := fmt.Appendf(nil, "%d %d %q %q %q", table, plan.Schema.Version, q.TimeZone, q.GroupBy, q.Aggregate)
-	text = appendPredicates(text, plan.Schema, others)
-	text = plan.Rest.AppendIdentity(text)
-	return question{terms: digestOf(text), bounds: digestOf(appendPredicates(nil, plan.Schema, bounds))}
+func (a *aggregation) question(table catalog.TableID, plan *query.Plan) (q question) {
+	s, request := plan.Schema, a.request
+	bounds, others := store.SplitBounds(s, plan.Where)
+	text := fmt.Appendf(nil, "%d %d %q %q %q", table, s.Version, request.TimeZone, request.GroupBy, request.Aggregate)
+	for i := range others {
+		text = fmt.Appendf(text, " %q", where.Text(&others[i], s))
+	}
+	q.terms = digestOf(plan.Rest.AppendIdentity(text))
+
+	for i, p := range bounds {
+		version := digestOf(fmt.Append(nil, i, " ", where.Text(&p, s)))
+		bound := boundDigest{key: version, version: version}
+		if kind := s.Columns[s.PositionOf(p.Column)].Type.Kind; kind == schema.Timestamp || kind == schema.Date {
+			bound.key = digestOf(fmt.Append(nil, i, p.Column, p.Op))
+		}
+		q.bounds = append(q.bounds, bound)
+	}
+	return q
 }
 
-func appendPredicates(text []byte, s *schema.Schema, predicates []rowset.Predicate) []byte {
-	for i := range predicates {
-		text = fmt.Appendf(text, " %q", where.Text(&predicates[i], s))
+// digestOfCuts combines some of the bounds. No two cancel each other out, because each has its position.
+func (q *question) digestOfCuts(cuts store.BoundSet) (all boundDigest) {
+	for i := range q.bounds {
+		if cuts&(1<<i) != 0 {
+			subtle.XORBytes(all.key[:], all.key[:], q.bounds[i].key[:])
+			subtle.XORBytes(all.version[:], all.version[:], q.bounds[i].version[:])
+		}
 	}
-	return text
+	return all
 }
 
 func digestOf(text []byte) groupcache.Digest {
@@ -56,9 +71,9 @@ func digestOf(text []byte) groupcache.Digest {
 }
 
 // relativityOf binds the input of an aggregation again for another day, and compares the questions.
-func (a *aggregation) relativityOf(table string, input query.Request, plan *query.Plan) relativity {
+func (a *aggregation) relativityOf(table string, input query.Request, plan *query.Plan) (relative relativity) {
 	if input.Exact || len(input.Where) == 0 {
-		return relativeNothing
+		return 0
 	}
 	const dayMicros = 24 * 3600 * 1e6
 	input.Now += dayMicros
@@ -67,22 +82,27 @@ func (a *aggregation) relativityOf(table string, input query.Request, plan *quer
 		return relativeTerms
 	}
 
-	switch now, then := a.question(0, plan), a.question(0, later); {
-	case now.terms != then.terms:
+	now, then := a.question(0, plan), a.question(0, later)
+	if now.terms != then.terms || len(now.bounds) != len(then.bounds) {
 		return relativeTerms
-	case now.bounds != then.bounds:
-		return relativeBounds
 	}
-	return relativeNothing
+	for i := range now.bounds {
+		if now.bounds[i] != then.bounds[i] {
+			relative |= 1 << i
+		}
+	}
+	return relative
 }
 
-// isInsideBounds reports whether the range of a tablet implies all bounds of a plan.
-func isInsideBounds(t *catalog.Tablet, plan *query.Plan) bool {
-	s := plan.Schema
-	bounds, _ := store.SplitBounds(s, plan.Where)
-	return !slices.ContainsFunc(bounds, func(p rowset.Predicate) bool {
-		return s.Range == nil || p.Column != s.Columns[s.Range.Column].ID || !holdsForRange(&p, t.Low, t.High-1)
-	})
+// cutsOfTablet returns the bounds of a plan that the range of a tablet does not imply.
+func cutsOfTablet(t *catalog.Tablet, s *schema.Schema, bounds []rowset.Predicate) (cuts store.BoundSet) {
+	for i, p := range bounds {
+		isOfRange := s.Range != nil && p.Column == s.Columns[s.Range.Column].ID
+		if !isOfRange || !holdsForRange(&p, t.Low, t.High-1) {
+			cuts |= 1 << i
+		}
+	}
+	return cuts
 }
 
 // holdsForRange reports whether a bound accepts all values in [least, greatest].

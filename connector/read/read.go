@@ -122,6 +122,7 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order != "" && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
 	scan.promises, scan.view, scan.held = s.promises, s.View, true
+	scan.cold = newColdLimit(q.ColdBytesMax)
 	columns := plan.Columns
 	if to.held > 0 || to.position != nil {
 		plan.Columns = plan.Merged

@@ -49,6 +49,8 @@ type tabletScan struct {
 	held      bool // the caller has registered the read (holds.go)
 	recurring bool // see store.ScanOptions
 
+	cold *coldLimit // may be nil
+
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
 	sink        *groupSink   // if not nil, a local replica adds its groups to it instead
 
@@ -68,7 +70,7 @@ func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan table
 		return r.openHeld(ctx, id, scan)
 	}
 	if scan.view != nil { // it may be waking by now, but only for later rows
-		if s, ok := countAsleep(contentOf(scan.view, id), &scan); ok {
+		if s, ok := countAsleep(scan.view, id, &scan); ok {
 			return s, nil
 		}
 	}
@@ -95,8 +97,9 @@ func (r *Reader) replicasOf(id catalog.TabletID) []catalog.Replica {
 // tries other nodes. A stalled scan may merely be starved of CPU, so it is abandoned only for
 // another replica, and never fails for that reason.
 func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
-	if content := contentOf(r.Node.Catalog(), id); content != nil {
-		if s, ok := countAsleep(content, &scan); ok {
+	view := r.Node.Catalog()
+	if content := contentOf(view, id); content != nil {
+		if s, ok := countAsleep(view, id, &scan); ok {
 			return s, nil
 		}
 		scan.closed = content.Closed
@@ -185,7 +188,7 @@ func (scan *tabletScan) options(t *store.Tablet) store.ScanOptions {
 	o := store.ScanOptions{
 		At: min(scan.at, t.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
 		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields, Keys: scan.keys,
-		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending, Recurring: scan.recurring,
+		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending, Recurring: scan.recurring, CountsCold: scan.cold != nil,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
 	o.Columns = make([]schema.ColumnID, 0, len(scan.plan.Fetch))
@@ -207,7 +210,11 @@ func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) 
 	if err != nil {
 		return nil, explainTooOld(local, scan, err)
 	}
-	return &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}, nil
+	stream := &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}
+	if s.HasColdFiles() {
+		stream.unpaid = scan.cold
+	}
+	return stream, nil
 }
 
 // explainTooOld turns store.ErrTooOld into a response, and returns any other error as it is.
@@ -249,10 +256,14 @@ func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error)
 		if err == nil {
 			return nil
 		}
-		if remote := (*api.RemoteError)(nil); errors.As(err, &remote) && remote.Code == "history_too_old" { // the same on all replicas
+		remote, isRemote := errors.AsType[*api.RemoteError](err)
+		if isRemote && (remote.Code == "history_too_old" || remote.Code == codeTooManyColdBytes) { // the same on all replicas
 			return web.Errorf(http.StatusBadRequest, remote.Code, "%s", remote.Message)
 		}
-		if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "cold_unavailable" { // each would take its time
+		if own, ok := errors.AsType[*web.Error](err); ok && own.Code == codeTooManyColdBytes {
+			return err
+		}
+		if isRemote && remote.Code == "cold_unavailable" { // each would take its time
 			return web.Errorf(http.StatusServiceUnavailable, remote.Code, "node %s: %s", replica.Node, remote.Message)
 		}
 		errs = append(errs, fmt.Errorf("node %s: %w", replica.Node, err))
@@ -312,9 +323,13 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	if scan.aggregation != nil {
 		scan.aggregation.addParameters(values, scan.plan)
 	}
+	scan.cold.addParameter(values)
 	res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/rows", id), values)
 	if err != nil {
 		return nil, err
+	}
+	if err := scan.cold.spendReported(res.Header, r.mayBeCold(id)); err != nil {
+		return nil, errors.Join(err, res.Body.Close())
 	}
 	s := &remoteStream{query.NewStreamReader(res.Body), res.Body}
 	if res.Header.Get(aggregatedHeader) != "" {

@@ -3,6 +3,7 @@ package rowset
 // What a reader needs to treat blocks of rows separately: which lie within bounds, and batches that end with them.
 
 import (
+	"slices"
 	"sort"
 
 	"nyala/store/schema"
@@ -67,4 +68,9 @@ func (s *Scan) SplitEvery(blockRows int) {
 		}
 	}
 	s.todo = todo
+}
+
+// StopAt leaves out the blocks of SplitEvery from this row on. The scan must not have reached it.
+func (s *Scan) StopAt(row int) {
+	s.todo = slices.DeleteFunc(s.todo, func(rows interval) bool { return rows.first >= row })
 }

@@ -20,7 +20,7 @@ type Key struct {
 	Tablet   uint64
 	Source   store.PieceSource // zero for all rows of a sleeping tablet, and for a merge
 	First    int               // the first row in Source
-	IsCut    bool              // the groups depend on Version.Bounds
+	Cuts     Digest            // the bounds that cut the rows, without the values of those that may slide; zero if none does
 	Tablets  int               // for a merge of other entries: the number of tablets that its read had, from Tablet on
 }
 
@@ -31,7 +31,7 @@ type Version struct {
 	Closed     uint64 // of a sleeping tablet, as are Wakes and Last
 	Wakes      uint32
 	Last       int64
-	Bounds     Digest // zero unless Key.IsCut
+	Bounds     Digest // those of Key.Cuts, with all values
 }
 
 // Entry is immutable once it is in the cache.

@@ -197,10 +197,12 @@ func (c *cluster) rows() (rows []string) {
 	}
 	scanned, err := c.ScanAndResume("n1", c.want.table, api.ScanRequest{})
 	check(err)
+	objects := rows
 	rows, scanned = modelRows(rows), modelRows(scanned)
 	if !slices.Equal(scanned, rows) {
 		check(fmt.Errorf("a scan differs from the replicas:\n  %s\n  %s", scanned, rows))
 	}
+	c.checkAggregates(objects)
 	return rows
 }
 

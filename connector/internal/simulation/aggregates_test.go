@@ -13,7 +13,16 @@ import (
 
 // checkAggregates expects a node's aggregates at a snapshot's instant to equal those of its rows. It
 // draws no random numbers. A failed read is returned, and a wrong result ends the test.
-func (s *simulation) checkAggregates(id string, old snapshot, limit time.Duration) error {
+//
+// The first read finds what the cache has of other instants, and the third what it has of this one.
+func (s *simulation) checkAggregates(id string, old snapshot, limit time.Duration) (err error) {
+	for i := 0; i < 3 && err == nil; i++ {
+		err = s.checkAggregatesOnce(id, old, limit)
+	}
+	return err
+}
+
+func (s *simulation) checkAggregatesOnce(id string, old snapshot, limit time.Duration) error {
 	type group struct{ count, sum, last, lastOffset int64 }
 	want, got := map[int64]group{}, map[int64]group{}
 	for key, r := range old.rows {

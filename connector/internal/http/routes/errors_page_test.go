@@ -75,6 +75,7 @@ var errorSections = []struct {
 		{"in_the_future", "no", "The time in `at` is in the future."},
 		{"not_in_yet", "yes", "The record in `after` was not readable within `timeout`."},
 		{"tablet_dropped", "yes", "Retention, a drop or a rebuild removed a tablet during the read. Start the read again."},
+		{"too_many_cold_bytes", "no", "A read for the SQL gateway needs more bytes from cold storage than its limit allows."},
 		{"too_many_groups", "no", "An aggregate has more groups than the limit."},
 	}},
 	{"Writes", "", []errorRow{
