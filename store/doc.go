@@ -118,6 +118,12 @@
 // keeps their pages in the cache. A page leaves the cache when its file is closed, and a purge waits
 // for that (Sweep).
 //
+// # Pieces
+//
+// A PieceScan lists a scan's rows as pieces of rowsets, which its caller may read at the same time, or
+// skip because it has seen them before (pieces.go). It also reports which of the scan's bounds cut each
+// piece (pieces_bounds.go), and takes the extremes of a key column from the manifest (pieces_extremes.go).
+//
 // # Files
 //
 // A tablet's directory is named after its decimal id, and contains:

@@ -14,8 +14,7 @@
 //     lagging, or its disk hangs, the read falls back to the other replicas.
 //  4. For key order, the tablets' streams are merged (query.Merge), with a small limit first up to the
 //     key where it is reached (keys_first.go). Otherwise goroutines, which the read waits for, scan
-//     tablets on the idle cores (parallel.go). For group_by and aggregate, they add them to one set of
-//     groups. Other nodes aggregate their own tablets first.
+//     tablets on the idle cores (parallel.go). For group_by and aggregate, see below.
 //
 // Between steps 2 and 3, a user's read passes admission control, which reserves its memory from the
 // budget (admission.go).
@@ -26,6 +25,25 @@
 //
 // Reads are repeatable: the same timestamp returns the same rows on any node, as long as it is
 // within the table's history. A long read holds that history (holds.go).
+//
+// # Aggregates
+//
+// The store divides a tablet into pieces, which it identifies without reading them (store.Piece). A
+// node remembers the partial groups of pieces (package groupcache), and reads only the others. It does
+// the same for the tablets that it aggregates for another node (aggregate_peer.go). The cache has three
+// kinds of entries, all for one question (question.go):
+//
+//	consecutive pieces   one piece, or as many as it takes for their rows to far outnumber their groups
+//	a sleeping tablet    identified by the catalog, so the tablet is not opened (aggregate_cache.go)
+//	a merge              of the other entries that one read has found (aggregate_sink.go)
+//
+// Each local tablet has a worker for its missing pieces, which starts further ones on idle cores
+// (aggregate_pieces.go). Workers have states of their own while memory allows (aggregate_state.go).
+// The read waits for them, unless it fails or leaves a hung disk; the node then does.
+//
+// min and max of the range column read only the ranges at its ends (aggregate_extremes.go).
+//
+// # Dependencies
 //
 // The interface Node defines the little that this package needs from its node. The subpackage query
 // contains the parts that need no node: requests, filters, merges and output formats.
