@@ -3,6 +3,7 @@ package gateway
 // The fast path of a query, on which a node reads its table. Package fastpath recognizes such queries.
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -31,7 +32,8 @@ type route struct {
 // takeFastPath is describe for a query whose rows or groups it gets from a node. It returns nil if DuckDB must
 // run the query, and so has to report any error. expected is the columns that the client knows, or nil.
 func (cur *cursor) takeFastPath(arguments []dialect.Argument, expected []column) []column {
-	if cur.route.path != "" { // the query starts again
+	if cur.route.path != "" {
+		cur.route.reason = cmp.Or(cur.route.reason, errors.New("it had to start again"))
 		return nil
 	}
 

@@ -3,6 +3,7 @@ package fastpath
 // The shape of a statement, which stays the same while a dashboard's window of time slides.
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,9 @@ func shapeOf(sql string) (s shape, _ error) {
 
 	isCondition := false
 	for i, t := range tokens {
+		if t.Kind == dialect.Parameter { // the adapter has replaced all that it understands
+			return s, errors.New("it has a parameter in an unusual place")
+		}
 		if t.Is("where") || slices.ContainsFunc(afterCondition, t.Is) {
 			isCondition = t.Is("where")
 		}
@@ -40,7 +44,7 @@ func shapeOf(sql string) (s shape, _ error) {
 		isFraction := t.Kind == dialect.Number && strings.ContainsAny(t.Text, ".eE")
 		if isFraction || (isCondition && isValue(tokens, i)) {
 			s.literals = append(s.literals, t)
-			tokens[i].Text = "$" + strconv.Itoa(len(s.literals))
+			tokens[i].Text = " $" + strconv.Itoa(len(s.literals)) + " " // unlike a string, it could join a word beside it
 		}
 	}
 	s.text = tokens.String()
@@ -70,7 +74,7 @@ func (s shape) withLiterals(sql string) (dialect.Statement, error) {
 	for i, t := range tokens {
 		if t.Kind == dialect.Parameter {
 			tokens[i] = dialect.Statement(s.literals).At(t.ParameterNumber() - 1)
-			tokens[i].Space = t.Space
+			tokens[i].Space = " "
 		}
 	}
 	return tokens, err

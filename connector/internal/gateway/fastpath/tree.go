@@ -3,6 +3,7 @@ package fastpath
 // DuckDB's parse tree, as json_serialize_sql prints it.
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -133,7 +134,7 @@ func (t tree) cast() (operand tree, to string) {
 	details := target.child("type_info")
 	switch id := target.text("id"); {
 	case id == "DECIMAL":
-		to = "DECIMAL(" + details.text("width") + "," + details.text("scale") + ")"
+		to = "DECIMAL(" + details.text("width") + "," + cmp.Or(details.text("scale"), "0") + ")" // the tree omits a default
 	case id == "LIST" && details.child("child_type").text("id") == "VARCHAR":
 		to = "VARCHAR[]"
 	case details == nil:

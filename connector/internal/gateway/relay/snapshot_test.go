@@ -31,6 +31,9 @@ func (n *catalogNode) newest() int64 {
 func (n *catalogNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	w.Header().Set(api.BucketHeader, "nyala-ours")
+	if strings.HasSuffix(r.URL.Path, "/select") {
+		return n.serveSelect(w, r), nil
+	}
 	name, pin, isPinned := strings.Cut(path.Base(r.URL.Path), "@")
 	oldest := n.newest() - time.Minute.Microseconds()
 	if name == "purged" {
