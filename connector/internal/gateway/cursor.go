@@ -16,7 +16,6 @@ import (
 	"nyala/connector/internal/gateway/pgcatalog"
 	"nyala/connector/internal/gateway/relay"
 	"nyala/connector/internal/gateway/sqlstate"
-	"nyala/ingest/decode"
 )
 
 const briefBytesMax = 2 << 10 // of a statement that may get the extra turn
@@ -147,8 +146,7 @@ func (cur *cursor) begin(isBrief bool) error {
 	if err != nil {
 		return err
 	}
-	zone := c.settings.current["timezone"]
-	if cur.zone, err = decode.LoadZone(zone); err != nil {
+	if cur.zone, err = c.settings.zone(); err != nil {
 		return err
 	}
 
@@ -183,7 +181,7 @@ func (cur *cursor) begin(isBrief bool) error {
 		}
 	}
 	lease.Pin(cur.snapshot)
-	return lease.Begin(pgcatalog.SearchPath(cur.usesCatalog)+","+c.settings.schemas(), zone)
+	return lease.Begin(pgcatalog.SearchPath(cur.usesCatalog)+","+c.settings.schemas(), c.settings.current["timezone"])
 }
 
 // describeAgain returns the columns for other arguments, in the transaction of describe.

@@ -14,7 +14,6 @@ import (
 	"nyala/connector/internal/gateway/engine"
 	"nyala/connector/internal/gateway/fastpath"
 	"nyala/connector/internal/gateway/relay"
-	"nyala/ingest/decode"
 )
 
 const fastPathSetting = "nyala.fast_path"
@@ -143,7 +142,7 @@ func (cur *cursor) plan(arguments []dialect.Argument, needsCurrent bool) (*fastp
 	if err != nil {
 		return nil, err
 	}
-	if cur.zone, err = decode.LoadZone(c.settings.current["timezone"]); err != nil {
+	if cur.zone, err = c.settings.zone(); err != nil {
 		return nil, err
 	}
 

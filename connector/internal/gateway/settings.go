@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"nyala/connector/internal/gateway/sqlstate"
+	"nyala/ingest/decode"
 )
 
 const settingBytesMax = 256
@@ -29,6 +30,7 @@ type settings struct {
 	afterRollback map[string]string
 	initial       map[string]string // after the login; RESET returns to them
 	reported      map[string]string // what the client has been told
+	lastZone      *time.Location    // the last result of zone
 }
 
 // settingsState is what a savepoint restores.
@@ -144,6 +146,17 @@ func (s *settings) takeChanges() (changes []pgproto3.ParameterStatus) {
 		}
 	}
 	return changes
+}
+
+// zone returns the session's time zone. It keeps the last one, because loading unpacks a file.
+func (s *settings) zone() (_ *time.Location, err error) {
+	switch name := s.current["timezone"]; {
+	case name == "UTC":
+		return time.UTC, nil
+	case s.lastZone == nil || s.lastZone.String() != name:
+		s.lastZone, err = decode.LoadZone(name)
+	}
+	return s.lastZone, err
 }
 
 func (s *settings) timeout() time.Duration {

@@ -90,6 +90,7 @@ var pathsOfPanels = map[string][]string{
 	"duckdb: it calls median":            {"select median(v) from events group by name"},
 	"duckdb: exactly one table":          {"select count(*) from events join readings using (id)", "select count(*) from system.gaps"},
 	"duckdb: no complete key":            {"select * from events order by v limit 5", "select id from events order by ts limit 10001"},
+	"duckdb: nested too deeply":          {"select count(*)" + strings.Repeat(" + 1", 70) + " from events"},
 	"duckdb: a condition":                {"select count(*) from events where n > small"},
 	"duckdb: which is a float":           {"select v, count(*) from events group by 1"},
 	"duckdb: is not a string":            {"select props->>'mixed', count(*) from events group by 1 order by 2 limit 1"},

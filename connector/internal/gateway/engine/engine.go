@@ -34,7 +34,7 @@ type engine struct {
 	started time.Time
 
 	settings   string            // the result of settingsScript at the start
-	statements int               // how often it has been borrowed
+	statements int               // that have borrowed it, and may have read tables
 	scripts    map[string]string // what Lease.Prepare has last run, by name
 	isSeeded   bool              // a statement may have fixed its random numbers
 	idleBytes  int64             // its memory when it was last returned to the pool

@@ -132,7 +132,9 @@ func (p *Pool) Borrow(ctx context.Context, key Key, isBrief bool) (*Lease, error
 			return nil, err
 		}
 	}
-	e.statements++
+	if !isBrief { // it reads no table, so it leaves no key and no rows behind
+		e.statements++
+	}
 	return newLease(ctx, p, e, turn), nil
 }
 

@@ -15,7 +15,10 @@ import (
 // so a change needs a copy.
 type tree map[string]any
 
-var errNotParsed = errors.New("DuckDB does not parse it as one SELECT")
+// depthMax bounds the nodes above one of a tree. Recognizing an expression takes time with the cube of its depth.
+const depthMax = 64
+
+var errNotParsed = errors.New("DuckDB does not parse it as one SELECT, or it is nested too deeply")
 
 // parseTree returns the outermost query of a result of json_serialize_sql.
 func parseTree(serialized string) (tree, error) {
@@ -27,10 +30,24 @@ func parseTree(serialized string) (tree, error) {
 	}
 
 	statements := parsed.list("statements")
-	if len(statements) != 1 {
+	if len(statements) != 1 || depthOf(parsed["statements"]) > depthMax {
 		return nil, errNotParsed
 	}
 	return statements[0].child("node"), nil
+}
+
+func depthOf(v any) (depth int) {
+	switch v := v.(type) {
+	case map[string]any:
+		for _, field := range v {
+			depth = max(depth, 1+depthOf(field))
+		}
+	case []any:
+		for _, item := range v {
+			depth = max(depth, depthOf(item))
+		}
+	}
+	return depth
 }
 
 func asTree(v any) tree {

@@ -235,6 +235,14 @@ func infiniteTime(oid uint32, infinity pgtype.InfinityModifier) any {
 
 // appendTime formats a time as PostgreSQL's ISO style does. pgtype would always write UTC.
 func appendTime(text []byte, oid uint32, t time.Time) []byte {
+	// Package time formats RFC 3339 several times as fast as any other layout, and a chart has thousands of times.
+	if oid == pgtype.TimestamptzOID && t.Location() == time.UTC && t.Year() >= 1 && t.Year() <= 9999 {
+		start := len(text)
+		text = t.AppendFormat(text, time.RFC3339Nano)
+		text[start+len(time.DateOnly)] = ' '
+		return append(text[:len(text)-len("Z")], "+00"...)
+	}
+
 	year, era := t.Year(), ""
 	if year <= 0 {
 		year, era = 1-year, " BC"
