@@ -297,7 +297,11 @@ test-dashboards: ## conditions, aggregates and time macros against DuckDB, and t
 test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, odbc-postgresql, unixodbc, python3 with venv, a JDK, mvn, npm and cargo
 	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
-.PHONY: test-sql-generated bench-sql
+.PHONY: test-sql-generated test-sql-paths bench-sql
+test-sql-paths: ## 20,000 generated statements on the SQL gateway's fast path and in DuckDB, and every time zone; needs python3 with venv; SEED=2
+	$(GOTEST) -tags foreign -run 'BothPathsReturn|EveryZone' -count 1 -timeout 90m -v ./test/interop/postgres \
+		-paths.statements 20000 -paths.zones 1 -paths.seed $(SEED) $(ARGS)
+
 test-sql-generated: ## 20,000 generated statements in the SQL gateway and in PostgreSQL; needs postgresql and python3 with venv; SEED=2
 	$(GOTEST) -tags foreign -run GeneratedStatements -count 1 -timeout 90m -v ./test/interop/postgres \
 		-generated.statements 20000 -generated.seed $(SEED) $(ARGS)

@@ -8,6 +8,7 @@
 // nodes within a statement or reject a write, and the engine would need the token.
 //
 // A Snapshot makes the proxies of a statement or a transaction load all tables as of one instant (snapshot.go).
+// The requests of the fast path need no proxy, and read the same instants (select.go).
 //
 // # Goroutines and locks
 //
