@@ -2,6 +2,7 @@ package read_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -93,6 +94,46 @@ func TestWindowSlidesOverAKeyOfDeviceAndTime(t *testing.T) {
 				r.wantScanned("a window of "+column, r.between(byName(), column, first, readingsEnd+first), 1, dayRows/3)
 			}
 		}
+	})
+}
+
+// Neither a file nor a sleeping tablet has the same rows at all times.
+func TestEarlierReadDoesNotFindLaterGroups(t *testing.T) {
+	withReadings(t, readingsLayout{nodes: 1, key: byTime, sleepAfter: 10 * time.Second}, func(r *readings) {
+		r.put(everyMinutes(4, 1, 400), func() int { return 1 })
+		time.Sleep(time.Second)
+		earlier, before := byName(), maps.Clone(r.values)
+		earlier.query += fmt.Sprint("&at=", time.Now().UnixMicro())
+		time.Sleep(time.Second)
+		r.put(everyMinutes(4, 2, 400), func() int { return 2 })
+		r.onAwakeTablets("flush")
+		r.check("n1", byName(), r.values)
+		r.check("n1", earlier, before)
+
+		r.AwaitThat("the oldest range sleeps", func() bool {
+			oldest, _ := r.Nodes["n1"].Catalog.Snapshot().Tablet(r.EventsTable().Partitions[0].Tablets[0])
+			return oldest.Asleep != nil
+		})
+		r.check("n1", byName(), r.values)
+		r.check("n1", earlier, before)
+	})
+}
+
+func TestMergeOfManyGroupsFollowsChanges(t *testing.T) {
+	withReadings(t, readingsLayout{nodes: 1, key: byTime}, func(r *readings) {
+		byMinute := panel{query: "group_by=at,device", group: func(k readingKey, _ int) string {
+			return fmt.Sprint(r.timeOf(k.minute), ",", k.device)
+		}}
+		r.check("n1", byMinute, r.values)
+		ofFiles := r.sumOfNodes("nyala_group_cache_bytes")
+		r.wantScanned("a refresh", byMinute, 0, 0)
+		if got := r.sumOfNodes("nyala_group_cache_bytes"); got <= ofFiles {
+			r.T.Errorf("got %d bytes in the cache, want a merge beside the %d of the files", got, ofFiles)
+		}
+
+		r.wantScanned("a refresh from the merge", byMinute, 0, 0)
+		r.delete(readingKey{minute: 8})
+		r.check("n1", byMinute, r.values)
 	})
 }
 

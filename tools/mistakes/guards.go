@@ -22,7 +22,7 @@ type guard struct {
 }
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
-	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
+	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), groupGuards(), jobGuards(), keyGuards(),
 	healthGuards(), diskGuards(), totalGuards(), verdictGuards(), replacementGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
 	forgottenTopicGuards(),
