@@ -54,7 +54,8 @@ var panels = []panel{
 	{"select page, count(*) from views where id < $1 group by 1", func(id int64) (int64, int64) { return pageOf(id), 1 }},
 	{"select extract(epoch from date_trunc('hour', time))::bigint, sum(visitor) from views where id < $1 group by 1",
 		func(id int64) (int64, int64) { return (firstViewTime + id) / 3600 * 3600, visitorOf(id) }},
-	{"select visitor, sum(id) from views where id < $1 group by 1", func(id int64) (int64, int64) { return visitorOf(id), id }},
+	{"select visitor, sum(distinct id) from views where id < $1 group by 1", // only DuckDB runs this one
+		func(id int64) (int64, int64) { return visitorOf(id), id }},
 }
 
 func (p panel) check(ctx context.Context, c *client, views int64) error {

@@ -54,7 +54,7 @@ func (c *client) pauseInLarge() (resume func() error) {
 func TestLimitsAndZonesDoNotRestartEngines(t *testing.T) {
 	g, c := startWithEvents(t, "--concurrency", "1")
 	before := g.metric(starts)
-	for _, sql := range []string{"select count(*) from events", "from events", "from range(20000)"} {
+	for _, sql := range []string{countInEngine, "from events", "from range(20000)"} {
 		rig.Must(c.exchange(&pgproto3.Parse{Query: sql}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}))
 	}
 
@@ -83,7 +83,7 @@ func TestEachTokenKeepsItsEngine(t *testing.T) {
 	}
 	for _, token := range append(tokens, tokens...) {
 		g.cluster.Await(t, "the new token", func() error { return g.logIn(g.urlWith(token)) })
-		connect(t, g.urlWith(token)).want("select count(*) from events", "0")
+		connect(t, g.urlWith(token)).want(countInEngine, "0")
 	}
 	g.awaitMetric(starts, 5)
 }
@@ -93,7 +93,7 @@ func TestPausedClientsHoldNoEngine(t *testing.T) {
 	first, second := connect(t, g.url()).pauseInLarge(), connect(t, g.url()).pauseInLarge()
 	cursor := connect(t, g.url())
 	cursor.openCursor("select i, repeat('x', 500) from range(1000000000000) t(i)")
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 	g.awaitMetric(running, 0)
 
 	rig.Check(t, first())
@@ -115,7 +115,7 @@ func TestFullSpoolEndsOnlyAClientThatBlocksOthers(t *testing.T) {
 	rig.Check(t, resume())
 
 	resume = connect(t, g.url()).pauseInLarge()
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 	if err := resume(); !isError(err, "53100", "--max-spool") {
 		t.Errorf("a client that has blocked another: got %v", err)
 	}
@@ -124,7 +124,7 @@ func TestFullSpoolEndsOnlyAClientThatBlocksOthers(t *testing.T) {
 	rig.Check(t, c.pauseInLarge()())
 	g = startGateway(t, g.cluster, "--concurrency", "1", "--max-spool", "100MiB")
 	resume = connect(t, g.url()).pauseInLarge()
-	connect(t, g.url()).want("select count(*) from events", "2")
+	connect(t, g.url()).want(countInEngine, "2")
 	rig.Check(t, resume())
 }
 

@@ -19,6 +19,9 @@ import (
 	"nyala/test/internal/rig"
 )
 
+// countInEngine is a statement that no node answers, so it shows whether an engine is available.
+const countInEngine = "select count(distinct id) from events"
+
 const twoTables = `tables:
   - {name: events, columns: [{name: id, type: int64}, {name: a, type: string, nullable: true}], primary_key: [id]}
   - {name: salaries, columns: [{name: id, type: int64}], primary_key: [id]}
@@ -88,7 +91,7 @@ func TestStatementsCannotWriteOrRunCommands(t *testing.T) {
 			if files, _ := filepath.Glob(dir + "/*"); files != nil {
 				t.Fatalf("a statement has written %v: %s: %s, %v", files, sql, got, err)
 			}
-			c.want("select count(*) from events", "2")
+			c.want(countInEngine, "2")
 		}
 	}
 	c.wantError("delete from events", "25006", "read-only")
@@ -121,7 +124,7 @@ func TestStatementsCannotReachOtherServers(t *testing.T) {
 			}
 		}
 	}
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 }
 
 // The connections of one token share engines, and a log would show each the statements of the others.

@@ -100,7 +100,7 @@ func TestLimitsOfMemoryAndSize(t *testing.T) {
 		{endless, "54000", "--max-result"},
 	} {
 		c.wantError(limit[0], limit[1], limit[2])
-		c.want("select count(*) from events", "2")
+		c.want(countInEngine, "2")
 	}
 	c.wantError("select 1"+strings.Repeat(", 1", 10_000), "54000", "columns")
 	_, err := c.Exec(t.Context(), "select "+strings.Repeat("$1 || ", 100)+"''", strings.Repeat("x", 500_000))
@@ -110,7 +110,7 @@ func TestLimitsOfMemoryAndSize(t *testing.T) {
 
 	c = connect(t, startGateway(t, g.cluster).url())
 	c.wantError("select repeat('x', 68000000 + i) from range(1) t(i)", "54000", "a row")
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 }
 
 func TestShortResultsNeverLookComplete(t *testing.T) {
@@ -127,7 +127,7 @@ func TestShortResultsNeverLookComplete(t *testing.T) {
 	if _, err := rows.Close(); !isError(err, "XX000", "before its result was complete") {
 		t.Errorf("the result of a killed engine: got %v", err)
 	}
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 	g.awaitMetric(`nyala_sql_statements_total{result="failed"}`, 1)
 }
 
@@ -156,7 +156,7 @@ func TestEnginesEndWithTheirStatements(t *testing.T) {
 		t.Errorf("a cancelled statement: got %v", err)
 	}
 	awaitEnded(t, engines)
-	c.want("select count(*) from events", "2")
+	c.want(countInEngine, "2")
 
 	for _, sql := range []string{slow, endless} {
 		leaving := connect(t, g.url())
