@@ -20,6 +20,9 @@ var (
 		"COMPARE_GREATERTHAN": ">", "COMPARE_GREATERTHANOREQUALTO": ">=",
 	}
 	mirrored = map[string]string{"=": "=", "!=": "!=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
+	isList    = map[string]bool{"in": true, "not in": true}
+	isPattern = map[string]bool{"like": true, "not like": true}
 )
 
 // conjuncts returns the conditions that AND joins in the WHERE clause.
@@ -160,7 +163,7 @@ func (s *selection) test(e tree, operator string, values ...tree) (string, error
 	if o.isColumn() {
 		tested = dialect.QuoteName(o.path) // it may be a keyword
 	}
-	if operator == "in" || operator == "not in" {
+	if isList[operator] {
 		return tested + " " + operator + " (" + strings.Join(texts, ", ") + ")", nil
 	}
 	return strings.Join(append([]string{tested, operator}, texts...), " "), nil
@@ -168,10 +171,10 @@ func (s *selection) test(e tree, operator string, values ...tree) (string, error
 
 // isTestable reports whether an operator means the same in a node.
 func isTestable(o *operand, operator string, c constant) bool {
-	switch operator {
-	case "=", "!=", "in", "not in":
+	switch {
+	case operator == "=", operator == "!=", isList[operator]:
 		return true
-	case "like", "not like":
+	case isPattern[operator]:
 		return o.end.Type.Kind == schema.String && !strings.Contains(c.text, `\`)
 	}
 	return !o.isProperty()
