@@ -262,7 +262,7 @@ func TestBucketsAreTheSameInEveryZone(t *testing.T) {
 	g := startGateway(t, startCluster(t, "tables:\n  - {name: times, columns: [{name: zone, type: string}, {name: ts, type: timestamp}], "+
 		"primary_key: [zone, ts]}\n"))
 	fast, slow := connect(t, g.url()), connect(t, g.url()+"&nyala.fast_path=off")
-	names, err := slow.text("select name from system.main.pg_timezone_names() where name like '%/%' and name not like 'SystemV%' order by 1")
+	names, err := slow.text("select name from system.main.pg_timezone_names() where name like '%/%' order by 1")
 	rig.Check(t, err)
 
 	var zones []string

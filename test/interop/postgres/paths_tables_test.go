@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -106,12 +107,19 @@ func (c *changingTables) change(round int) {
 		onBoth("delete", "TABLE", "--where", someRows, "--purge", "--yes")
 	case 7:
 		if round%30 == 7 {
-			c.buckets = 3 - c.buckets
-			c.apply("--rebuild")
+			c.rebuild()
 		} else {
 			c.changeExtra()
 		}
 	}
+}
+
+// rebuild also drops the old table, because a purge would not be complete with it.
+func (c *changingTables) rebuild() {
+	c.buckets = 3 - c.buckets
+	c.apply("--rebuild")
+	old := regexp.MustCompile(`events_before_\d+`).FindString(c.cluster.Nyala(c.t, "table", "list"))
+	c.cluster.Nyala(c.t, "table", "drop", old, "--yes")
 }
 
 // changeExtra adds the column, widens it, drops it, or adds another one with its name.
