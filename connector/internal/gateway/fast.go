@@ -70,6 +70,7 @@ func (cur *cursor) fetch(arguments []dialect.Argument, expected []column, needsC
 		return plan.Rows(response, rows.add)
 	})
 	if err != nil {
+		c.server.planner.NoteFailure(plan, err)
 		cur.dropFetched()
 		return nil, err
 	}

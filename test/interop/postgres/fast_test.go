@@ -63,6 +63,7 @@ var pathsOfPanels = map[string][]string{
 		"select props->>'plan' as plan, geo.city as city, sum(amount) from events where props->>'plan' <> 'free' group by 1, 2",
 		`SELECT floor(extract(epoch from ts)/300)*300 AS "time", name AS metric, avg(v) FROM events WHERE ` + grafanaWindow +
 			" GROUP BY 1, 2 ORDER BY 1, 2",
+		"select device from readings where (null::text is null or name = 'a') group by all order by device limit 3",
 		"SELECT DISTINCT name FROM events ORDER BY 1",
 		`SELECT DATE_TRUNC('day', ts) AS ts, COUNT(*) AS "COUNT(*)" FROM main.events
 			WHERE ts >= TO_TIMESTAMP('2026-01-05 03:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US') AND ts < TO_DATE('2026-03-20', 'YYYY-MM-DD')
@@ -85,6 +86,10 @@ var pathsOfPanels = map[string][]string{
 		`SELECT floor((id)/60)*60 AS "time", count(*) FROM events GROUP BY 1`,
 		"select date_trunc('day', ts at time zone 'Asia/Tokyo'), count(*) from events group by 1",
 		"select max(c) from (select device, count(*) as c from events group by 1) counts",
+	},
+	"duckdb: has too many values": {
+		"select count(*) filter (where ts > now()) from events", "select sum(case when amount > 5 then 1 end) from events",
+		"select time_bucket('10ms', ts), count(*) from events group by 1",
 	},
 	"duckdb: it calls count":             {"select name, count(distinct device) from events group by 1"},
 	"duckdb: it calls median":            {"select median(v) from events group by name"},
@@ -223,9 +228,17 @@ func TestDuckDBRunsWhatTheNodeDoesNot(t *testing.T) {
 	g.load("events", "events.csv", "id,a\n"+csv.String())
 	c := connect(t, g.url())
 
+	// A refresh does not try again what has just had too many groups.
 	const many = "select id, count(*) from events group by 1 order by 1 desc limit 1"
-	c.want(many, "100000|1")
 	c.wantPath(many, "duckdb: too many groups")
+	c.want(many, "100000|1")
+	c.wantPath(many, "duckdb: less than a minute ago")
+
+	// DuckDB finishes many groups of the result, but not as many that only a FILTER needs.
+	c.wantPath("select id from events where id < 30000 group by 1 having count(*) > 1", "node_and_duckdb")
+	const filtered = "select count(*) filter (where id % 2 = 0) from events where id < 30000"
+	c.wantPath(filtered, "duckdb: too many groups")
+	c.want(filtered, "15000")
 
 	// A node of release 0.6.0 lacks the route.
 	isOld.Store(true)

@@ -24,9 +24,6 @@ var (
 	pathsCount = flag.Int("paths.statements", 600, "how many statements take both paths")
 )
 
-// The statements of a round read the same rows. A third of them repeat earlier ones, so that they meet remembered groups.
-const roundStatements = 60
-
 var pathZones = []string{"UTC", "UTC", "Europe/Berlin", "America/New_York", "Asia/Kathmandu", "America/Havana", "Australia/Lord_Howe"}
 
 func TestBothPathsReturnTheSame(t *testing.T) {
@@ -41,6 +38,8 @@ func TestBothPathsReturnTheSame(t *testing.T) {
 		twins = append(twins, pathTwins{name, connect(t, url), connect(t, url+"&nyala.fast_path=off")})
 	}
 
+	// The statements of a round read the same rows. A third of them repeat earlier ones, so that they meet remembered groups.
+	roundStatements := max(60, *pathsCount/100)
 	statements := readGrammar("testdata/dashboards.txt")
 	var drawn []drawnStatement
 	differences, failures := 0, 0
@@ -163,9 +162,13 @@ func (r pathResult) differenceFrom(want pathResult) string {
 }
 
 // differsInRounding accepts the last digit of an average, which DuckDB rounds twice. A numeric one has 15 digits.
+// It also accepts the sign of a zero, which DuckDB drops when it sorts by that column.
 func differsInRounding(column pgconn.FieldDescription, got, want string) bool {
 	x, errGot := strconv.ParseFloat(strings.Trim(got, `"`), 64)
 	y, errWant := strconv.ParseFloat(strings.Trim(want, `"`), 64)
 	isFloat := column.DataTypeOID == pgtype.Float8OID || (column.DataTypeOID == pgtype.NumericOID && column.TypeModifier < 0)
-	return isFloat && errGot == nil && errWant == nil && x != y && len(got) > 15 && math.Abs(x-y) <= 2e-14*math.Abs(y)
+	if !isFloat || errGot != nil || errWant != nil {
+		return false
+	}
+	return (x == 0 && y == 0) || (x != y && len(got) > 15 && math.Abs(x-y) <= 2e-14*math.Abs(y))
 }

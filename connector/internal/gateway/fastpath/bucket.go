@@ -67,6 +67,7 @@ func (b bucket) within(other bucket) (_ bucket, ok bool) {
 type rounding struct {
 	*operand
 	bucket
+	outline string // of the expression around the operand
 	// start is the expression's type if its value is the bucket's start: as a timestamp, as a date, or as
 	// seconds since 1970. Otherwise it is Unknown, and DuckDB must compute the value from that start.
 	start dialect.Type
@@ -87,7 +88,7 @@ func newForm(pattern string, isLocal bool, read func([]string) (bucket, dialect.
 
 const (
 	unitSyntax     = `'{second|minute|hour|day|week|month|quarter|year}s?'`
-	intervalSyntax = `{?:cast(}?'{\d+}{?:\.0+}? ?{s|sec|second|m|min|minute|h|hour}s?'{?: as INTERVAL)}?`
+	intervalSyntax = `{?:cast(}?'{\d+}{?:\.0+}? ?{s|secs?|seconds?|m|mins?|minutes?|h|hours?}'{?: as INTERVAL)}?`
 	dateSyntax     = `{?:as_date(@)|cast(@ as DATE)}`
 
 	// Grafana's floor(extract(epoch from ts)/300), as package dialect writes it in each edition.
@@ -117,9 +118,10 @@ var timeForms = []form{
 		return bucket{width: cmp.Or(unitWidths[strings.ToLower(parts[1])], daySeconds)}, dialect.Unknown
 	}),
 	newForm(`date_part('{?:dow|isodow|doy|isoyear}',@)`, true, days(dialect.Unknown)),
-	newForm(`floor_quotient(date_part('microseconds',@),\d+000000)`, true, func([]string) (bucket, dialect.Type) {
-		return bucket{width: 1}, dialect.Unknown
-	}),
+	newForm(`floor_quotient(date_part('microseconds',@),{\d+}000000)`, true, partOfUnit(1)),
+	newForm(`floor(/(date_part('second',@),cast({\d+} as DOUBLE)))`, true, partOfUnit(1)),
+	newForm(`floor_quotient(date_part('minute',@),{\d+})`, true, partOfUnit(60)),
+	newForm(`floor(/(date_part('minute',@),cast({\d+} as DOUBLE)))`, true, partOfUnit(60)),
 	newForm(`date_trunc('week',+(@,cast('-?\d days?' as INTERVAL)))`, true, days(dialect.Unknown)),
 	newForm(`strftime(@,'{[^']*}')`, true, printedFields),
 }
@@ -155,6 +157,16 @@ func quotient(needsPositive bool, start dialect.Type) func([]string) (bucket, di
 			return bucket{}, dialect.Unknown
 		}
 		return bucket{width: numberOf(parts[1]), needsPositive: needsPositive}, start
+	}
+}
+
+// partOfUnit reads a number of seconds or minutes, which start again at 60.
+func partOfUnit(unit int64) func([]string) (bucket, dialect.Type) {
+	return func(parts []string) (bucket, dialect.Type) {
+		if n := numberOf(parts[1]); n > 0 && 60%n == 0 {
+			return bucket{width: n * unit}, dialect.Unknown
+		}
+		return bucket{width: unit}, dialect.Unknown
 	}
 }
 
@@ -200,7 +212,7 @@ func (s *selection) roundingOf(e tree) *rounding {
 		return nil
 	}
 	o := operands[0]
-	o.spelling += " in " + outline
+	r := &rounding{operand: o, outline: outline}
 
 	// AT TIME ZONE replaces the session's zone, and changes the result's type.
 	zone, inZone := s.zone, inZonePattern.FindStringSubmatch(outline)
@@ -214,7 +226,6 @@ func (s *selection) roundingOf(e tree) *rounding {
 			continue
 		}
 
-		r := &rounding{operand: o}
 		r.bucket, r.start = f.read(parts)
 		if r.isNone() {
 			return nil

@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-var errCondition = errors.New("a condition is not a comparison, IN, BETWEEN, LIKE or IS NULL of a column")
+var errCondition = errors.New("a condition is not a comparison, IN, BETWEEN, LIKE or IS NULL, or has to convert its column")
 
 var (
 	operators = map[string]string{
@@ -70,9 +70,9 @@ func (s *selection) condition(e tree) (string, error) {
 		inner, err := s.joined(children, "")
 		return "not " + inner, err
 	case e.is("OPERATOR_IS_NULL"):
-		return s.test(children[0], "is null")
+		return s.nullTest(children[0], true)
 	case e.is("OPERATOR_IS_NOT_NULL"):
-		return s.test(children[0], "is not null")
+		return s.nullTest(children[0], false)
 	case e.is("COMPARE_IN"):
 		return s.test(children[0], "in", children[1:]...)
 	case e.is("COMPARE_NOT_IN"):
@@ -97,6 +97,18 @@ func (s *selection) joined(parts []tree, conjunction string) (_ string, err erro
 		}
 	}
 	return "(" + strings.Join(texts, conjunction) + ")", nil
+}
+
+// nullTest also accepts a constant, with which programs make a filter optional: $1 IS NULL OR country = $1.
+func (s *selection) nullTest(e tree, wantsNull bool) (string, error) {
+	// A node has no constant conditions, but a column of the key is never null.
+	if c, ok := s.plainConstant(e); ok {
+		e, wantsNull = newColumnRef(s.table.key[0]), wantsNull != c.isNull
+	}
+	if wantsNull {
+		return s.test(e, "is null")
+	}
+	return s.test(e, "is not null")
 }
 
 func (s *selection) between(e tree) (string, error) {

@@ -16,6 +16,7 @@ import (
 // Setup is the SQL that an engine runs once. It creates the macros that finishing statements use.
 const Setup = `
 CREATE MACRO memory.main.count_of_groups(total) AS coalesce(total, 0)::BIGINT;
+CREATE MACRO memory.main.term_of_group(term, size) AS term * nullif(size, 0); -- a node's only group may be empty
 CREATE MACRO memory.main.average_of_groups(total, terms, unit) AS (total * unit)::DOUBLE / (terms * unit)::DOUBLE;
 `
 

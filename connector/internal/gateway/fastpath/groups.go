@@ -24,7 +24,11 @@ func (s *selection) isGrouped() bool {
 		name, _ := e.call()
 		hasAggregate = hasAggregate || aggregateNames[name]
 	})
-	return hasAggregate || s.node.has("group_expressions") || s.node.has("having")
+	return hasAggregate || s.hasGroupBy() || s.node.has("having")
+}
+
+func (s *selection) hasGroupBy() bool {
+	return s.node.has("group_expressions") || s.node.has("group_sets") || s.groupsByAll()
 }
 
 func (s *selection) groupsByAll() bool {
@@ -95,7 +99,7 @@ func keyOf(o *operand, b bucket) *field {
 type grouping struct {
 	*selection
 	plan     *Plan
-	spelling map[string]bool // of the keys
+	spelling map[[2]string]bool // of each key's operand, and the outline around that
 }
 
 // planGroups returns nil unless the node's groups are the result. It accepts only what DuckDB would.
@@ -105,7 +109,7 @@ func (s *selection) planGroups(m modifiers) *Plan {
 	if !s.isAlone() || dropsGroups || !hasOneSet {
 		return nil
 	}
-	g := &grouping{selection: s, plan: s.newPlan(), spelling: map[string]bool{}}
+	g := &grouping{selection: s, plan: s.newPlan(), spelling: map[[2]string]bool{}}
 	g.plan.offset, g.plan.limit = m.offset, m.limit
 
 	for _, e := range s.node.list("group_expressions") {
@@ -144,14 +148,14 @@ func (g *grouping) addKey(e tree) bool {
 
 	// Two forms may have the same term, but other limits.
 	key := add(&g.plan.keys, keyOf(r.operand, r.bucket))
-	g.spelling[r.spelling] = true
+	g.spelling[[2]string{r.spelling, r.outline}] = true
 	return key.bucket == r.bucket
 }
 
 // outputOf reads a key of the groups, or an aggregate. The name is empty if only DuckDB knows it.
 func (g *grouping) outputOf(e tree) (o output, ok bool) {
 	o.Name = e.text("alias")
-	if r := g.roundingOf(e); r != nil && g.spelling[r.spelling] {
+	if r := g.roundingOf(e); r != nil && g.spelling[[2]string{r.spelling, r.outline}] {
 		if e.is("COLUMN_REF") && r.isColumn() {
 			o.Name = cmp.Or(o.Name, r.root.Name)
 		}
@@ -201,6 +205,10 @@ func (s *selection) requestGroups(plan *Plan) (err error) {
 	}
 	if terms != nil {
 		plan.Request.Set("sort", strings.Join(terms, ", "))
+	}
+
+	if plan.groupsMax > 0 {
+		plan.Request.Set("limit", strconv.Itoa(plan.groupsMax+1))
 	}
 
 	// The response is checked for properties that are not strings, so it must have all groups then.

@@ -25,6 +25,9 @@ type Plan struct {
 	order         []sortField
 	offset, limit int // a limit of -1 means none
 	finishing     dialect.Statement
+	groupsMax     int // of a response that DuckDB finishes; 0 means as many as a node returns
+
+	shape string // of the statement
 }
 
 // field is a column of the node's response.
@@ -50,7 +53,7 @@ type sortField struct {
 }
 
 func (s *selection) newPlan() *Plan {
-	return &Plan{Table: s.table.name, Request: url.Values{"schema": {s.table.tag}}, limit: -1}
+	return &Plan{Table: s.table.name, Request: url.Values{"schema": {s.table.tag}}, limit: -1, shape: s.shape.text}
 }
 
 // NeedsDuckDB reports whether DuckDB finishes the statement.

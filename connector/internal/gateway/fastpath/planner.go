@@ -6,8 +6,10 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/aggregate"
 	"nyala/connector/internal/gateway/dialect"
 )
 
@@ -47,6 +49,17 @@ func (p *Planner) Plan(statement dialect.Statement, source Source, needsCurrent 
 	return plan, err
 }
 
+// avoidFor is how long a shape goes straight to DuckDB after it has had too many groups. The node's attempt may take as
+// long as DuckDB's run, so each refresh should not repeat it.
+const avoidFor = time.Minute
+
+// NoteFailure tells the planner why a plan had no result.
+func (p *Planner) NoteFailure(plan *Plan, err error) {
+	if errors.Is(err, aggregate.ErrTooManyGroups) {
+		p.memory.put("avoid "+plan.shape, time.Now().Add(avoidFor), 0)
+	}
+}
+
 // selection is the SELECT that reads a statement's table, while its plan is made.
 type selection struct {
 	memory       *memory
@@ -81,6 +94,9 @@ func (s *selection) plan(statement dialect.Statement) (*Plan, error) {
 
 	if err := s.parse(query.SQL); err != nil {
 		return nil, err
+	}
+	if until, _ := s.memory.get("avoid " + s.shape.text).(time.Time); time.Now().Before(until) {
+		return nil, errors.New("it had too many groups less than a minute ago")
 	}
 	if err := s.findSelect(); err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,28 +26,40 @@ import (
 // fail for a key such as lower(name), for a FILTER, and for most of Superset's grains of time.
 type regrouping struct {
 	*selection
-	plan *Plan
-	keys map[string]*field // by the path of their operand
+	plan      *Plan
+	keys      map[string]*field // by the path of their operand
+	spellings map[string]string // of those operands, likewise
 
 	needsSameGroups bool // an aggregate cannot be combined
 }
 
 func (s *selection) planFinishedGroups() (*Plan, error) {
-	r := &regrouping{selection: s, plan: s.newPlan(), keys: map[string]*field{}}
+	r := &regrouping{selection: s, plan: s.newPlan(), keys: map[string]*field{}, spellings: map[string]string{}}
 	if err := s.finish(r.plan, r.rewrite); err != nil {
 		return nil, err
 	}
 
 	// Without keys, a node returns one group even for no rows.
-	hasGroupBy := s.node.has("group_expressions") || s.groupsByAll() || !s.isGrouped()
-	if len(r.keys) == 0 && (hasGroupBy || len(r.plan.aggregates) == 0) {
+	if len(r.keys) == 0 && (s.hasGroupBy() || len(r.plan.aggregates) == 0) {
 		return nil, errors.New("it groups by no column")
 	}
-	if r.needsSameGroups && !r.hasSameGroups() {
+
+	further := r.furtherKeys()
+	if r.needsSameGroups && (len(further) > 0 || len(s.node.list("group_sets")) > 1) {
 		return nil, errors.New("it has arg_max beside keys that a node lacks")
+	}
+	for _, key := range further {
+		if kind := key.column.Type.Kind; key.bucket.isNone() && (kind == schema.Timestamp || kind == schema.Decimal) {
+			return nil, fmt.Errorf("it computes a key or a FILTER from %s, which has too many values", key.term)
+		}
+		r.plan.groupsMax = furtherGroupsMax
 	}
 	return r.plan, nil
 }
+
+// furtherGroupsMax bounds the groups of a node if the result may have far fewer. Passing one to DuckDB costs as much
+// as scanning a hundred rows there.
+const furtherGroupsMax = 20_000
 
 // rewrite returns the replacement of an expression, or nil if only those inside it may change.
 func (r *regrouping) rewrite(e tree) (tree, error) {
@@ -76,6 +89,10 @@ func (r *regrouping) rewrite(e tree) (tree, error) {
 func (r *regrouping) addKey(rounded *rounding) (*field, error) {
 	o, b := rounded.operand, rounded.bucket
 	key := r.keys[o.path]
+	if key != nil && r.spellings[o.path] != o.spelling { // DuckDB would not take them for the same key
+		return nil, fmt.Errorf("it writes %s in two ways", o.path)
+	}
+	r.spellings[o.path] = o.spelling
 	if key != nil {
 		var ok bool
 		if b, ok = key.bucket.within(b); !ok {
@@ -111,21 +128,21 @@ func (r *regrouping) keyRef(e tree, key *field) tree {
 	return newColumnRef(key.name).with("alias", e.text("alias"))
 }
 
-// hasSameGroups reports whether each group of the result is one group of the node.
-func (r *regrouping) hasSameGroups() bool {
-	grouped := map[*field]bool{}
-	for _, e := range r.node.list("group_expressions") {
+// furtherKeys returns the keys of the node that may divide a group of the result.
+func (r *regrouping) furtherKeys() []*field {
+	grouped := r.node.list("group_expressions")
+	if r.groupsByAll() || !r.isGrouped() { // or else it has DISTINCT
+		grouped = r.selected()
+	}
+
+	isOfResult := map[*field]bool{}
+	for _, e := range grouped {
 		if rounded := r.roundingOf(r.groupedBy(e)); rounded != nil && rounded.start != dialect.Unknown {
 			key := r.keys[rounded.path]
-			grouped[key] = grouped[key] || key.bucket == rounded.bucket
+			isOfResult[key] = isOfResult[key] || key.bucket == rounded.bucket
 		}
 	}
-	for _, key := range r.plan.keys {
-		if !grouped[key] {
-			return false
-		}
-	}
-	return len(r.node.list("group_sets")) <= 1
+	return slices.DeleteFunc(slices.Clone(r.plan.keys), func(key *field) bool { return isOfResult[key] })
 }
 
 // combination returns the expression that computes an aggregate from those of the node's groups.
@@ -148,7 +165,7 @@ func (r *regrouping) combination(call tree, name string, arguments []tree) (comb
 		if err != nil {
 			return nil, err
 		}
-		combined = over("sum", newCall("multiply", choice, r.ref(r.aggregateOf("count_star", nil))))
+		combined = over("sum", newCall("term_of_group", choice, r.ref(r.aggregateOf("count_star", nil))))
 	case f == nil:
 		return nil, fmt.Errorf("a node cannot compute %s of such arguments", name)
 	case strings.HasPrefix(name, "count"):

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"nyala/connector/internal/aggregate"
 	"nyala/connector/internal/gateway/dialect"
 	"nyala/connector/read/query"
 	"nyala/internal/jsonpath"
@@ -173,8 +174,13 @@ func appendFloat(text []byte, f float64, bits int) []byte {
 // each increase of their size, and stops if that fails.
 func (p *Plan) SQL(response io.Reader, grow func(bytes int) error) (string, error) {
 	fields := p.fields()
-	arrays := make([][]byte, len(fields))
+	arrays, groups := make([][]byte, len(fields)), 0
 	err := p.eachBatch(response, func(b *batch.Batch) error {
+		groups += b.Rows
+		if p.groupsMax > 0 && groups > p.groupsMax {
+			return fmt.Errorf("%w: its keys and FILTERs need more than %d", aggregate.ErrTooManyGroups, p.groupsMax)
+		}
+
 		for i, f := range fields {
 			before := len(arrays[i])
 			arrays[i] = appendColumn(arrays[i], f, &b.Columns[i])

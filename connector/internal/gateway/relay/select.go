@@ -3,6 +3,7 @@ package relay
 // The requests of the fast path, in which a node answers a statement itself.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/aggregate"
 	"nyala/connector/live"
 )
 
@@ -32,14 +34,27 @@ func (c *Cluster) once(ctx context.Context, token, path string, use func(*http.R
 	r := request{method: http.MethodGet, path: path, header: http.Header{}}
 	r.setToken(token)
 	return c.doAt(ctx, candidates[0], time.Now(), r, func(res *http.Response) error {
-		switch res.StatusCode {
-		case http.StatusOK:
-			return use(res)
-		case http.StatusConflict:
-			return ErrSchemaChanged
+		if res.StatusCode != http.StatusOK {
+			return errorOf(res)
 		}
-		return errors.New(messageOf(res))
+		return use(res)
 	})
+}
+
+// errorOf returns the error in a response of the API.
+func errorOf(res *http.Response) error {
+	var body struct {
+		Error struct{ Code, Message string }
+	}
+	_ = json.NewDecoder(io.LimitReader(res.Body, messageBytesMax)).Decode(&body) // the status is enough
+
+	switch body.Error.Code {
+	case "schema_changed":
+		return ErrSchemaChanged
+	case "too_many_groups":
+		return fmt.Errorf("%w for a node", aggregate.ErrTooManyGroups)
+	}
+	return errors.New(cmp.Or(body.Error.Message, res.Status))
 }
 
 func pathOf(table, resource string) string {
