@@ -8,9 +8,10 @@
 //  2. The literals of its conditions become parameters (shape.go), and DuckDB parses what remains
 //     (tree.go). That tree is remembered, so the refresh of a dashboard needs no DuckDB.
 //  3. The SELECT that reads the table becomes a request: its WHERE (condition.go, constant.go), and
-//     either its groups (groups.go, bucket.go) or a few rows in the order of the key (rows.go).
+//     either its groups (groups.go, bucket.go, zone.go) or a few rows in the order of the key (rows.go).
 //  4. If each column of the result is one field of the node's response, the rows are only formatted
-//     (response.go). Otherwise DuckDB runs the statement on the response instead of the table (finish.go).
+//     (response.go). Otherwise DuckDB runs the statement on the response instead of the table
+//     (finish.go, regroup.go).
 //
 // The package computes no value itself. It accepts only the nodes, fields and functions that it
 // lists, and returns an error for anything else. The gateway then runs the statement in DuckDB, which
