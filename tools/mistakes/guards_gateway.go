@@ -78,7 +78,7 @@ func duckDBGuards() []guard {
 		one("an engine is reused with a seed", "engine/engine.go", `e.shell.marker != "" || e.isSeeded`,
 			`(e.shell.marker != "" || (e.isSeeded && !$broken))`, "TestNoStatePassesToTheNextConnection", "random numbers"),
 		one("the fast path describes a table without the right", "fast.go", `!slices.Contains(rights.Readable, plan.Table)`, never,
-			"TestFastPathChecksRightsAndLimits", "has prepared"),
+			"TestFastPathChecksRightsAndLimits", "Path: node"),
 		one("tokens share an engine", "engine/pool.go", `e.key == key`, `($code || $broken)`, rights, "salaries"),
 		one("a token is checked only at the login", "cursor.go", `rights, err := c.checkToken(cur.ctx)`,
 			"$code\nif $broken && err != nil {\nrights.Readable, err = []string{\"events\"}, nil\n}", rights, "28P01"),
