@@ -41,8 +41,6 @@ func (c *session) explain(p *portal) error {
 		return err
 	}
 
-	cur.release()
-	cur.route = route{} // the metrics count only a query that has run
 	cur.fetched = cur.newFetched()
 	for _, line := range lines {
 		if err := cur.fetched.add([][]byte{[]byte(line)}); err != nil {

@@ -215,7 +215,7 @@ func (s *selection) roundingOf(e tree) *rounding {
 	r := &rounding{operand: o, outline: outline}
 
 	// AT TIME ZONE replaces the session's zone, and changes the result's type.
-	zone, inZone := s.zone, inZonePattern.FindStringSubmatch(outline)
+	zone, inZone := s.source.Zone, inZonePattern.FindStringSubmatch(outline)
 	if inZone != nil {
 		zone, outline = inZone[1], strings.Replace(outline, inZone[0], "@", 1)
 	}

@@ -125,7 +125,7 @@ func (s *selection) parsed(text string, to dialect.Type) (_ constant, ok bool) {
 
 	// Only DuckDB knows which instant it takes for a local time that a zone skips or repeats.
 	parts := timePattern.FindStringSubmatch(text)
-	if to != dialect.Timestamptz || parts == nil || (parts[3] == "" && !dialect.IsUTC(s.zone)) {
+	if to != dialect.Timestamptz || parts == nil || (parts[3] == "" && !dialect.IsUTC(s.source.Zone)) {
 		return constant{}, false
 	}
 	clock, offset := parts[2], parts[3]

@@ -142,12 +142,16 @@ func (s *selection) planGroups(m modifiers) *Plan {
 
 func (g *grouping) addKey(e tree) bool {
 	r := g.roundingOf(e)
-	if r == nil || r.start == dialect.Unknown || keyOf(r.operand, r.bucket) == nil {
+	if r == nil || r.start == dialect.Unknown {
+		return false
+	}
+	key := keyOf(r.operand, r.bucket)
+	if key == nil {
 		return false
 	}
 
 	// Two forms may have the same term, but other limits.
-	key := add(&g.plan.keys, keyOf(r.operand, r.bucket))
+	key = add(&g.plan.keys, key)
 	g.spelling[[2]string{r.spelling, r.outline}] = true
 	return key.bucket == r.bucket
 }

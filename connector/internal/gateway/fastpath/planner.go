@@ -37,7 +37,7 @@ type Source struct {
 // Plan returns the plan for a statement, or why only DuckDB can run it. Unless needsCurrent is set, the
 // plan may rest on a remembered schema, and the node may reject it for that.
 func (p *Planner) Plan(statement dialect.Statement, source Source, needsCurrent bool) (*Plan, error) {
-	s := &selection{memory: &p.memory, source: source, zone: source.Zone, needsCurrent: needsCurrent}
+	s := &selection{memory: &p.memory, source: source, needsCurrent: needsCurrent}
 	plan, err := s.plan(statement)
 
 	// The statement may name a column that is newer than the remembered schema.
@@ -64,7 +64,6 @@ func (p *Planner) NoteFailure(plan *Plan, err error) {
 type selection struct {
 	memory       *memory
 	source       Source
-	zone         string // the session's
 	needsCurrent bool
 
 	table     *table
