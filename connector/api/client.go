@@ -37,7 +37,7 @@ const BucketHeader = "Nyala-Bucket"
 
 // ColdBytesHeader is in the response for a file of an Iceberg table, if some of its bytes are in cold storage. It
 // has their number, even if a cache has served them. In the response of GET /ready it is 0, and shows that the node
-// sends it.
+// sends it. Between nodes, it has the cold bytes of a tablet's read that has a limit.
 const ColdBytesHeader = "Nyala-Cold-Bytes"
 
 // TableHeader and RangeColumnHeader accompany ColdBytesHeader for a file. They are escaped like values of a query.

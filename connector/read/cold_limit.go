@@ -8,15 +8,11 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"nyala/connector/api"
 	"nyala/connector/web"
 )
 
-const (
-	codeTooManyColdBytes = "too_many_cold_bytes"
-
-	// coldBytesHeader tells the node that has set a limit how much of it another node has used.
-	coldBytesHeader = "Nyala-Cold-Bytes"
-)
+const codeTooManyColdBytes = "too_many_cold_bytes"
 
 // coldLimit implements query.Request.ColdBytesMax. Each tablet adds an upper estimate before it reads a
 // page. Another node gets all that is left, so those that run at the same time may exceed the limit
@@ -62,10 +58,10 @@ func requestedColdLimit(values url.Values) (*coldLimit, error) {
 	return &coldLimit{bytesMax: bytesMax}, nil
 }
 
-// report sets coldBytesHeader.
+// report tells the node that has set the limit how much of it this node has used.
 func (l *coldLimit) report(w http.ResponseWriter) {
 	if l != nil {
-		w.Header().Set(coldBytesHeader, strconv.FormatInt(l.used.Load(), 10))
+		w.Header().Set(api.ColdBytesHeader, strconv.FormatInt(l.used.Load(), 10))
 	}
 }
 
@@ -75,7 +71,7 @@ func (l *coldLimit) spendReported(header http.Header, mayBeCold bool) error {
 	if l == nil {
 		return nil
 	}
-	bytes, err := strconv.ParseInt(header.Get(coldBytesHeader), 10, 64)
+	bytes, err := strconv.ParseInt(header.Get(api.ColdBytesHeader), 10, 64)
 	if err != nil && mayBeCold {
 		l.used.Store(l.bytesMax)
 		bytes = 1
