@@ -71,27 +71,7 @@ func (s *Routes) rowRoutes() []feature.Route {
 			Details: "The body has the parameters of a scan, as in `{\"where\": [\"id > 7\"], \"limit\": 10}`. " +
 				"The response is complete only if its last line has `end`.",
 		}),
-		feature.UserRoute(access.Read, "GET /api/v1/tables/{table}/select", s.Reader.ServeSelect, openapi.Operation{
-			ID: "selectForGateway", Summary: "Read rows or groups for the SQL gateway",
-			Details: "The response has the nodes' own format. Other programs should use `GET /api/v1/tables/{table}/rows`, " +
-				"which explains the parameters that both routes have.",
-			Query: []openapi.Parameter{
-				openapi.OrEmpty("columns", []string{}, "Column names, separated by commas. The default is all columns."),
-				openapi.Optional("where", []string{}, "A filter. Rows must match all filters."),
-				openapi.OrEmpty("at", openapi.Count, "Read as of this timestamp. The default is the last full second."),
-				openapi.Optional("limit", openapi.Count, "The maximum number of rows or groups. 0 means all."),
-				openapi.OrEmpty("order", openapi.Enum{"key", "key_desc"}, "Sort rows by primary key."),
-				openapi.OrEmpty("group_by", []string{}, "The keys of the groups."),
-				openapi.OrEmpty("aggregate", []string{}, "The values of each group."),
-				openapi.Optional("sort", "", "The order of groups, as in `2 desc nulls last, 1 asc nulls first`."),
-				openapi.OrEmpty("time_zone", "", "The zone of the buckets in `group_by`."),
-				tagged,
-				openapi.Optional("ids", "", "A hash of the ids of the columns. If that is outdated, the error is `schema_changed`."),
-				openapi.Optional("max_cold_bytes", openapi.Count, "Fail rather than read more from cold storage. 0 means no limit."),
-			},
-			Out:     openapi.Content{"application/x-nyala-batches": nil},
-			Headers: []openapi.Parameter{feature.ReadAt, readSchema, openapi.Required(api.TableIDHeader, openapi.Count, "The table's id.")},
-		}),
+		s.selectRoute(),
 		feature.UserRoute(access.ReadOrWrite, "GET /api/v1/tables/{table}/schema", polled(s.getSchema), openapi.Operation{
 			ID: "getSchema", Summary: "A table's current columns, and their tag", Out: api.TableSchema{},
 		}),
@@ -147,4 +127,29 @@ func (s *Routes) rowRoutes() []feature.Route {
 		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET " + live.ListingPath, Serve: s.Engines.ServeListing},
 		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET " + live.KeepPath, Serve: s.Engines.ServeKeep},
 	}
+}
+
+// selectRoute serves the fast path of the SQL gateway.
+func (s *Routes) selectRoute() feature.Route {
+	return feature.UserRoute(access.Read, "GET /api/v1/tables/{table}/select", s.Reader.ServeSelect, openapi.Operation{
+		ID: "selectForGateway", Summary: "Read rows or groups for the SQL gateway",
+		Details: "The response has the nodes' own format. Other programs should use `GET /api/v1/tables/{table}/rows`, " +
+			"which explains the parameters that both routes have.",
+		Query: []openapi.Parameter{
+			openapi.OrEmpty("columns", []string{}, "Column names, separated by commas. The default is all columns."),
+			openapi.Optional("where", []string{}, "A filter. Rows must match all filters."),
+			openapi.OrEmpty("at", openapi.Count, "Read as of this timestamp. The default is the last full second."),
+			openapi.Optional("limit", openapi.Count, "The maximum number of rows or groups. 0 means all."),
+			openapi.OrEmpty("order", openapi.Enum{"key", "key_desc"}, "Sort rows by primary key."),
+			openapi.OrEmpty("group_by", []string{}, "The keys of the groups."),
+			openapi.OrEmpty("aggregate", []string{}, "The values of each group."),
+			openapi.Optional("sort", "", "The order of groups, as in `2 desc nulls last, 1 asc nulls first`."),
+			openapi.OrEmpty("time_zone", "", "The zone of the buckets in `group_by`."),
+			tagged,
+			openapi.Optional("ids", "", "A hash of the ids of the columns. If that is outdated, the error is `schema_changed`."),
+			openapi.Optional("max_cold_bytes", openapi.Count, "Fail rather than read more from cold storage. 0 means no limit."),
+		},
+		Out:     openapi.Content{"application/x-nyala-batches": nil},
+		Headers: []openapi.Parameter{feature.ReadAt, readSchema, openapi.Required(api.TableIDHeader, openapi.Count, "The table's id.")},
+	})
 }
