@@ -270,7 +270,7 @@ test-etl: ## Parquet folders in HDFS and MinIO, with Apache Kafka, kills and Spa
 	$(GOTEST) -tags invariants,foreign -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
 
 .PHONY: test-hbase
-test-hbase: ## docs/ingest/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
+test-hbase: ## docs/sources/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/hbase $(ARGS)
 
 .PHONY: test-telemetry

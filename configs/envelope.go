@@ -13,7 +13,7 @@ import (
 )
 
 // Envelope says where the parts of a change event are, and what its operations mean. It is zero if
-// the records are plain rows. See docs/ingest/change-streams.md.
+// the records are plain rows. See docs/sources/change-streams.md.
 type Envelope struct {
 	Like                        string   // a built-in envelope, which the other fields adjust
 	Op, Row, Before, Key, Types string   // paths

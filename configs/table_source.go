@@ -14,7 +14,7 @@ import (
 	"nyala/internal/recordformat"
 )
 
-// TableSource is what each change event of a table is checked against. See docs/ingest/mirrors.md.
+// TableSource is what each change event of a table is checked against. See docs/sources/mirrors.md.
 type TableSource struct {
 	Table  string   // the parts of its name, joined by dots; "" accepts any
 	Key    []string // the columns of its key, as the events name them

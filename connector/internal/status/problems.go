@@ -86,7 +86,7 @@ var runbooks = map[string]string{
 	CauseExpiredInput: "docs/operate/expiry.md#write-a-history",
 	CauseDeadRows:     "docs/operate/delete.md#when-dead-rows-are-overdue",
 	CauseLink:         "docs/operate/runbooks.md#a-broken-link",
-	CauseSource:       "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
+	CauseSource:       "docs/sources/mirrors.md#changes-that-a-mirror-cannot-follow",
 	CauseOtherKafka:   "docs/operate/kafka-failover.md#move-to-a-mirror",
 	CauseLogDiverged:  "docs/operate/kafka-failover.md#when-kafka-loses-records",
 	CauseQuota:        "docs/operate/troubleshooting.md#a-quota",

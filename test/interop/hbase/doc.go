@@ -1,4 +1,4 @@
-// Package hbase follows docs/ingest/hbase.md with HBase, Apache Kafka and three nodes that are killed, and
+// Package hbase follows docs/sources/hbase.md with HBase, Apache Kafka and three nodes that are killed, and
 // compares the table with a Scan of HBase. A service in Java must give the same answers on both.
 // The test has the build tag foreign, and is run by make test-hbase.
 //

@@ -34,7 +34,7 @@ const (
 	waitMax = 3 * time.Minute // for one condition on a busy machine
 )
 
-// The commands of docs/ingest/hbase.md run as printed, except for the ports and the script that starts the
+// The commands of docs/sources/hbase.md run as printed, except for the ports and the script that starts the
 // proxy. HBase is written between the steps, during the load, and while nodes are killed.
 func TestGuideMovesATableWithoutAGap(t *testing.T) {
 	m := newMigration(t)
@@ -89,7 +89,7 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 }
 
 func TestGuideQuotesTheTestedService(t *testing.T) {
-	page, service := rig.Must(os.ReadFile("../../../docs/ingest/hbase.md")), rig.Must(os.ReadFile("NyalaVisits.java"))
+	page, service := rig.Must(os.ReadFile("../../../docs/sources/hbase.md")), rig.Must(os.ReadFile("NyalaVisits.java"))
 	for _, block := range regexp.MustCompile("(?ms)^```java\n(.*?)^```$").FindAllSubmatch(page, -1) {
 		if !bytes.Contains(service, block[1]) {
 			t.Errorf("NyalaVisits.java lacks\n%s", block[1])
@@ -126,7 +126,7 @@ func newMigration(t *testing.T) *migration {
 
 	server := m.cluster.Nodes[0].HTTP
 	local := strings.NewReplacer("127.0.0.1:9092", m.broker, "127.0.0.1:7481", server)
-	page := local.Replace(string(rig.Must(os.ReadFile("../../../docs/ingest/hbase.md"))))
+	page := local.Replace(string(rig.Must(os.ReadFile("../../../docs/sources/hbase.md"))))
 	for section := range strings.SplitSeq(page, "\n## ") {
 		heading, _, _ := strings.Cut(strings.TrimLeft(section, "0123456789. "), "\n")
 		for _, block := range fenced.FindAllStringSubmatch(section, -1) {

@@ -89,7 +89,7 @@ func routeTable(t *testing.T) []feature.Route {
 //nyala:quick
 func TestRoutesPage(t *testing.T) {
 	sections := map[string]string{
-		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../ingest/kafka-connect.md). A path may end in a slash.\n",
+		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../sources/kafka-connect.md). A path may end in a slash.\n",
 	}
 	var engines string
 	for _, e := range routeTable(t) {
