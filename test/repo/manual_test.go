@@ -148,7 +148,8 @@ var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa
 // A page describes the current release, so that a reader need not know the older ones.
 func TestHistoryStaysOnTheUpgradePage(t *testing.T) {
 	eachPage(t, func(name, text string) {
-		if name == "docs/operate/upgrade.md" || strings.HasPrefix(name, "docs/internals/") || strings.HasPrefix(text, "*Generated from ") {
+		isUpgradePage := name == "docs/operate/upgrade.md" || name == "docs/reference/older-releases.md"
+		if isUpgradePage || strings.HasPrefix(name, "docs/internals/") || strings.HasPrefix(text, "*Generated from ") {
 			return
 		}
 		for _, at := range history.FindAllStringIndex(text, -1) {
