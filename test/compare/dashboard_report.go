@@ -16,7 +16,7 @@ import (
 )
 
 const peerNotes = `All results equal Nyala's, and those that a peer approximates are within %.0f %%.
-A speedup is the peer's time divided by Nyala's. docs/reference/performance.md describes the method and the settings.
+A speedup is the peer's time divided by Nyala's. docs/internals/benchmarks.md describes the method and the settings.
 `
 
 // reportDashboard prints a table for each of Nyala's clusters beside each peer, or alone if there is no peer.

@@ -9,7 +9,7 @@
 //
 // It also runs a dashboard's queries through the SQL gateway, in ClickHouse and in QuestDB
 // (dashboard.go), and measures ingestion beside that dashboard (dashboard_ingest.go). These parts have
-// the DuckDB and the ClickHouse of test/interop/engines/requirements.txt. docs/reference/performance.md
+// the DuckDB and the ClickHouse of test/interop/engines/requirements.txt. docs/internals/benchmarks.md
 // describes their method. The directory of -data has a directory for each number of rows. That has one
 // for each loaded system, and a JSON file for each measurement of a peer. Nothing notices if the rows'
 // generator or a peer's queries change, so delete the directory then.
