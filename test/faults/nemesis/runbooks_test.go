@@ -18,7 +18,7 @@ import (
 
 const (
 	newNode, upgrade, connectorFile = "Add or replace a node", "A rolling upgrade", "connector.yaml"
-	erasure, lostConnector          = "Erase a person", "Add a connector again"
+	erasure, lostConnector          = "Purge the rows", "Add a connector again"
 )
 
 // incidents sets up the incident for each runbook, by its heading.
@@ -34,7 +34,7 @@ var incidents = map[string]func(*operator){
 }
 
 // withoutCommands are the runbooks that only explain. If one gets commands, it needs an incident.
-var withoutCommands = []string{"A broken link", "A mistaken recovery", "The SQL gateway"}
+var withoutCommands = []string{"A broken link", "A tablet without a replica", "A mistaken recovery", "The SQL gateway"}
 
 // sections returns the sections of a page in docs/operate that start with prefix.
 func sections(t *testing.T, name, prefix string) []string {
@@ -56,7 +56,7 @@ var onThisCluster = strings.NewReplacer("\nnyala demo ", "\n# nyala demo ", "\nn
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	runbooks := slices.Concat(sections(t, "runbooks.md", ""), sections(t, "cluster.md", newNode), sections(t, "upgrade.md", upgrade))
-	for _, text := range slices.Concat(sections(t, "delete.md", erasure), sections(t, "apply.md", lostConnector)) {
+	for _, text := range slices.Concat(sections(t, "purge.md", erasure), sections(t, "apply.md", lostConnector)) {
 		runbooks = append(runbooks, onThisCluster.Replace(text))
 	}
 	runbooks = slices.DeleteFunc(runbooks, func(text string) bool {

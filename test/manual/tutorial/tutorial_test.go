@@ -22,7 +22,7 @@ import (
 const (
 	tutorial    = "start/tutorial"
 	pageTimeout = 3 * time.Minute
-	erased      = "ann@example.com" // the person of operate/delete
+	erased      = "ann@example.com" // the person of operate/purge
 
 	brokerAddress  = "127.0.0.1:9092"
 	serviceAddress = "127.0.0.1:8000"
@@ -32,7 +32,8 @@ const (
 var (
 	// sequels are the pages that continue the tutorial.
 	sequels = []string{
-		"start/three-nodes", "operate/apply", "operate/change-table", "operate/seek", "operate/backup", "operate/delete", "operate/verify",
+		"start/three-nodes", "operate/apply", "operate/change-table", "operate/rebuild", "operate/seek", "operate/backup",
+		"operate/delete", "operate/purge", "operate/verify",
 	}
 	// addresses are those that the pages use. The first is the default of --server.
 	addresses = []string{
