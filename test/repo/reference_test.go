@@ -11,9 +11,9 @@ import (
 
 var quotedName = regexp.MustCompile("`([^`]+)`")
 
-// The messages of the log that docs/operate/monitoring.md explains are written by the code.
+// The messages of the log that docs/reference/status.md explains are written by the code.
 func TestReferenceHasLogMessagesOfToday(t *testing.T) {
-	_, section, _ := strings.Cut(monitoring(t), "\n## Log\n")
+	_, section, _ := strings.Cut(statusPage(t), "\n## Log messages\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	code, explained := strings.Join(nodeSources(t), "\n"), 0
 	for line := range strings.Lines(section) {
@@ -24,18 +24,18 @@ func TestReferenceHasLogMessagesOfToday(t *testing.T) {
 		for _, m := range quotedName.FindAllStringSubmatch(first, -1) {
 			explained++
 			if !strings.Contains(code, `"`+m[1]+`"`) {
-				t.Errorf("docs/operate/monitoring.md explains the log message %q: no code writes it", m[1])
+				t.Errorf("docs/reference/status.md explains the log message %q: no code writes it", m[1])
 			}
 		}
 	}
 	if explained < 5 {
-		t.Errorf("docs/operate/monitoring.md explains %d log messages, want at least 5", explained)
+		t.Errorf("docs/reference/status.md explains %d log messages, want at least 5", explained)
 	}
 }
 
-func monitoring(t *testing.T) string {
+func statusPage(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("docs/operate/monitoring.md")
+	text, err := os.ReadFile("docs/reference/status.md")
 	if err != nil {
 		t.Fatal(err)
 	}
