@@ -270,6 +270,34 @@ func TestTransactionHasOneInstantOnBothPaths(t *testing.T) {
 	fastFirst.want("rollback; "+fast, "1")
 }
 
+// In each pair, both buckets have the same width. But they follow other clocks, or DuckDB computes
+// one of them with floats, which puts the time in 2599 into the next bucket.
+func TestBucketsOfOneWidthKeepTheirOwnRules(t *testing.T) {
+	g := startGateway(t, startCluster(t, "tables:\n  - {name: times, columns: [{name: ts, type: timestamp}], primary_key: [ts]}\n"),
+		"--edition", "1")
+	g.load("times", "times.csv", "ts\n2025-06-01T21:30:00Z\n2025-06-01T22:30:00Z\n2025-06-02T00:30:00Z\n2599-01-01T00:04:59.999999Z\n")
+	fast, slow := connect(t, g.url()), connect(t, g.url()+"&nyala.fast_path=off")
+
+	pairs := []string{
+		"date_trunc('day', ts), time_bucket('24h', ts)",
+		"time_bucket('24h', ts), date_trunc('day', ts)",
+		"time_bucket('300s', ts), floor(extract(epoch from ts)/300)*300",
+	}
+	forms := []string{"select distinct %s from times %s", "select %s, count(*) n from times %s group by all",
+		"select %s, count(*) n from times %s group by 1, 2"}
+	for _, pair := range pairs {
+		named := strings.Replace(pair, "), ", ") a, ", 1) + " b"
+		for _, form := range forms {
+			for _, where := range []string{"", "where ts < '2030-01-01 00:00:00+00'"} {
+				sql := "set time zone 'Europe/Oslo'; " + fmt.Sprintf(form, named, where) + " order by 1, 2"
+				want, err := slow.text(sql)
+				rig.Check(t, err)
+				fast.want(sql, want)
+			}
+		}
+	}
+}
+
 // Each zone has rows at and around every change of its clocks.
 func TestBucketsAreTheSameInEveryZone(t *testing.T) {
 	g := startGateway(t, startCluster(t, "tables:\n  - {name: times, columns: [{name: zone, type: string}, {name: ts, type: timestamp}], "+

@@ -119,7 +119,7 @@ func (s *selection) planGroups(m modifiers) *Plan {
 	}
 	for _, e := range s.selected() {
 		if m.isDistinct || s.groupsByAll() {
-			g.addKey(e)
+			g.addKey(e) // outputOf rejects whatever is neither a key nor an aggregate
 		}
 		o, ok := g.outputOf(e)
 		if !ok || o.Name == "" || (m.isDistinct && !slices.Contains(g.plan.keys, o.field)) {
@@ -140,6 +140,7 @@ func (s *selection) planGroups(m modifiers) *Plan {
 	return g.plan
 }
 
+// addKey reports whether the node can group by an expression. Only then does outputOf know it.
 func (g *grouping) addKey(e tree) bool {
 	r := g.roundingOf(e)
 	if r == nil || r.start == dialect.Unknown {
@@ -150,10 +151,14 @@ func (g *grouping) addKey(e tree) bool {
 		return false
 	}
 
-	// Two forms may have the same term, but other limits.
+	// Two forms may have the same term, but follow other clocks or have other limits.
 	key = add(&g.plan.keys, key)
+	if key.bucket != r.bucket {
+		return false
+	}
+
 	g.spelling[[2]string{r.spelling, r.outline}] = true
-	return key.bucket == r.bucket
+	return true
 }
 
 // outputOf reads a key of the groups, or an aggregate. The name is empty if only DuckDB knows it.
