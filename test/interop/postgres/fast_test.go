@@ -270,6 +270,32 @@ func TestTransactionHasOneInstantOnBothPaths(t *testing.T) {
 	fastFirst.want("rollback; "+fast, "1")
 }
 
+// The old table is renamed, and another one takes its name.
+func TestTransactionDoesNotChangeTablesOnEitherPath(t *testing.T) {
+	cluster := startCluster(t, twoTables)
+	g := startGateway(t, cluster)
+	g.load("events", "events.csv", "id,a\n1,one\n2,two\n3,three\n")
+	g.load("salaries", "salaries.csv", "id\n1\n")
+	statements := []string{"select count(*) from events", "select count(distinct id) from events"}
+	clients := []*client{connect(t, g.url()), connect(t, g.url())}
+	for i, c := range clients {
+		c.want("begin isolation level repeatable read; "+statements[i], "3")
+	}
+
+	renamed := strings.Replace(twoTables, "name: events,", "name: former, renamed_from: events,", 1)
+	cluster.Define(t, renamed)
+	cluster.Nyala(t, "apply", cluster.Config, "--yes")
+	renamed = strings.Replace(renamed, " renamed_from: events,", "", 1)
+	cluster.Define(t, strings.Replace(renamed, "name: salaries,", "name: events, renamed_from: salaries,", 1))
+	cluster.Nyala(t, "apply", cluster.Config, "--yes")
+	connect(t, g.url()).await(statements[0], "1")
+
+	for i, c := range clients {
+		c.wantError(statements[i], "40001", "")
+		c.want("rollback; "+statements[i], "1")
+	}
+}
+
 // In each pair, both buckets have the same width. But they follow other clocks, or DuckDB computes
 // one of them with floats, which puts the time in 2599 into the next bucket.
 func TestBucketsOfOneWidthKeepTheirOwnRules(t *testing.T) {
