@@ -4,8 +4,8 @@ package main
 
 import "embed"
 
-// manual has the pages that the console shows. It is here, because a package can embed only the
-// files below its own folder.
+// manual has the pages that the console shows, and their former addresses.
+// It is here, because a package can embed only the files below its own folder.
 //
-//go:embed docs/*.md docs/*/*.md
+//go:embed docs/*.md docs/*/*.md docs/moved.txt
 var manual embed.FS

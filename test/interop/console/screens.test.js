@@ -522,6 +522,29 @@ test("a stopped partition", async () => {
   await w.inspect("trace-stopped");
 });
 
+test("the manual has a sidebar and a search, and its released addresses work", async () => {
+  const manual = await Window.open(origin); // without a token
+  await manual.page.goto(`${origin}/docs/`);
+  await manual.page.locator(".sidebar summary", { hasText: "Recipes" }).click();
+  await manual.follow(/latest/i, ".sidebar");
+  await manual.seeIn(".sidebar [aria-current]", /latest/i);
+  await manual.inspect("manual-recipe");
+
+  await manual.page.getByRole("searchbox").fill("lost quorum");
+  await manual.page.keyboard.press("Enter");
+  await manual.seeIn(".results li:first-child", "A lost quorum");
+  await manual.inspect("manual-search");
+  await manual.follow("A lost quorum", ".results");
+  await manual.seeIn(":target", "A lost quorum");
+
+  // A page has moved, and a section.
+  await manual.page.goto(`${origin}/docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow`);
+  await manual.seeIn("h2:target", "Changes that a mirror cannot follow");
+  await manual.page.goto(`${origin}/docs/operate/delete.md#erase-a-person`);
+  await manual.seeIn("h1", "Erase a person");
+  await manual.close();
+});
+
 test("a node is down, and then the console's own", async () => {
   await control({ Kill: "n3" });
   await w.go("", "Node n3 is down", "start it if it has stopped", "Runbook: A lost node", "2 of 3 up", "16 lacking a replica");

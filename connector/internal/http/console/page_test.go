@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -72,6 +73,43 @@ func TestPageWithoutScriptsLinksToTheManual(t *testing.T) {
 				t.Errorf("got %s\nwant %s", w.Body, want)
 			}
 		}
+	}
+}
+
+func TestManualHasASidebarASearchAndItsFormerAddresses(t *testing.T) {
+	const folder = "docs/" // apart from the names, so that no check takes them for real pages
+	m := manual.New(fstest.MapFS{
+		folder + "README.md": {Data: []byte("# All pages\n## Operate\n[a](a.md)\n")},
+		folder + "a.md":      {Data: []byte("# Disks\n## A full disk\nDelete `<b>` files.\n")},
+		folder + "moved.txt": {Data: []byte("old.md a.md\na.md#full a.md#a-full-disk\n")},
+	})
+	serve := func(page, query string) (*httptest.ResponseRecorder, error) {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/?q="+url.QueryEscape(query), nil)
+		r.SetPathValue("page", page)
+		return w, ServeManualPage(w, r, m)
+	}
+
+	section := `<a href="/` + folder + `a.md#a-full-disk">`
+	for _, c := range []struct{ page, query, want string }{
+		{"a.md", "", `<details open><summary>Operate</summary>`},
+		{"a.md", "", `aria-current="page">Disks</a><ul><li>` + section + "A full disk</a>"},
+		{"a.md", "", `id="full">The section that you followed has ` + section},
+		{"", "", `<details><summary>Operate</summary>`},
+		{"", "deleting", section + "A full disk</a> <small>in Disks</small>"},
+		{"", "deleting", "<mark>Delete </mark>&lt;b&gt; files."},
+		{"", `"><script>`, `value="&#34;&gt;&lt;script&gt;"`},
+		{"", `"><script>`, "No section matches “&#34;&gt;&lt;script&gt;”"},
+	} {
+		if w, err := serve(c.page, c.query); err != nil || !strings.Contains(w.Body.String(), c.want) {
+			t.Errorf("page %q, query %q: got %v, %s\nwant %s", c.page, c.query, err, w.Body, c.want)
+		}
+	}
+
+	if w, err := serve("old.md", ""); err != nil || w.Code != http.StatusFound || w.Header().Get("Location") != "/"+folder+"a.md" {
+		t.Errorf("a page that has moved: got %v, status %d, %v", err, w.Code, w.Header())
+	}
+	if _, err := serve("", strings.Repeat("é", 201)); err == nil || !strings.Contains(err.Error(), "at most 200") {
+		t.Errorf("a long query: got %v", err)
 	}
 }
 

@@ -24,14 +24,26 @@ var Reference = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 type Manual struct {
 	files fs.FS    // nil if the node has no manual
 	pages sync.Map // *Page by name; bounded, because it has only pages that exist
+
+	// Each of these is computed on first use, and never modified.
+	moves    func() map[string]string
+	contents func() ([]Part, error)
+	passages func() ([]passage, error)
 }
 
 // Page is a rendered page. It is never modified.
 type Page struct {
-	Title  string
-	HTML   string
-	blocks []Element
+	Title   string
+	HTML    string
+	Outline []Link // to its sections of the second rank
+	blocks  []Element
 }
+
+// Link is a Reference with its title.
+type Link struct{ Reference, Title string }
+
+// URL returns the address at which a node serves the link's target.
+func (l Link) URL() string { return "/" + l.Reference }
 
 // Section is a heading of a page, and what follows up to the next heading of the same rank.
 type Section struct {
@@ -40,7 +52,13 @@ type Section struct {
 }
 
 // New returns the manual in files, whose names start with "docs/". If files is nil, it has no pages.
-func New(files fs.FS) *Manual { return &Manual{files: files} }
+func New(files fs.FS) *Manual {
+	m := &Manual{files: files}
+	m.moves = sync.OnceValue(m.readMoves)
+	m.contents = sync.OnceValues(m.readContents)
+	m.passages = sync.OnceValues(m.readPassages)
+	return m
+}
 
 // Page returns the page with a name such as docs/operate/runbooks.md.
 func (m *Manual) Page(name string) (*Page, error) {
@@ -58,9 +76,10 @@ func (m *Manual) Page(name string) (*Page, error) {
 	return page, nil
 }
 
-// Section returns the section that a Reference names. Without an anchor, that is the entire page.
+// Section returns the section that a Reference names, also if it has moved. Without an anchor, that
+// is the entire page.
 func (m *Manual) Section(reference string) (Section, error) {
-	name, anchor, _ := strings.Cut(reference, "#")
+	name, anchor, _ := strings.Cut(m.Current(reference), "#")
 	page, err := m.Page(name)
 	if err != nil {
 		return Section{}, err

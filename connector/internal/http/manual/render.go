@@ -41,6 +41,12 @@ func (m *Manual) render(name string) (*Page, error) {
 	if first := slices.IndexFunc(page.blocks, Element.isHeading); first >= 0 {
 		page.Title = page.blocks[first].plainText()
 	}
+
+	for _, block := range page.blocks {
+		if block.Tag == "h2" {
+			page.Outline = append(page.Outline, Link{name + "#" + block.id, block.plainText()})
+		}
+	}
 	return page, nil
 }
 

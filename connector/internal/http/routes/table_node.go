@@ -31,7 +31,9 @@ func (s *Routes) nodeRoutes() []feature.Route {
 		}),
 		feature.UserRoute(access.Public, "GET /docs/{page...}", s.getManualPage, openapi.Operation{
 			ID: "getManualPage", Summary: "A page of this release's manual", Out: html, Lenient: true,
-			Details: "`/docs/README.md` lists the pages.",
+			Query:   []openapi.Parameter{openapi.OrEmpty("q", "", "Words to search for. The response then lists the sections that have them.")},
+			Status:  []int{200, 302},
+			Details: "`/docs/README.md` lists the pages. A page that has moved redirects to its new address.",
 		}),
 		feature.UserRoute(access.Probe, "GET /ready", s.getReady, openapi.Operation{
 			ID: "getReady", Summary: "Readiness probe: 503 until the node participates in the cluster", Out: text,
