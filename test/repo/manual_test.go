@@ -142,18 +142,18 @@ func TestIndexLinksToEveryPage(t *testing.T) {
 	})
 }
 
-// history matches a data format, and the commits of the releases.
-var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa6045|73880af|a2db805|7014cd6)`)
+// history matches a data format, and the numbers and commits of the earlier releases.
+var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa6045|73880af|a2db805|7014cd6)|[\s(]0\.[1-6]\.0\b`)
 
 // A page describes the current release, so that a reader need not know the older ones.
-func TestHistoryStaysOnTheUpgradePage(t *testing.T) {
+func TestHistoryStaysOnTheUpgradePages(t *testing.T) {
+	upgradePages := []string{"docs/operate/upgrade.md", "docs/operate/release-notes.md", "docs/reference/older-releases.md"}
 	eachPage(t, func(name, text string) {
-		isUpgradePage := name == "docs/operate/upgrade.md" || name == "docs/reference/older-releases.md"
-		if isUpgradePage || strings.HasPrefix(name, "docs/internals/") || strings.HasPrefix(text, "*Generated from ") {
+		if slices.Contains(upgradePages, name) || strings.HasPrefix(name, "docs/internals/") || strings.HasPrefix(text, "*Generated from ") {
 			return
 		}
 		for _, at := range history.FindAllStringIndex(text, -1) {
-			t.Errorf("%s:%d: %q belongs in docs/operate/upgrade.md", name, 1+strings.Count(text[:at[0]], "\n"), text[at[0]:at[1]])
+			t.Errorf("%s:%d: %q belongs in one of %v", name, 1+strings.Count(text[:at[0]], "\n"), text[at[0]:at[1]], upgradePages)
 		}
 	})
 }
