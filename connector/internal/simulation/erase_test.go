@@ -154,7 +154,7 @@ func (s *simulation) checkErasures() {
 			s.T.Fatalf("the delete is not complete: %v", err)
 		} else if err != nil && strings.Contains(err.Error(), "its range was dropped") {
 			s.repeatSnapshots()   // the callers have read the moments
-			time.Sleep(time.Hour) // the table's history, as docs/operate/delete.md says
+			time.Sleep(time.Hour) // the table's history, as docs/reference/purge.md says
 			s.snapshots = nil     // their history has passed too
 			s.moments.forget()
 		} else if err != nil {

@@ -61,7 +61,7 @@ func (f *feed) compare(ctx context.Context) {
 			f.note("%s. The copy is right for the newest %d values of connector %s, and assumes that the others have the same form",
 				d.change, equal[i], f.name)
 		case d.usual:
-			f.note("%s, and Kafka has no value to compare. The copy assumes the usual form: see docs/operate/change-table.md", d.change)
+			f.note("%s, and Kafka has no value to compare. The copy assumes the usual form: see docs/operate/rebuild.md", d.change)
 		default:
 			f.rejectDoubt(d, "and Kafka has no value that shows whether the copy would be right")
 		}
