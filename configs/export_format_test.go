@@ -95,3 +95,19 @@ func TestChangeOfFoldersIsNamedByTheirLocation(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+// Switching over from an ETL changes the destination, so its plan shows a new export.
+func TestNewFoldersShowWhereTheyStart(t *testing.T) {
+	after, err := parseExports("{table: events, format: parquet, to: s3://lake/events, " + withFolderKeys + "}")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	changes := Changes("", after.StoredDefinition())
+	got := strings.Join(changes[len(changes)-1].Details, "\n")
+	for _, want := range []string{"+ by at", "+ path dt={yyyy}-{MM}-{dd}/hr={HH}", "+ start 2027-01-04T10:00"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant %q", got, want)
+		}
+	}
+}
