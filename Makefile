@@ -282,7 +282,7 @@ test-clients: ## the conformance suite, and the clients' pages through restarts;
 	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
 .PHONY: test-application
-test-application: ## the worked application and the tutorial, with DuckDB and Apache Kafka; needs curl, psql, python3 with venv, a JDK and mvn
+test-application: ## the worked application, the tutorial and the recipes, with DuckDB and Apache Kafka; needs curl, psql, python3 with venv, a JDK and mvn
 	$(GOTEST) -tags invariants,kafka -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi

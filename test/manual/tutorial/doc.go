@@ -1,5 +1,5 @@
 // Package tutorial follows the manual's step-by-step pages in a shell: docs/start/tutorial.md, each
-// page that continues it, docs/start/application.md and docs/query/etl.md.
+// page that continues it, docs/start/application.md, docs/query/etl.md and all of docs/recipes.
 //
 // A page's fenced blocks are its steps:
 //
@@ -13,7 +13,10 @@
 // A block of any language after "Save this as `FILE`:" is that file. Only the ports differ from the
 // pages.
 //
-// By default, the test binary acts as nyala, DuckDB is not run, and the last two are skipped.
-// make test-application runs everything. To test an installed release, pass -tutorial.nyala,
-// -tutorial.docs and -tutorial.python.
+// Each recipe continues docs/recipes/latest.md, and must also work after the other recipes. In a
+// recipe, a query has a block of its own, and must print no other lines than the page shows.
+//
+// By default, the test binary acts as nyala, DuckDB is not run, and only the tutorial and the pages
+// that continue it are followed. make test-application runs everything. To test an installed
+// release, pass -tutorial.nyala, -tutorial.docs and -tutorial.python.
 package tutorial
