@@ -98,6 +98,22 @@ func panelsCSV(topic, kept []event, since time.Time) string {
 	return csv + fmt.Sprintf("plan,users\nfree,%d\npro,%d\n", len(users["free"]), len(users["pro"]))
 }
 
+// foldersCSV lists the events before a time, each with its hourly folder and that folder's size.
+func foldersCSV(kept []event, end time.Time) string {
+	folder := func(e event) string { return e.Time.UTC().Format("2006-01-02,15") }
+	rows := map[string]int{}
+	for _, e := range kept {
+		rows[folder(e)]++
+	}
+	csv := []byte("dt,hr,rows,event_id,user_id,action,plan\n")
+	for _, e := range kept {
+		if e.Time.Before(end) {
+			csv = fmt.Appendf(csv, "%s,%d,%s,%d,%s,%s\n", folder(e), rows[folder(e)], e.ID, e.User, e.Action, e.Properties["plan"])
+		}
+	}
+	return string(csv)
+}
+
 func newestIDs(kept []event, user, limit int) (ids []string) {
 	for _, e := range slices.Backward(kept) {
 		if e.User == user && len(ids) < limit {

@@ -23,11 +23,19 @@ const (
 	startNode   = "nyala run --config nyala.yaml --node n1\n"
 	startBroker = "nyala demo broker\n"
 	runPanels   = "psql postgresql://shop@" + gatewayAddress + "/nyala --csv --file panels.sql"
+	exportNow   = "curl -fsS -o /dev/null -X POST 127.0.0.1:7481/api/v1/exports" // late rows would wait for hours
+
+	// foldersSQL lists the events in the folders before an hour.
+	foldersSQL = `select dt, hr, marker.rows, event_id, user_id, action, plan
+from read_parquet('lake/events/*/*/*.parquet', hive_types_autocast = false)
+left join read_json('lake/events/*/*/_SUCCESS', hive_partitioning = true, hive_types_autocast = false) marker using (dt, hr)
+where dt || hr < '%s' order by event_time, event_id::text;`
 )
 
 // TestApplication follows the page. Its traffic is too regular to reveal a wrong query, so the test
 // then sends random events through crashes and restarts. After each, it compares the page's tables,
-// service, funnel and dashboard with a model of the topic. Some of the events belong to a cold range.
+// service, funnel, dashboard and Parquet folders with a model of the topic. Some of the events belong
+// to a cold range.
 func TestApplication(t *testing.T) {
 	if *python == "" && !*install {
 		t.Skip("needs Python and DuckDB: run make test-application")
@@ -159,6 +167,7 @@ func (s *shop) compare() {
 	s.expect("nyala sql --format csv <funnel.sql", funnelCSV(kept))
 	// The oldest events within a week are at noon six days ago, and those before them are weeks old.
 	s.expect(s.local.Replace(runPanels), panelsCSV(s.topic, kept, s.today.Add(-7*day)))
+	s.compareFolders(kept)
 	for _, user := range []int{1, 10, s.topic[len(s.topic)-1].User} {
 		var response struct {
 			Newest []struct {
@@ -176,6 +185,14 @@ func (s *shop) compare() {
 			s.Fatalf("the newest events of user %d are\n%q, want\n%q", user, got, want)
 		}
 	}
+}
+
+// compareFolders checks the events in each folder, and the number of rows in its marker. It leaves
+// out the hours from 23:00 yesterday, which are not published yet if the test runs around midnight.
+func (s *shop) compareFolders(kept []event) {
+	end := s.today.Add(-time.Hour)
+	rig.Check(s.T, os.WriteFile(filepath.Join(s.dir, "folders.sql"), fmt.Appendf(nil, foldersSQL, end.Format("2006-01-0215")), 0o600))
+	s.expect(s.local.Replace(exportNow)+" && duckdb -csv <folders.sql", foldersCSV(kept, end))
 }
 
 // expect repeats a command until it prints exactly want.
