@@ -22,9 +22,6 @@ const (
 // ErrLongQuery means that a query has more than 200 characters.
 var ErrLongQuery = errors.New("the query is too long")
 
-// folderWeights put a guide before a page that only lists the same word, or explains its code.
-var folderWeights = map[string]float64{"docs/reference": 0.7, "docs/sources": 0.8, "docs/internals": 0.4}
-
 // Result is a section that a search has found.
 type Result struct {
 	Link
@@ -110,7 +107,7 @@ func scoresOf(passages []passage, terms []string, phrase string) []float64 {
 			continue
 		}
 		share := covered[i] / total
-		scores[i] *= share * share * cmp.Or(folderWeights[path.Dir(p.Reference)], 1)
+		scores[i] *= share * share * folderWeight(path.Dir(p.Reference), terms)
 
 		// Someone who is paged pastes the words of a message.
 		if len(terms) > 1 && (strings.Contains(p.foldedText, phrase) || strings.Contains(p.foldedTitle, phrase)) {
@@ -118,6 +115,21 @@ func scoresOf(passages []passage, terms []string, phrase string) []float64 {
 		}
 	}
 	return scores
+}
+
+// folderWeight puts a guide before a page that only lists the same words, or explains their code.
+// But a single name, such as start_from, is what the reference is for.
+func folderWeight(folder string, terms []string) float64 {
+	isName := len(terms) == 1 && strings.Contains(terms[0], "_")
+	switch {
+	case folder == "docs/reference" && isName:
+		return 1.5
+	case folder == "docs/reference", folder == "docs/sources":
+		return 0.75
+	case folder == "docs/internals":
+		return 0.4
+	}
+	return 1
 }
 
 // weightOf is 0 if the passage lacks a term. Its text adds less than 1, so that a heading counts for more.

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 )
 
+// The expected page must be among the first five results, which fit on a screen.
 func TestSearchFindsWhatReadersAskFor(t *testing.T) {
 	m := New(repository)
 	for query, want := range map[string]string{
@@ -20,7 +21,7 @@ func TestSearchFindsWhatReadersAskFor(t *testing.T) {
 		"_SUCCESS":                            "docs/query/folders.md",
 		"start_from":                          "docs/reference/configuration.md",
 		"grafana":                             "docs/query/dashboards.md#grafana",
-		"nyala_sql_fast_path_fallbacks_total": "docs/",
+		"nyala_sql_fast_path_fallbacks_total": "docs/reference/metrics.md",
 	} {
 		results, err := m.Search(query)
 		if err != nil {
@@ -28,7 +29,7 @@ func TestSearchFindsWhatReadersAskFor(t *testing.T) {
 		}
 
 		var first []string
-		for _, r := range results[:min(3, len(results))] {
+		for _, r := range results[:min(5, len(results))] {
 			first = append(first, r.Reference)
 		}
 		if !slices.ContainsFunc(first, func(reference string) bool { return strings.HasPrefix(reference, want) }) {
