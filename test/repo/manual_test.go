@@ -149,7 +149,8 @@ var history = regexp.MustCompile(`(?i)\bdata\s+formats?\b|\b(9e26a73|bf2ae78|0fa
 func TestHistoryStaysOnTheUpgradePages(t *testing.T) {
 	upgradePages := []string{"docs/operate/upgrade.md", "docs/operate/release-notes.md", "docs/reference/older-releases.md"}
 	eachPage(t, func(name, text string) {
-		if slices.Contains(upgradePages, name) || strings.HasPrefix(name, "docs/internals/") || strings.HasPrefix(text, "*Generated from ") {
+		isGenerated := strings.HasPrefix(text, "*Generated from ")
+		if slices.Contains(upgradePages, name) || strings.HasPrefix(name, "docs/internals/") || isGenerated {
 			return
 		}
 		for _, at := range history.FindAllStringIndex(text, -1) {

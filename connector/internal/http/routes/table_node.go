@@ -31,7 +31,7 @@ func (s *Routes) nodeRoutes() []feature.Route {
 		}),
 		feature.UserRoute(access.Public, "GET /docs/{page...}", s.getManualPage, openapi.Operation{
 			ID: "getManualPage", Summary: "A page of this release's manual", Out: html, Lenient: true,
-			Query:   []openapi.Parameter{openapi.OrEmpty("q", "", "Words to search for. The response then lists the sections that have them.")},
+			Query:   []openapi.Parameter{openapi.OrEmpty("q", "", "Words to search the manual for, instead of showing the page.")},
 			Status:  []int{200, 302},
 			Details: "`/docs/README.md` lists the pages. A page that has moved redirects to its new address.",
 		}),
