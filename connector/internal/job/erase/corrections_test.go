@@ -75,6 +75,22 @@ func TestDeleteOfAFutureVersionNamesThePurge(t *testing.T) {
 	})
 }
 
+// A purge also ends the table's history, and erases the key's dead letters.
+func TestDeleteOfAFutureVersionNamesTheLoad(t *testing.T) {
+	clustertest.OnOneNode(t, latestAndAll, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, reading(1, 10*time.Minute, 0))
+		c.AwaitRowCount("n1", "events", 1)
+
+		r := remedytest.Follow(c.Cluster, remedytest.Nyala(c.Cluster, "delete", "events", "--where", "at > now").String(),
+			"or load that key's real latest row after the delete")
+		r.Nyala("load", "events", remedytest.File(t, "latest.json", reading(1, -time.Minute, 5)))
+		r.WantRows("events", "id,v", "1|5")
+
+		c.Send(0, reading(1, 0, 7))
+		r.WantRows("events", "id,v", "1|7")
+	})
+}
+
 const properties = `
 tables:
   - name: events

@@ -45,7 +45,8 @@ func (r *run) addWarnings() {
 	}
 	if r.versionIsAhead.Load() {
 		list = append(list, fmt.Sprintf("a selected row has a version (%s) in the future, so after its delete the table ignores the later "+
-			"records of that key for its history of %s: to accept them at once, run the same command with --purge",
+			"records of that key for its history of %s: to accept them at once, run the same command with --purge, "+
+			"or load that key's real latest row after the delete",
 			t.Schema.VersionColumnName(), t.History))
 	}
 	r.update(func(d *api.Deletion) { d.OtherTables, d.Warnings = others, list })
