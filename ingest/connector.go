@@ -40,6 +40,8 @@ type Connector struct {
 	skipsDrain     atomic.Bool // set once, by SkipDrain
 	// when a connection to a broker in Kafka's metadata last failed; nil: never
 	unreachable atomic.Pointer[time.Time]
+	// the newest settings version that a tablet has rejected, or nil; written by the tablets' queues
+	stale atomic.Pointer[staleSettings]
 	// when the supervisor last found another cluster in the group; zero: the group is free
 	otherClusterSeen time.Time
 	pauseMarks       map[string]string // of other clusters, by group, at the supervisor's last check

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
@@ -124,7 +125,7 @@ func (w *worker) useSettingsAt(layout *Layout, offset int64) error {
 	index, until := w.versions.at(w.source, offset)
 	switch {
 	case current.Version != w.versions.Version:
-		w.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", current.Version, w.versions.Version))
+		w.restartForSettings(current.Version)
 		return errRestartOwner
 	case index < 0:
 		w.rejected(fmt.Sprintf("the settings for offset %d are no longer kept: it is below the checkpoint", offset))
@@ -150,6 +151,38 @@ func (w *worker) useSettingsAt(layout *Layout, offset int64) error {
 	w.schema = rowSchema
 	w.pool = w.session.connector.chunks(rowSchema)
 	return nil
+}
+
+// restartForSettings restarts the owner because there are newer settings. Each new column causes that, so it
+// is neither a warning nor a failed attempt.
+func (w *worker) restartForSettings(version uint32) {
+	if w.requestRestart() {
+		w.session.options.Logger.Info("partition restarts with new settings", "topic", w.topic, "partition", w.source.Partition,
+			"version", version, "previous", w.versions.Version)
+	}
+}
+
+// staleSettings is a settings version that a tablet has rejected, and when that first happened.
+type staleSettings struct {
+	version uint32
+	since   time.Time
+}
+
+// rejectedAsStale restarts the owner because a tablet wants newer settings than version. The tablets learn of
+// each change before the owners do, so that is only a warning if the same version is still used after quietFor.
+func (o *owner) rejectedAsStale(version uint32) {
+	stale := o.session.connector.stale.Load()
+	if stale == nil || stale.version < version {
+		stale = &staleSettings{version: version, since: time.Now()}
+		o.session.connector.stale.Store(stale)
+	}
+
+	if time.Since(stale.since) >= quietFor {
+		o.rejected(rejections[Stale])
+	} else if o.requestRestart() {
+		o.session.options.Logger.Info("partition waits for new settings", "topic", o.topic, "partition", o.source.Partition,
+			"previous", version)
+	}
 }
 
 // hasOldSettings reports whether newer settings explain why an owner has ended, so that its successor

@@ -2,9 +2,12 @@ package ingest
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
 	"math"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,6 +122,78 @@ func TestSettingsChange(t *testing.T) {
 		}
 		if r := fmt.Sprint(n.Status().Reason); r != "" {
 			t.Errorf("reason %q is left", r)
+		}
+	})
+}
+
+// countWarnings makes the connectors that are started afterwards count their warnings.
+func (w *world) countWarnings() *atomic.Int32 {
+	var count atomic.Int32
+	note := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.LevelKey {
+			count.Add(1)
+		}
+		return a
+	}
+	w.logger = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: note}))
+	return &count
+}
+
+func TestSettingsChangeWarnsOnlyIfTheNodeStaysBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		warnings := w.countWarnings()
+		settings := Settings{Options: decode.Options{Add: map[string]string{"part": "partition", "off": "offset"}}}
+		p := &present{}
+		learn := func(version uint32) {
+			p.set(&SettingsVersions{Version: version, Each: []SettingsVersion{{Settings: settings}}}, false)
+		}
+		learn(1)
+		w.connector(func(o *Options) { o.SettingsVersions = p.get })
+		w.produceRecords(oddRecords(0, 10)...)
+		w.awaitRows(10)
+
+		// The node learns of a change before the tablets reject anything.
+		learn(2)
+		w.produceRecords(oddRecords(10, 10)...)
+		w.awaitRows(20)
+		if warnings.Load() != 0 {
+			t.Error("a restart for new settings logged a warning")
+		}
+
+		// The node learns of each further change only some time after the tablets.
+		for i, delay := range []time.Duration{quietFor / 2, quietFor / 2, quietFor / 2, 2 * quietFor} {
+			version := uint32(3 + i)
+			w.fence(offsets.SettingsFloor{Connector: "app", Version: version})
+			w.produceRecords(oddRecords(20+10*i, 10)...)
+			time.Sleep(delay)
+			learn(version)
+			w.awaitRows(30 + 10*i)
+			if got := warnings.Swap(0); (got > 0) != (delay > quietFor) {
+				t.Errorf("got %d warnings from a node that was %s behind", got, delay)
+			}
+		}
+	})
+}
+
+// A new tablet has no leader at first, and its election takes seconds on a busy machine.
+func TestFailingWriteWarnsOnlyIfItLasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		warnings := w.countWarnings()
+		var fault atomic.Uint32
+		w.mu.write = func(uint64, int) writeFault { return writeFault(fault.Load()) }
+		w.connector()
+
+		for i, outage := range []time.Duration{quietFor / 2, 2 * quietFor} {
+			fault.Store(uint32(writeFails))
+			w.produceRecords(oddRecords(10*i, 10)...)
+			time.Sleep(outage)
+			fault.Store(uint32(writeWorks))
+			w.awaitRows(10 + 10*i)
+			if got := warnings.Swap(0); (got > 0) != (outage > quietFor) {
+				t.Errorf("got %d warnings while writes failed for %s", got, outage)
+			}
 		}
 	})
 }

@@ -104,7 +104,7 @@ func (r *waitReportingRouter) EnsureRange(ctx context.Context, table string, val
 	r.worker.setRangeWait(codes.Reasonf("", "waits for a range of table %s: %v", table, err))
 	// Under newer settings, the blocking record may become a dead letter.
 	if now, failed := r.worker.session.options.settingsVersions(); failed == nil && now.Version != r.worker.versions.Version {
-		r.worker.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", now.Version, r.worker.versions.Version))
+		r.worker.restartForSettings(now.Version)
 	}
 	return err
 }

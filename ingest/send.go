@@ -293,7 +293,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			// New owners route the records again. Pieces that no restart removes are sent again, after a
 			// pause.
 			q.sender.options.Logger.Warn("tablet gone", "tablet", q.tablet, "segments", len(owners))
-			if q.restartOwners(pieces, nil, "its tablet was dropped") {
+			if q.restartOwners(pieces, "its tablet was dropped") {
 				continue
 			}
 			if !wait.Sleep(q.sender.ctx, time.Second) {
@@ -303,7 +303,7 @@ func (q *tabletQueue) deliver(pieces []piece) {
 
 		case err != nil:
 			// The rows may not be applied, and their owners' next segments would cover them.
-			q.restartOwners(pieces, nil, "its entry was abandoned")
+			q.restartOwners(pieces, "its entry was abandoned")
 			releaseAll(pieces, false)
 			return
 
@@ -324,10 +324,10 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			// The entry was rejected, and changed nothing. All its owners restart only if the answer
 			// names none of their segments.
 			if answer.Segment < len(owners) {
-				q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
+				restartRejected(pieces, owners[answer.Segment], answer.Status)
 				continue
 			}
-			restarted := q.restartOwners(pieces, nil, "a tablet rejected its entry")
+			restarted := q.restartOwners(pieces, "a tablet rejected its entry")
 			if !restarted && !wait.Sleep(q.sender.ctx, time.Second) {
 				releaseAll(pieces, false)
 				return
@@ -364,14 +364,27 @@ func dropOfDeadOwners(pieces []piece) []piece {
 	return out
 }
 
-// restartOwners restarts the owner only or, if that is nil, the owners of all pieces. It reports
-// whether it found any.
-func (q *tabletQueue) restartOwners(pieces []piece, only *owner, why string) bool {
+// restartRejected restarts the owner whose segment a tablet has rejected.
+func restartRejected(pieces []piece, rejected *owner, status Status) {
+	for _, p := range pieces {
+		switch {
+		case (p.lane == nil && !p.chunk.noted) || p.chunk.ownerOf() != rejected:
+			continue
+		case status == Stale:
+			rejected.rejectedAsStale(p.chunk.settingsVersion)
+		default:
+			rejected.rejected(rejections[status])
+		}
+	}
+}
+
+// restartOwners restarts the owners of all pieces. It reports whether it found any.
+func (q *tabletQueue) restartOwners(pieces []piece, why string) bool {
 	found := false
 	for _, p := range pieces {
-		if o := p.chunk.ownerOf(); (p.lane != nil || p.chunk.noted) && (only == nil || o == only) {
+		if p.lane != nil || p.chunk.noted {
 			found = true
-			o.rejected(why)
+			p.chunk.ownerOf().rejected(why)
 		}
 	}
 	return found

@@ -31,7 +31,7 @@ var senderRules = []rule{
 			$code
 		}`}}},
 	{"an owner is not told that its entry was abandoned", []edit{{"ingest/send.go",
-		`q.restartOwners(pieces, nil, "its entry was abandoned")`, `if !$broken {
+		`q.restartOwners(pieces, "its entry was abandoned")`, `if !$broken {
 			$code
 		}`}}},
 	{"an owner continues after an abandoned entry", []edit{{"ingest/send.go",
@@ -62,7 +62,7 @@ var senderRules = []rule{
 				answer, err := q.write(pieces, entry)
 				applied := err == nil && answer.Status == Applied
 				if err == nil && !applied && answer.Segment < len(owners) {
-					q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
+					restartRejected(pieces, owners[answer.Segment], answer.Status)
 				}
 				releaseAll(pieces, applied)
 			})
