@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -42,10 +43,42 @@ const needsRegistry configs.Format = "?"
 
 var errNoRegistry = errors.New("its records have schema registry ids: pass --schema-registry URL, or a --config with kafka.schema_registry")
 
-// formatOf returns the most common format of the values, and how many have it. The format is empty
-// if there are no values.
-func (in *inference) formatOf(ctx context.Context, records []decode.Record) (most configs.Format, n int, err error) {
-	votes, byID := map[configs.Format]int{}, map[decode.SchemaID]configs.Format{}
+// formatVotes counts the values of each format.
+type formatVotes struct {
+	counts   map[configs.Format]int
+	most     configs.Format // the most common format; empty if there are no values
+	firstRaw *decode.Record // the first value that has no other format, or nil
+}
+
+// rawWarning returns a warning if raw has outvoted a format that at least a tenth of the values have, and
+// otherwise "". Any other format shows the outvoted values as dead letters, but raw accepts them all.
+func (v formatVotes) rawWarning() string {
+	var second configs.Format
+	all := 0
+	for _, format := range slices.Sorted(maps.Keys(v.counts)) {
+		all += v.counts[format]
+		if format != v.most && v.counts[format] > v.counts[second] {
+			second = format
+		}
+	}
+	if v.most != configs.FormatRaw || 10*v.counts[second] < all {
+		return ""
+	}
+
+	sign, remedy := signs[second], "infer again"
+	if second == needsRegistry {
+		sign, remedy = "have schema registry ids", "pass --schema-registry URL and infer again"
+	}
+	return fmt.Sprintf("%d of the last %d records %s, but %d are not in any known format, such as offset %d of partition %d, "+
+		"so the format is raw and each value is stored in one column: to get a column for each field, "+
+		"%s when most records are valid (with nyala run, pass a new directory as --data)",
+		v.counts[second], all, sign, v.counts[v.most], v.firstRaw.Offset, v.firstRaw.Partition, remedy)
+}
+
+// formatOf counts the formats of the values.
+func (in *inference) formatOf(ctx context.Context, records []decode.Record) (votes formatVotes, err error) {
+	votes.counts = map[configs.Format]int{}
+	byID := map[decode.SchemaID]configs.Format{}
 	for i := range records {
 		r := &records[i]
 		if r.Value == nil {
@@ -58,22 +91,26 @@ func (in *inference) formatOf(ctx context.Context, records []decode.Record) (mos
 		} else if framed && format == configs.FormatRaw {
 			if byID[frame.ID] == "" {
 				if byID[frame.ID], err = in.formatOfID(ctx, frame.ID); err != nil {
-					return "", 0, err
+					return formatVotes{}, err
 				}
 			}
 			format = byID[frame.ID]
 		} else if format == configs.FormatJSON || format == configs.FormatRaw {
 			format = cmp.Or(telemetryOf(r.Value), format)
 		}
-		votes[format]++
-		if votes[format] > n {
-			most, n = format, votes[format]
+
+		votes.counts[format]++
+		if votes.counts[format] > votes.counts[votes.most] {
+			votes.most = format
+		}
+		if format == configs.FormatRaw && votes.firstRaw == nil {
+			votes.firstRaw = r
 		}
 	}
-	if most == needsRegistry {
-		return "", 0, errNoRegistry
+	if votes.most == needsRegistry {
+		return formatVotes{}, errNoRegistry
 	}
-	return most, n, nil
+	return votes, nil
 }
 
 func (in *inference) formatOfID(ctx context.Context, id decode.SchemaID) (configs.Format, error) {

@@ -78,6 +78,9 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 		}
 	}
 	d := newDraft(in.Topic, s)
+	if s.warning != "" {
+		d.warnings = append(d.warnings, s.warning)
+	}
 	d.events = in.hasEvents(d)
 	d.unflattened = in.given != nil
 	in.setTyping(d, nil)

@@ -291,3 +291,13 @@ func TestBucketsWithoutARangeNameTheirCapacity(t *testing.T) {
 	s.Partitions = 48
 	wantWords(t, s, nil, "buckets: 4}", "warning: the topic has 48 partitions")
 }
+
+func TestRawHasAWarningIfManyRecordsHaveAFormat(t *testing.T) {
+	const framed = "\x00\x00\x00\x00\x01\x02"
+	wantWords(t, sampleOf("junk", `{"id":1}`), nil, "format: raw", "warning: 1 of the last 2 records are JSON objects, but 1 are not")
+	wantWords(t, sampleOf("junk", framed), nil, "format: raw", "warning: 1 of the last 2 records have schema", "pass --schema-registry")
+	wantWords(t, sampleOf("junk", "more junk"), nil, "format: raw", "!warning")
+
+	// A log of text may have an occasional line of JSON.
+	wantWords(t, sampleOf(append(strings.Fields("a b c d e f g h i j"), `{"id":1}`)...), nil, "format: raw", "!warning")
+}

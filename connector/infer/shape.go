@@ -26,6 +26,7 @@ type shape struct {
 	field
 	format   configs.Format
 	why      string
+	warning  string   // why the format may be the wrong one, or ""
 	typed    bool     // the decoder lists the types that schemas declare
 	rows     string   // decode.WholeValue if the fields are those of each value's elements
 	envelope string   // see draft
@@ -47,17 +48,21 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	if suffix == "-key" { // the given settings are for values
 		in = &inference{Sample: in.Sample, registry: in.registry}
 	}
-	format, n, err := in.formatOf(ctx, records)
+	votes, err := in.formatOf(ctx, records)
+	format := votes.most
 	if in.given != nil {
 		format = in.given.Format
 	} else if err != nil {
 		return nil, err
 	}
-	why := fmt.Sprintf("%d of the records %s", n, signs[format])
+	why := fmt.Sprintf("%d of the records %s", votes.counts[votes.most], signs[format])
 	if rows == decode.WholeValue {
 		format, why = configs.FormatJSON, "the records are lists of JSON objects"
 	}
 	s := &shape{format: format, why: why, rows: rows, typed: !isJSON(format) && !lacksSchemas(format, records)}
+	if in.given == nil && recordformat.Of(format).Opaque {
+		s.warning = votes.rawWarning()
+	}
 	s.time = recordformat.Of(format).TimeField
 	if recordformat.Of(format).Nanoseconds {
 		s.settings = in.influxPrecision()
