@@ -116,7 +116,9 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 	if err != nil {
 		return "", err
 	}
+
 	var warnings []string
+	finish := watchSilence(ctx, &kafka, p.stderr)
 	if o.topic == "" {
 		text, warnings, err = infer.ProposeAll(ctx, kafka, pattern)
 	} else {
@@ -129,6 +131,8 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 			return err
 		})[0]
 	}
+	err = finish(err)
+
 	for _, w := range warnings {
 		fmt.Fprintln(p.stderr, "warning: "+w)
 	}
