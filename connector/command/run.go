@@ -125,7 +125,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	s.node, err = p.startNode(config, self.ID, o.machine, logger)
 	if fromTopic {
 		err = withPortAdvice(err, path)
-		s.onReady = func() { p.welcome(config, self, path) }
+		s.onReady = func() { p.welcome(c.Context(), config, self, path) }
 	}
 	if err != nil {
 		return err

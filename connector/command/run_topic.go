@@ -40,12 +40,13 @@ const (
 // topicOptions are the flags of a node that has no file of the user's.
 type topicOptions struct {
 	inferOptions
-	topics []string // each --topic; savedConfig accepts only one
-	data   string
-	port   int
+	topics   []string // each --topic; savedConfig accepts only one
+	data     string
+	port     int
+	peerPort int
 }
 
-var topicFlags = []string{"brokers", "topic", "key", "schema-registry", "data", "port"}
+var topicFlags = []string{"brokers", "topic", "key", "schema-registry", "data", "port", "peer-port"}
 
 func (o *topicOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
@@ -55,6 +56,8 @@ func (o *topicOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&o.registry, "schema-registry", "", "with --brokers: `URL` of the schema registry, for Avro, Protobuf or JSON Schema")
 	f.StringVar(&o.data, "data", defaultData, "with --brokers: `directory` for the rows and the saved configuration")
 	f.IntVar(&o.port, "port", 0, "with --brokers: HTTP `port` on 127.0.0.1 (default: 7481, or the next free one)")
+	f.IntVar(&o.peerPort, "peer-port", 0,
+		"with --brokers: `port` on 127.0.0.1 for traffic between nodes (default: 7401, or the next free one)")
 	for _, name := range topicFlags {
 		c.MarkFlagsMutuallyExclusive(name, "config")
 		c.MarkFlagsMutuallyExclusive(name, "node")
@@ -75,6 +78,10 @@ func (p *program) savedConfig(ctx context.Context, o topicOptions) (path string,
 		return "", usageError("--data is empty, want a directory")
 	case o.port < 0 || o.port > 65535:
 		return "", usageError("--port %d: want 1 to 65535", o.port)
+	case o.peerPort < 0 || o.peerPort > 65535:
+		return "", usageError("--peer-port %d: want 1 to 65535", o.peerPort)
+	case o.port != 0 && o.port == o.peerPort:
+		return "", usageError("--port and --peer-port are both %d, want different ports", o.port)
 	}
 	if o.data, err = (configs.ClusterNode{Data: o.data}).DataFolder(p.env); err != nil { // a shell leaves --data=~/x as it is
 		return "", usageError("--data: %w", err)
@@ -178,15 +185,23 @@ func withUniqueNames(sections, suffix string) string {
 // the kernel assigns ports to outgoing connections.
 func (o topicOptions) freeAddresses() (peer, http string, err error) {
 	if o.port == 0 {
-		http, err = firstFree(firstHTTPPort, portsTried, "")
+		http, err = firstFree(firstHTTPPort, portsTried, loopback(o.peerPort))
 	} else {
 		http, err = firstFree(o.port, 1, "")
 	}
 	if err != nil {
 		return "", "", fmt.Errorf("%w: choose another --port", err)
 	}
-	peer, err = firstFree(firstPeerPort, portsTried, http)
-	return peer, http, err
+
+	if o.peerPort == 0 {
+		peer, err = firstFree(firstPeerPort, portsTried, http)
+	} else {
+		peer, err = firstFree(o.peerPort, 1, "")
+	}
+	if err != nil {
+		return "", "", fmt.Errorf("%w: choose another --peer-port", err)
+	}
+	return peer, http, nil
 }
 
 // firstFree returns the first loopback address, among some consecutive ports, on which nothing listens.
@@ -223,8 +238,13 @@ func (o topicOptions) checkAgainst(saved *configs.Config, path string) error {
 		return usageError("got %s %s, but %s has %s: add --data NEW_DIRECTORY to start another node, or omit %[1]s to continue this one",
 			flag, got, path, cmp.Or(has, "none"))
 	}
+	// A port may be edited, and that is the way out if another program has taken it.
+	const movePort = "%w; to move this node to that port, change %s in the file"
 	if o.port != 0 && nodes[0].HTTP != loopback(o.port) {
-		return differs("--port", fmt.Sprint(o.port), nodes[0].HTTP)
+		return fmt.Errorf(movePort, differs("--port", fmt.Sprint(o.port), nodes[0].HTTP), "http")
+	}
+	if o.peerPort != 0 && nodes[0].Peer != loopback(o.peerPort) {
+		return fmt.Errorf(movePort, differs("--peer-port", fmt.Sprint(o.peerPort), nodes[0].Peer), "peer")
 	}
 	kafka := cmp.Or(saved.Kafka, &configs.Kafka{})
 	given := o.inferOptions
@@ -314,28 +334,6 @@ func withPortAdvice(err error, path string) error {
 	if !errors.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
-	return fmt.Errorf("%w: stop the program that uses this port, or give peer and http other ports in %s", err, path)
-}
-
-// welcome says where the node is, and how to query its table.
-func (p *program) welcome(c *configs.Config, self configs.ClusterNode, path string) {
-	server := ""
-	if self.HTTP != defaultServer || p.getenv("NYALA_SERVER") != "" || p.getenv("NYALA_CONFIG") != "" {
-		server = " --server " + self.HTTP
-	}
-	nyala := os.Args[0]
-	if strings.Contains(nyala, " ") {
-		nyala = "'" + strings.ReplaceAll(nyala, "'", `'\''`) + "'"
-	}
-	var text strings.Builder
-	fmt.Fprintf(&text, "Nyala is running until Ctrl-C. The same command continues where it stopped.\n\n")
-	fmt.Fprintf(&text, "  console        http://%s/\n  configuration  %s\n\nIn another terminal:\n\n", self.HTTP, path)
-	if len(c.Tables) > 0 {
-		table := c.Tables[0].Name
-		fmt.Fprintf(&text, "  %s scan %s --limit 5%s\n", nyala, table, server)
-		// The name is quoted because it may be a keyword, such as order.
-		fmt.Fprintf(&text, "  %s sql%s 'select count(*) from \"%s\"'    # needs duckdb on the PATH\n", nyala, server, table)
-	}
-	fmt.Fprintf(&text, "  %s status%s\n", nyala, server)
-	fmt.Fprint(p.stdout, text.String())
+	return fmt.Errorf("%w: stop the program that uses this port, or give peer and http other ports in %s; "+
+		"--port and --peer-port choose them only at the first start", err, path)
 }

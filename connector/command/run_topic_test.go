@@ -173,6 +173,87 @@ func TestRunReadsATopicWithoutAFile(t *testing.T) {
 	stopTrials(t, sales)
 }
 
+// freePort returns a port on which nothing listens.
+func freePort(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	_, port, _ := net.SplitHostPort(l.Addr().String())
+	return port
+}
+
+//nyala:slow
+func TestRunListensOnThePeerPort(t *testing.T) {
+	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
+	port := freePort(t)
+	command := []string{"--brokers", newOrdersTopic(t).broker, "--topic", "orders", "--data", t.TempDir(), "--peer-port", port}
+
+	n := startTrial(t, command...)
+	if conn, err := net.Dial("tcp", "127.0.0.1:"+port); err != nil {
+		t.Error(err)
+	} else {
+		conn.Close()
+	}
+	stopTrials(t, n)
+
+	// The same command passes the comparison with the saved file, and then finds its port taken.
+	taken, err := net.Listen("tcp", "127.0.0.1:"+port)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	nyala(nil, append([]string{"run"}, command...)...).want(t, exitFailed, "", "--port and --peer-port choose them only at the first start")
+}
+
+//nyala:slow
+func TestWelcomeNamesATableThatTheClusterFills(t *testing.T) {
+	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
+	dir := t.TempDir()
+	path := filepath.Join(dir, savedName)
+	n := startTrial(t, "--brokers", newOrdersTopic(t).broker, "--topic", "orders", "--data", dir)
+
+	// restartAfter runs a command against the node, restarts it, and checks its welcome.
+	restartAfter := func(want string, args ...string) {
+		t.Helper()
+		if got := nyala(nil, append(args, "--yes", "--config", path)...); got.status != exitDone {
+			t.Errorf("%s: got %+v", args, got)
+		}
+		stopTrials(t, n)
+		n = startTrial(t, "--data", dir)
+		if !strings.Contains(n.welcome, want) {
+			t.Errorf("after %s, the welcome lacks %q:\n%s", args, want, n.welcome)
+		}
+	}
+	definition := func(name string) string {
+		return writeConfig(t, fmt.Sprintf(`
+tables: [{name: %[1]s, primary_key: [id], columns: [{name: id, type: int64}], hash: {columns: [id], buckets: 1}}]
+connectors: [{name: %[1]s, topics: [orders], table: %[1]s}]
+`, name))
+	}
+	restartAfter(" scan orders ", "apply", "--add", definition("another"))
+	restartAfter(" scan sales ", "apply", definition("sales")) // the other tables stay, without connectors
+	restartAfter(" table list", "table", "drop", "sales")
+	stopTrials(t, n)
+}
+
+func TestRunWarnsIfJunkMakesATopicRaw(t *testing.T) {
+	k := newOrdersTopic(t)
+	k.produce("junk")
+	k.produce("more junk")
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "n1"), 0o700); err != nil { // so that it stops after the proposal
+		t.Fatal(err)
+	}
+	got := nyala(nil, "run", "--brokers", k.broker, "--topic", "orders", "--data", dir)
+	got.want(t, exitUsage, "", "warning: 2 of the last 6 records are JSON objects, but 4 are not")
+	got.want(t, exitUsage, "", "such as offset 1 of partition 0")
+	got.want(t, exitUsage, "", "infer again")
+}
+
 func TestFailedFirstStartSavesNothing(t *testing.T) {
 	k := newOrdersTopic(t)
 	dir := filepath.Join(t.TempDir(), "data")
@@ -186,6 +267,10 @@ func TestFailedFirstStartSavesNothing(t *testing.T) {
 	run("--brokers", k.broker, "--topic", "orders", "--config", "x.yaml").want(t, exitUsage, "", "cannot be used together")
 	_, taken, _ := net.SplitHostPort(k.broker)
 	run("--brokers", k.broker, "--topic", "orders", "--port", taken).want(t, exitFailed, "", "choose another --port")
+	run("--brokers", k.broker, "--topic", "orders", "--peer-port", taken).want(t, exitFailed, "", "choose another --peer-port")
+	run("--brokers", k.broker, "--topic", "orders", "--peer-port", "-1").want(t, exitUsage, "", "--peer-port -1: want 1 to 65535")
+	run("--brokers", k.broker, "--topic", "orders", "--peer-port", taken, "--port", taken).want(t, exitUsage, "", "want different ports")
+	run("--peer-port", taken, "--config", "x.yaml").want(t, exitUsage, "", "cannot be used together")
 	if _, err := os.Stat(dir); err == nil {
 		t.Errorf("%s exists", dir)
 	}
@@ -213,6 +298,7 @@ connectors: [{name: orders, topics: [orders], table: orders}]
 	run("--brokers", "a.invalid:9092").want(t, exitUsage, "", "has a.invalid:9092,b.invalid:9093")
 	run("--schema-registry", "http://r.invalid").want(t, exitUsage, "", "has none")
 	run("--port", "3").want(t, exitUsage, "", "has 127.0.0.1:2")
+	run("--peer-port", "3").want(t, exitUsage, "", "has 127.0.0.1:1")
 
 	same := topicOptions{data: dir, port: 2}
 	same.topics, same.brokers = []string{" orders"}, []string{"b.invalid:9093", " a.invalid"}
