@@ -60,6 +60,7 @@ QUERY = {
     "expand": ["status", "info"],
     "debug": ["0", "1"],
     "gc": ["0"],
+    "object": [os.environ["OPENAPI_LOST_OBJECT"]],
 }
 BODY = {
     "getRows": [{"keys": [{"tenant": 1, "id": 1}, {"tenant": 9, "id": 9}]}, {"keys": [], "columns": ["geo.zip"]}],
@@ -98,6 +99,8 @@ def confine(operation, query, body):
         query["peer"], query["http"] = os.environ["OPENAPI_ADDRESSES"].split() if often() else ("", "")
     elif operation == "releaseArchive":
         query["location"] = EXPORTS
+    elif operation == "forgetCold":  # one that is no longer used, one that is, and an unknown one
+        query["to"] = pick([DIR + "/former", DIR + "/cold", DIR + "/absent", ""])
     elif operation == "beginRestore":
         body = body if isinstance(body, dict) and not often() else {"table": "wide", "as": "copy", "dry_run": often()}
         body = {k: v for k, v in body.items() if k.lower() != "from"} | {"from": BACKUPS if often() else BACKUPS + "/absent"}

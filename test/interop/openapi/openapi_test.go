@@ -60,6 +60,14 @@ tables:
     columns: [{name: at, type: timestamp}]
     primary_key: [at]
     range: {column: at, every: 1d, cold: {after: 7d, to: '%[1]s/cold'}}
+  - name: damaged
+    columns: [{name: at, type: timestamp}]
+    primary_key: [at]
+    range: {column: at, every: 1d, cold: {after: 7d, to: '%[1]s/cold'}}
+  - name: former
+    columns: [{name: at, type: timestamp}]
+    primary_key: [at]
+    range: {column: at, every: 1d, cold: {after: 7d, to: '%[1]s/former'}}
 connectors: [{name: orders, topics: [orders], table: orders}]
 exports: [{table: wide, to: '%[1]s/exports', every: 1d}]
 `
@@ -71,6 +79,7 @@ const row = `{"tenant": 1, "id": 1, "flag": true, "tiny": -8, "small": 16, "rati
 // stages are patterns of operation ids. An operation runs in the first stage that matches it, so that
 // it finds what it needs before a later stage removes it.
 var stages = []string{
+	`^(dropRowSet|forgetCold)$`, // first, because the lost object would make other operations fail
 	`^(get|list|scan|plan|trace|verify|connect(Get|List))`,
 	`^(createBackup|pauseConnector|connectCreate|writeRows|rotateToken|runExports|flushTablet|compactTablet)$`,
 	`^(seekConnector|connectStop|beginRestore)$`,
@@ -102,9 +111,12 @@ func start(t *testing.T, dir string) *site {
 	producer := rig.KafkaClient(t, kafka, kgo.DefaultProduceTopic("orders"))
 	rig.Must(producer.ProduceSync(t.Context(), kgo.StringRecord(`{"id": 1}`), kgo.StringRecord(`{"id": "x"}`)).First())
 
+	var destinations []string
+	for _, name := range []string{"backups", "exports", "cold", "former"} {
+		destinations = append(destinations, strconv.Quote(dir+"/"+name))
+	}
 	c := rig.NewCluster(t, rig.Options{Dir: dir, Timeout: 2 * time.Minute, Nodes: 3, Memory: "1GiB", Kafka: kafka,
-		Destinations: []string{strconv.Quote(dir + "/backups"), strconv.Quote(dir + "/exports"), strconv.Quote(dir + "/cold")},
-		Definition:   fmt.Sprintf(definition, dir)})
+		Destinations: destinations, Definition: fmt.Sprintf(definition, dir)})
 	c.Secure(t)
 	c.NewToken(t, "spare", "monitor")
 	c.Token = c.NewToken(t, "tester", "admin")
@@ -115,6 +127,21 @@ func start(t *testing.T, dir string) *site {
 	s.awaitResponse("GET", "/api/v1/status", "", `"healthy": true`)
 	s.document = s.awaitResponse("GET", "/openapi.json", "", "")
 	return s
+}
+
+// loseObject moves a row to cold storage, and removes its object. It returns the path that dropRowSet needs.
+func (s *site) loseObject(dir string) string {
+	old := time.Now().AddDate(0, 0, -10).Format(time.RFC3339)
+	s.awaitResponse("POST", "/api/v1/tables/damaged/rows", `{"at": "`+old+`"}`, "")
+	s.cluster.Nyala(s.t, "tablet", "offload", "damaged")
+
+	// No other table has cold rows. The directories are those of the cluster, the table and the tablet.
+	objects := rig.Must(filepath.Glob(dir + "/cold/*/*/*/*.parquet"))
+	if len(objects) != 1 {
+		s.t.Fatalf("got the objects %q, want one", objects)
+	}
+	rig.Must(0, os.Remove(objects[0]))
+	return objects[0]
 }
 
 // awaitResponse repeats a request until it succeeds with a response that contains want.
@@ -151,13 +178,22 @@ func (s *site) operations() (ids []string) {
 func TestResponsesFollowTheDocument(t *testing.T) {
 	python, dir := rig.Must(foreign.Python("requirements.txt")), t.TempDir()
 	s := start(t, dir)
+
+	// forgetCold needs a location that no table uses any more. Only dropRowSet can repair a lost object, so
+	// none is lost in a run without that operation.
+	s.cluster.Nyala(t, "table", "drop", "former", "--yes")
+	lost := ""
+	if slices.Contains(s.operations(), "dropRowSet") {
+		lost = s.loseObject(dir)
+	}
+
 	var tablets []api.TabletSummary
 	rig.Must(0, json.Unmarshal(s.awaitResponse("GET", "/api/v1/tablets", "", `"events"`), &tablets))
 	// An operation's first request names the first tablet, and offloadTablet needs one with cold ranges.
 	first := slices.IndexFunc(tablets, func(t api.TabletSummary) bool { return t.Table == "events" })
 	tablets[0], tablets[first] = tablets[first], tablets[0]
 	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*",
-		"OPENAPI_ADDRESSES="+s.cluster.Nodes[0].Peer+" "+s.cluster.Nodes[0].HTTP, "OPENAPI_TABLETS=")
+		"OPENAPI_ADDRESSES="+s.cluster.Nodes[0].Peer+" "+s.cluster.Nodes[0].HTTP, "OPENAPI_LOST_OBJECT="+lost, "OPENAPI_TABLETS=")
 	for _, tablet := range tablets {
 		env[len(env)-1] += " " + tablet.ID
 	}
