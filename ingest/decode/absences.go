@@ -12,6 +12,9 @@ type Absences struct {
 // Present returns an upper bound of the number of rows whose record had a value for a column.
 func (a *Absences) Present(column int) int { return max(a.rows-a.absent[column], 0) }
 
+// Filled records that a later step has given a column of the last row a value from its record.
+func (a *Absences) Filled(column int) { a.absent[column]-- }
+
 // Reset starts counting again.
 func (a *Absences) Reset() {
 	a.rows = 0

@@ -37,7 +37,7 @@ func newCounter(o *decode.Options, newFormat func(decode.Options) (decode.Format
 }
 
 // apply counts the last row. On error the row is removed.
-func (c *counter) apply(r *decode.Record, rows *batch.Builder) error {
+func (c *counter) apply(r *decode.Record, rows *batch.Builder, absences *decode.Absences) error {
 	if err := c.read(r); err != nil {
 		rows.Truncate(rows.Rows() - 1)
 		return err
@@ -46,6 +46,7 @@ func (c *counter) apply(r *decode.Record, rows *batch.Builder) error {
 		// A sum takes an empty string for null, and the count must agree with it.
 		if v := c.value(column); len(v) > 0 && string(v) != `""` {
 			replace(&rows.Columns[column], schema.Value{Int: 1})
+			absences.Filled(column) // the format has not read the field, so it took the column for absent
 		}
 	}
 	return nil

@@ -150,7 +150,7 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 		d.Format.AsRow().RoundTested(rows)
 	}
 	if err == nil && d.counter != nil {
-		err = d.counter.apply(r, rows)
+		err = d.counter.apply(r, rows, d.Format.AsRow().Absences())
 	}
 	if err == nil && d.hasher != nil {
 		d.hasher.apply(op, rows, d.common)

@@ -204,6 +204,16 @@ func TestNoteOnEmptyColumnsCountsAbsentFields(t *testing.T) {
 	})
 }
 
+func TestNoteOnEmptyColumnsKnowsWhatIsCounted(t *testing.T) {
+	const columns = "{name: readings, type: int64, default: 0, merge: count}, {name: alarms, type: int64, default: 0, merge: count}, " +
+		"{name: humid, type: int64, nullable: true, merge: count}"
+	counting := definition(columns, "", ", write: merge, fields: {readings: celsius, alarms: alram, humid: humidity}")
+	clustertest.OnOneNode(t, counting, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, each(1000, `{"id":%d,"celsius":20,"alarm":true,"humidity":40}`)...)
+		c.AwaitStatusText(true, "column alarms of events had no value")
+	})
+}
+
 func TestRemedyForAnUnfilledColumn(t *testing.T) {
 	const props = "{name: props, type: json}"
 	clustertest.OnOneNode(t, definition(props, "", ""), func(t *testing.T, c clustertest.OneNode) {
