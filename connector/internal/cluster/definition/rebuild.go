@@ -144,6 +144,10 @@ func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []st
 		rejected = "replays and deletes by condition"
 	}
 	warn("until the swap, its %s, and other revisions, are rejected, and its retention, expiry and evolve wait", rejected)
+	if t.Newest().VersionColumnName() == "" && c.Spec.Schema.VersionColumnName() != "" && len(view.ConnectorsOf(t.Name)) > 0 {
+		warn("its new version_column does not repair the rows that a late record has already overwritten: to repair them, " +
+			"pause its connectors after the rebuild, seek them to earliest, and resume them")
+	}
 	if c.Spec.Expire.IsSet() {
 		warn("the rows of the new table expire %s: older ones are deleted after the swap", c.Spec.ExpiryText())
 	}
