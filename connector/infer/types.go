@@ -88,8 +88,37 @@ func (d *draft) guess(c *column, name string) {
 			c.why += "; to compare its numbers as numbers, use json"
 		}
 	}
+	if c.Type.Kind == schema.Int64 || c.Type.Kind == schema.Float64 {
+		d.warnOfWrongClocks(f, name)
+	}
 	if choice.Truncates {
 		d.warnings = append(d.warnings, fmt.Sprintf("field %q has nanoseconds, which a timestamp truncates to microseconds: "+
 			"to keep them, read it into a string column too", f.name))
+	}
+}
+
+// warnOfWrongClocks names a field that would be a time but for a few of its values. It stays a number,
+// because the user must decide what happens to the records with those values.
+func (d *draft) warnOfWrongClocks(f *field, name string) {
+	othersMax := len(f.values) / 10
+
+	var unit decode.Unit
+	var others [][]byte
+	for _, v := range f.values {
+		if choice := d.typing.Choose(name, [][]byte{v}); choice.NumericTime {
+			unit = choice.Unit
+			continue
+		}
+
+		others = append(others, v)
+		if len(others) > othersMax {
+			return
+		}
+	}
+
+	if others != nil {
+		d.warnf("field %q looks like a time in %s, but %d of its %d values are not in this century, such as %s: to store it as a time, "+
+			"give its column the type timestamp, with past and future to reject such values, and set its unit in fields "+
+			"(docs/recipes/clocks.md)", f.name, unitNames[unit], len(others), len(f.values), others[0])
 	}
 }

@@ -37,6 +37,21 @@ func evolvedType(t *testing.T, first, later string) string {
 	return v.Schema.Columns[last].Type.String()
 }
 
+func TestTimeWithAFewWrongClocksIsNamed(t *testing.T) {
+	const warning = "looks like a time in s, but 2 of its 50 values are not in this century, such as 0"
+	for field, isNamed := range map[string]bool{"ts": true, "bytes": false} {
+		records := []string{fmt.Sprintf(`{%q:0}`, field), fmt.Sprintf(`{%q:4294967295}`, field)}
+		for i := range 48 {
+			records = append(records, fmt.Sprintf(`{%q:%d}`, field, 1795169400+i))
+		}
+
+		_, warnings, err := Propose(t.Context(), sampleOf(records...), nil)
+		if got := fmt.Sprint(warnings); err != nil || strings.Contains(got, field+`" `+warning) != isNamed {
+			t.Errorf("%s: got %s, %v", field, got, err)
+		}
+	}
+}
+
 //nyala:slow
 func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
 	const uuid = `"6f1c2d3e-0000-4000-8000-0123456789ab"`
