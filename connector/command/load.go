@@ -120,7 +120,8 @@ func (p *program) confirmOldRows(ctx context.Context, l *load.Loader, yes bool) 
 		return nil
 	}
 	for _, warning := range l.Detail.InputWarnings {
-		fmt.Fprintf(p.stderr, "Warning: if the files are older than a delete, %s.\n", warning)
+		fmt.Fprintf(p.stderr, "Warning: if the files are older than a delete, %s. "+
+			"Ignore this if you load deleted keys on purpose.\n", warning)
 	}
 	if l.Detail.DeletesExpired && !yes {
 		fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+
@@ -146,7 +147,8 @@ func (p *program) confirmOverwrite(ctx context.Context, l *load.Loader, confirme
 		return nil
 	}
 	fmt.Fprintf(p.stderr, "Warning: an upsert replaces stored rows, and so overwrites %s, even if the files have no such column. "+
-		"Use --op merge to combine the values, or --op update to change only the files' columns.\n", strings.Join(columns, ", "))
+		"That is right if the files have complete totals. If they have amounts to add to the stored totals, use --op merge. "+
+		"To change only the files' columns, use --op update.\n", strings.Join(columns, ", "))
 	if confirmed || l.Dry || !p.isInteractive() {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/timeunit"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -19,6 +20,10 @@ func (s *Server) rowWarning(q *request, w *prepared) string {
 	if c := w.body.roundedKey; c != nil && columns.Combines() {
 		warnings = append(warnings, fmt.Sprintf("a key lies inside a period of column %s, so this write sets or deletes the totals "+
 			"of that entire period: to add an event to them, use op=merge", c.Name))
+	}
+	if c := w.body.misreadTime(columns); c != nil {
+		warnings = append(warnings, fmt.Sprintf("a time in column %s is in early 1970, as if its number were in a coarser unit, such as "+
+			"seconds: if it is, set timestamp_unit, because a connector's unit does not apply to direct writes", c.Name))
 	}
 	if q.op != batch.Merge {
 		return strings.Join(warnings, "; ")
@@ -34,6 +39,24 @@ func (s *Server) rowWarning(q *request, w *prepared) string {
 			"written", c.Name))
 	}
 	return strings.Join(warnings, "; ")
+}
+
+// misreadTime returns a column in which some row seems to have a number in the wrong unit, or nil.
+func (b *body) misreadTime(s *schema.Schema) *schema.Column {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if c.Type.Kind != schema.Timestamp {
+			continue
+		}
+
+		times := b.column(c.ID)
+		for row := 0; times != nil && row < times.Rows; row++ {
+			if hasValue(times, row) && timeunit.SeemsMisread(times.Int(row)) {
+				return c
+			}
+		}
+	}
+	return nil
 }
 
 // valueWithoutTime returns a column with by for which some row has a value but not its time, or nil.

@@ -99,13 +99,11 @@ func (w *Writes) tableLocked(table catalog.TableID) *Noticed {
 	return w.mu.tables[table]
 }
 
-// HasMisreadTime reports whether some timestamps seem to result from a number in the wrong unit. It ignores a time
-// without a fraction of a second, because a true time from 1970, such as a birthday, has none. Only one misread
-// number in a thousand ends in three zeros.
+// HasMisreadTime reports whether some timestamps seem to result from a number in the wrong unit.
 func HasMisreadTime(c *batch.Column) bool {
 	c = c.Stored()
 	for row, micros := range c.Int64s() {
-		if micros < timeunit.MisreadEnd && micros%1e6 != 0 && timeunit.Misread(micros, 1e6) && !c.IsNull(row) {
+		if timeunit.SeemsMisread(micros) && !c.IsNull(row) {
 			return true
 		}
 	}
