@@ -66,7 +66,8 @@ func (s *section) readFormat(e *Export, table *tableSettings) {
 		return
 	}
 	if format.Value == formatIceberg {
-		s.rejectKeys("without format: parquet",
+		s.rejectKeysWithHint("without format: parquet",
+			"for folders of plain Parquet files, add format: parquet; for an Iceberg table, remove it",
 			"by", "path", "time_zone", "wait", "start", "changes", "columns", "timestamps", "compression")
 		e.Iceberg = s.readIceberg()
 		return
@@ -126,7 +127,9 @@ func (t *tableSettings) checkExportedBy(name string, at yamldoc.Position, object
 
 // readCopies reads the keys of an export that writes a full copy in each run.
 func (s *section) readCopies(e *Export) {
-	s.rejectKeys("without by, because each folder is then a full copy", "wait", "start", "changes")
+	s.rejectKeysWithHint("without by, because each folder is then a full copy",
+		"if each folder should have only the rows of its hour or day, add by with their time's column; for full copies, remove it",
+		"wait", "start", "changes")
 
 	e.Path = yamldoc.Optional(s.Section, "path", defaultCopyPath, parseFolderPath).Value
 	template, _ := folderpath.Parse(e.Path) // parseFolderPath has accepted it

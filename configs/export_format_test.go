@@ -58,6 +58,8 @@ func TestExportKeysWithoutEffectAreRejected(t *testing.T) {
 	for keys, want := range map[string]string{
 		"by: at":                              "without format: parquet",
 		"compression: snappy":                 "without format: parquet",
+		"path: '{yyyy}-{MM}-{dd}'":            "add format: parquet",
+		"format: parquet, start: 2027-01-04":  "add by",
 		"format: orc":                         "iceberg or parquet",
 		"format: parquet, keep_dropped: true": "no effect with format: parquet",
 		"format: parquet, deletes: rewrite":   "no effect with format: parquet",

@@ -90,12 +90,17 @@ func (s *section) hasAny(names []string) bool {
 // rejectKeys reports those of the keys that are present. when says under which condition they are
 // unused.
 func (s *section) rejectKeys(when string, names ...string) {
+	s.rejectKeysWithHint(when, "remove it", names...)
+}
+
+// rejectKeysWithHint is rejectKeys for keys that more likely mean that another key is missing.
+func (s *section) rejectKeysWithHint(when, hint string, names ...string) {
 	for _, key := range names {
 		if n := s.Node(key); n != nil {
 			if isSecretFile(key) {
 				s.Source.RedactFrom(n.At.Line, n.At.Column) // it may be the secret instead of a file name
 			}
-			s.Report(n.At, s.Object(key), yamldoc.Problem{Message: "has no effect " + when, Hint: "remove it"})
+			s.Report(n.At, s.Object(key), yamldoc.Problem{Message: "has no effect " + when, Hint: hint})
 		}
 	}
 }
