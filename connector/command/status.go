@@ -344,7 +344,7 @@ func (p *page) folders(to string, f *api.ExportFolders) {
 		text += "; they lack at least " + plural(f.LackingChanges, "later change")
 	}
 	if f.AwaitingRewrite > 0 {
-		text += fmt.Sprintf("; %s will be rewritten", count(f.AwaitingRewrite))
+		text += fmt.Sprintf("; %s will be rewritten, or at once after POST /api/v1/exports", count(f.AwaitingRewrite))
 	}
 	if f.SkippedRows > 0 {
 		text += "; it skips " + plural(f.SkippedRows, "row") + " of an older period, which retention had partly dropped"

@@ -183,6 +183,8 @@ func (r *round) needsRewrite(f *folder) bool {
 		return true
 	case f.Outdated: // meanwhile, a reader of all folders would misread some
 		return true
+	case f.Lacks > f.Rows: // these are not stragglers, and a rewrite costs at most twice their number
+		return true
 	}
 
 	now := r.snapshot.Timestamp

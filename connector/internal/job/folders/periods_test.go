@@ -153,6 +153,22 @@ func TestChangeWaitsForAQuarterOfItsPeriodsAge(t *testing.T) {
 	}
 }
 
+// A folder is like that if most of its records were dead letters, and have now been replayed.
+func TestFolderThatLacksMostOfItsRowsDoesNotWait(t *testing.T) {
+	for published, waits := range map[int64]bool{1: false, 9: false, 10: true} {
+		w := newWorld(t)
+		w.now = midnight
+		at := w.now - 100*day
+		w.write(at, 0, published)
+		w.run()
+
+		w.write(at, published, 20)
+		if got := w.run().Folders; (got.AwaitingRewrite == 1) != waits || (len(w.folders().Rows()) == 20) == waits {
+			t.Errorf("%d of 20 rows: got %+v", published, got)
+		}
+	}
+}
+
 func TestIgnoredChangesAreCounted(t *testing.T) {
 	w := newWorld(t)
 	w.export.IgnoreChanges = true

@@ -71,7 +71,7 @@ func (r *round) checkContent(f *folder, found content) error {
 	switch {
 	case found.foreign != "" && len(found.files) > 0:
 		return fmt.Errorf("another program has written %q beside Nyala's files in %s, so readers may find rows twice: "+
-			"stop that program, and remove its files", found.foreign, dir)
+			"stop that program, and remove its files from that folder, including hidden .crc files", found.foreign, dir)
 	case found.foreign != "" && r.index.hasPeriods():
 		return fmt.Errorf("another program has written %q in %s: if that is the ETL which Nyala replaces, set start to the first period "+
 			"that it does not write; otherwise remove the file", found.foreign, dir)
