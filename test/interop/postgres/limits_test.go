@@ -178,7 +178,7 @@ func TestEnginesAreReplaced(t *testing.T) {
 	g, c := startWithEvents(t, "--concurrency", "1")
 	first := g.engines()
 	for range 200 {
-		c.want("select 1", "1")
+		c.want(countInEngine, "2") // only a statement that reads a table counts
 	}
 	awaitEnded(t, first)
 }
