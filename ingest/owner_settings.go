@@ -182,6 +182,9 @@ func (o *owner) rejectedAsStale(version uint32) {
 	} else if o.requestRestart() {
 		o.session.options.Logger.Info("partition waits for new settings", "topic", o.topic, "partition", o.source.Partition,
 			"previous", version)
+
+		// The status has a delay of its own, which must count from the first rejection.
+		o.attempted(WorkStart, errors.New(rejections[Stale]))
 	}
 }
 
