@@ -6,11 +6,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
-
-	"github.com/goccy/go-yaml"
 
 	"nyala/configs"
 	"nyala/connector/api"
@@ -68,16 +68,17 @@ func (p *program) tableToQuery(ctx context.Context, saved *configs.Config, serve
 		return "", err
 	}
 
-	var sections struct{ Tables []struct{ Name string } }
-	if err := yaml.Unmarshal([]byte(definition.Text), &sections); err != nil || len(sections.Tables) == 0 {
-		return "", err
+	// A table that was added later should not displace the topic's.
+	settings := configs.Settings(definition.Text)
+	if len(saved.Tables) > 0 && settings["table "+saved.Tables[0].Name] != "" {
+		return saved.Tables[0].Name, nil
 	}
 
-	// The definition is sorted by name, and a table that was added later should not displace the topic's.
-	for _, t := range sections.Tables {
-		if len(saved.Tables) > 0 && t.Name == saved.Tables[0].Name {
-			return t.Name, nil
+	// Each table is listed by itself, before its settings.
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if table, isTable := strings.CutPrefix(name, "table "); isTable {
+			return table, nil
 		}
 	}
-	return sections.Tables[0].Name, nil
+	return "", nil
 }
