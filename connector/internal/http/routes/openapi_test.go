@@ -50,7 +50,8 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 					continue
 				}
 				line := method + " " + fill.Replace(path) + "?" + p.Name
-				if path != "/api/v1/status" { // it was released without parameters, and ignores unknown ones
+				// These two were released without parameters, and ignore unknown ones.
+				if path != "/api/v1/status" && path != "/docs/{page}" {
 					c.RequestAs(c.Security.Admin, line+"_=1").Want(400, "unknown_parameter")
 				}
 				twice := c.RequestAs(c.Security.Admin, line+"=1&"+p.Name+"=1").Text

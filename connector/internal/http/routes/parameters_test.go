@@ -57,7 +57,7 @@ func examplesOf(p openapi.Parameter) (valid, invalid []string) {
 func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
 	// None of these selects what a request changes.
 	mayBeEmpty := strings.Fields(
-		"after aggregate at columns expand format group_by null op order since tablet time_zone timeout timestamp_unit")
+		"after aggregate at columns expand format group_by null op order q since tablet time_zone timeout timestamp_unit")
 	for _, route := range routeTable(t) {
 		pattern := route.Pattern
 		for _, p := range route.Operation.Query {
