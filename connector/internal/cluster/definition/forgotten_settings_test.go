@@ -21,7 +21,7 @@ connectors: [{name: app, topics: [app], table: events, write: upsert}]
 		c.AwaitDecided("n1", 2)
 
 		r := remedytest.Follow(c.Cluster, remedytest.Nyala(c.Cluster, "apply", remedytest.File(t, "merging.yaml", merging)).String(),
-			"the stored values of n lack the earlier records", "read the topics into a new table")
+			"the stored values of %s lack the earlier records of each key: to correct them, read the topics into a new table")
 		r.Add(strings.NewReplacer("events", "corrected", "name: app", "name: corrected").Replace(merging))
 		r.WantRows("corrected", "id,n", "1|5")
 

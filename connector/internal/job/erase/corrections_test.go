@@ -62,8 +62,8 @@ func TestLoadNamesTheUnitOfTimesIn1970(t *testing.T) {
 	clustertest.OnOneNode(t, unversioned, func(t *testing.T, c clustertest.OneNode) {
 		inSeconds := remedytest.File(t, "seconds.csv", "id,at,v\n1,1795169401,1\n")
 		r := remedytest.Follow(c.Cluster, remedytest.Nyala(c.Cluster, "load", "events", inSeconds, "--dry-run").String(),
-			"a time in column at is in early 1970", "set --timestamp-unit")
-		r.Nyala("load", "events", inSeconds, "--timestamp-unit", "s")
+			"a time in column %s is in early 1970")
+		r.Nyala("load", "events", inSeconds, r.Value(`if it is, set ([\w-]+)`), "s")
 		r.WantRows("events", "id,at", "1|2026-11-20T10:10:01Z")
 
 		for _, row := range []string{"1,1795169401000,1", "1,1970-01-21T18:39:29Z,1"} {

@@ -2,6 +2,7 @@ package symptoms_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/configs"
+	"nyala/connector/infer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
 )
@@ -179,6 +182,24 @@ func TestRemedyForMisreadTimesInAKey(t *testing.T) {
 		corrected := strings.NewReplacer("events", "corrected", "name: app", "name: again, timestamp_unit: s").Replace(keyed)
 		r.Nyala("apply", "--add", remedytest.File(t, "corrected.yaml", corrected))
 		r.WantRows("corrected", "id,sent", "1|2026-11-18T11:06:41Z")
+	})
+}
+
+func TestRemedyForATimeThatIsInferredAsANumber(t *testing.T) {
+	clustertest.OnOneNode(t, definition("{name: ts, type: float64}", "", ""), func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, each(20, `{"id":1,"ts":9466848%02d}`)...) // the first seconds of the tests' clock
+		c.Send(0, `{"id":1,"ts":0}`)
+		o, err := c.Nodes["n1"].OptionsOf(configs.Connector{})
+		c.Must(err)
+		_, warnings, err := infer.ProposeAll(t.Context(), o.Kafka, regexp.MustCompile("app"))
+		c.Must(err)
+
+		r := remedytest.Follow(c.Cluster, fmt.Sprint(warnings),
+			"give its column the type timestamp, with past and future to reject such values, and set its unit in fields")
+		timed := definition("{name: ts, type: timestamp, past: 365d, future: 1h}", "",
+			", fields: {ts: {path: ts, unit: "+r.Value(`looks like a time in (\w+)`)+"}}")
+		r.Add(strings.NewReplacer("events", "timed", "name: app", "name: timed").Replace(timed))
+		r.WantRows("timed", "id,ts", "1|2000-01-01T00:00:19Z")
 	})
 }
 
