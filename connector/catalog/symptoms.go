@@ -36,6 +36,7 @@ const (
 	SymptomMisread   SymptomKind = "misread"   // the flaw of a time in early 1970
 	SymptomFuture    SymptomKind = "future"    // the flaw of a time far ahead
 	SymptomUnfilled  SymptomKind = "unfilled"  // the flaw of a row that is older than a promoted column
+	SymptomRejected  SymptomKind = "rejected"  // the flaw of dead letters that were much of their connector's input
 )
 
 // Symptom identifies an InputShare or a StoredFlaw within its table. A kind leaves the fields that it does not need empty.

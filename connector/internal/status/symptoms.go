@@ -145,6 +145,14 @@ func (s *Builder) addSymptoms(m *mergedConnector, c *configs.Connector) {
 			Remedy: "add a column of the right type for that field, and test the column instead; then " + readAgain})
 	}
 
+	// While a node still counts the rejections, the status has more to say about them.
+	if t.Symptoms.FlawIndex(catalog.Symptom{Kind: catalog.SymptomRejected, Connector: c.Name}) >= 0 && m.recent.Refused == 0 {
+		m.symptoms = append(m.symptoms, Finding{Cause: Cause{CauseBadRecord, c.Name}, Severity: api.SeverityOK,
+			Text: fmt.Sprintf("connector %s has rejected many of its records, so table %s may lack their rows. This note ends when all "+
+				"its dead letters are replayed or deleted. To see them: nyala dead-letters list --state new --connector %[1]s",
+				c.Name, t.Name)})
+	}
+
 	// Queries cannot use a column that lacks most of its values, just as if most records were rejected.
 	for _, column := range t.Schema.Columns {
 		f, isHigh := s.highShare(t, catalog.Symptom{Kind: catalog.SymptomRescued, Connector: c.Name, Column: column.ID})

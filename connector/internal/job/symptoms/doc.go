@@ -10,8 +10,8 @@
 //   - A flaw of stored rows, such as a time in 1970, ends when the table no longer has such a row. Nodes report
 //     that they have written one, and the catalog's leader searches the table from time to time (search.go).
 //
-// Rejected records need no evidence here, because they are dead letters. A node stops counting those that have
-// been replayed or deleted (letters.go).
+// The evidence for rejected records is their dead letters. A node stops counting those that have been replayed or
+// deleted. If they were a high share of the input, they are also a flaw, which ends when none is left (letters.go).
 //
 // A node that stops loses the symptoms of its last second of direct writes, and some counts of the symptoms that the
 // catalog already has. Each of the three files has one goroutine, which the node waits for.

@@ -1,12 +1,13 @@
 package symptoms
 
-// Stops counting the rejected records whose dead letters have been replayed or deleted.
+// Follows rejected records until their dead letters have been replayed or deleted.
 
 import (
 	"context"
 	"slices"
 	"time"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/job/replay"
 	"nyala/ingest"
@@ -15,7 +16,11 @@ import (
 	"nyala/store/where"
 )
 
-const lettersPauseMin = 5 * time.Second
+const (
+	lettersPauseMin = 5 * time.Second
+	// rejectedCountMin is the lowest count at which a high share of rejected records is more than an accident.
+	rejectedCountMin = 10
+)
 
 func (k *Keeper) lettersLoop(ctx context.Context) {
 	var earlier map[*connectors.Instance]ingest.ConnectorStatus
@@ -26,6 +31,8 @@ func (k *Keeper) lettersLoop(ctx context.Context) {
 				continue
 			}
 			latest[instance] = instance.Status()
+			k.reportRejected(ctx, name, latest[instance].Recent)
+
 			then, wasRejecting := earlier[instance]
 			if !wasRejecting || !hasStored(latest[instance], then) {
 				continue
@@ -38,6 +45,29 @@ func (k *Keeper) lettersLoop(ctx context.Context) {
 		}
 		earlier, pause = latest, min(pauseAfter(began, lettersPauseMin), time.Minute)
 	}
+}
+
+// reportRejected tells the catalog if a connector rejects much of its input. The recent counts alone
+// would not do, because they are forgotten a few minutes after a topic has gone quiet.
+func (k *Keeper) reportRejected(ctx context.Context, connector string, recent ingest.Recent) {
+	if recent.Refused < rejectedCountMin || !catalog.SymptomRejected.IsHigh(catalog.Fraction{Count: recent.Refused, Of: recent.Records}) {
+		return
+	}
+
+	k.reportWith(ctx, func(view *catalog.Snapshot, all unreportedTables) []catalog.TableID {
+		known, isKnown := view.Connector(connector)
+		if !isKnown {
+			return nil
+		}
+
+		flaw := catalog.Symptom{Kind: catalog.SymptomRejected, Connector: connector}
+		t, exists := view.Table(known.Table)
+		if !exists || t.Symptoms.FlawIndex(flaw) >= 0 {
+			return nil
+		}
+		all.of(t.ID).addFlaw(catalog.StoredFlaw{Symptom: flaw})
+		return []catalog.TableID{t.ID}
+	})
 }
 
 // hasStored reports whether a connector has stored all dead letters that it had counted at an earlier time. A record

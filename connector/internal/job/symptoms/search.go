@@ -106,8 +106,13 @@ func unsurveyed(t *catalog.Table) (flaws []catalog.Symptom) {
 	return flaws
 }
 
-// finds reports whether any row of a table has a flaw.
+// finds reports whether any row of a table, or any of its dead letters, has a flaw.
 func (k *Keeper) finds(ctx context.Context, view *catalog.Snapshot, t *catalog.Table, flaw catalog.Symptom) (bool, error) {
+	if flaw.Kind == catalog.SymptomRejected {
+		awaiting, err := k.countAwaiting(ctx, flaw.Connector, 1)
+		return awaiting > 0, err
+	}
+
 	c := t.Schema.ByID(flaw.Column)
 	if c == nil {
 		return false, nil

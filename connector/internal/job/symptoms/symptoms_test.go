@@ -269,3 +269,27 @@ func TestRejectionsEndWhenTheirDeadLettersAreHandled(t *testing.T) {
 		wantEnded(c, "rejected")
 	})
 }
+
+// A topic may have its history and then go quiet. Its table then lacks most rows, however long ago they were rejected.
+func TestNoteOnManyRejectionsLastsWhileTheirDeadLettersAwait(t *testing.T) {
+	narrow := definition("{name: n, type: int8}", "", "")
+	clustertest.OnOneNode(t, narrow, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, slices.Concat(each(100, `{"id":%d,"n":1}`), each(12, `{"id":%d,"n":300}`))...)
+		c.AwaitDeadLetters("n1", 12)
+		time.Sleep(6 * time.Minute)
+		if hasNote(c, "rejected") {
+			t.Error("got a lasting note for a small share of the records")
+		}
+
+		c.Send(0, each(40, `{"id":1%03d,"n":300}`)...)
+		c.AwaitDeadLetters("n1", 52)
+		time.Sleep(6 * time.Minute)
+		wantLasting(c, true, "connector app has rejected many of its records, so table events may lack their rows")
+
+		// The corrected table still lacks the rows.
+		c.Apply(clustertest.Adding(strings.Replace(narrow, "int8", "int32", 1)))
+		wantLasting(c, true, "has rejected many")
+		remedytest.Try(c.Cluster, "dead-letters", "replay", "--connector", "app", "--overwrite", "--yes")
+		wantEnded(c, "rejected")
+	})
+}
