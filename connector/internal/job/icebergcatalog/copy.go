@@ -132,5 +132,10 @@ func (c Commit) removeCatalogFiles(ctx context.Context, listed []string, inUse .
 			return found
 		}))
 	}
+
+	// A copy that a crash has interrupted was never listed under its name. No catalog can have it.
+	if aborter, ok := c.Place.(place.Aborter); ok {
+		err = errors.Join(err, aborter.AbortUploads(ctx, c.dir(), c.isEarlierCopy))
+	}
 	return err
 }

@@ -326,6 +326,24 @@ func TestRESTFailuresLoseNoCommitAndLeaveFewCopies(t *testing.T) {
 	})
 }
 
+func TestRESTCopyThatACrashHasInterruptedIsRemoved(t *testing.T) {
+	s := newRESTSite(t, false)
+	s.advance()
+	const earlier, later = "00000001-nyala-0123456789abcdef.metadata.json", "00000099-nyala-0123456789abcdef.metadata.json"
+	for _, name := range []string{earlier, later} {
+		_, err := s.place.Create(t.Context(), Dir+name)
+		s.check(err)
+	}
+
+	// The later one belongs to a node that has taken the export over.
+	s.advance()
+	names, err := s.place.List(t.Context(), Dir)
+	s.check(err)
+	if got := fmt.Sprint(names); strings.Contains(got, earlier) || !strings.Contains(got, later) {
+		t.Errorf("got %s, want only the later upload", got)
+	}
+}
+
 func TestRESTFileOfAnUnfinishedCommitStays(t *testing.T) {
 	s := newRESTSite(t, false)
 	s.advance()
