@@ -370,7 +370,8 @@ func (s *simulation) await(deadline time.Time, try func() error) {
 			s.T.Fatal(wrong)
 		}
 		if time.Now().After(deadline) {
-			st := s.Nodes["n1"].Cluster.Status(context.Background())
+			running := slices.Sorted(maps.Keys(s.Nodes)) // a recovery is awaited while nodes are lost
+			st := s.Nodes[running[0]].Cluster.Status(context.Background())
 			s.T.Fatalf("%v; status %v %+v", err, st.Reasons, st.Connectors)
 		}
 		time.Sleep(500 * time.Millisecond)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -123,7 +124,8 @@ func (s *simulation) checkWrongSide(left string, others []string) {
 }
 
 // recoverWithout destroys the lost nodes, and recovers through left, which is cut off until then. In
-// half of the seeds, it is also down for a while, as after a power cut.
+// half of the seeds, it is also down for a while, as after a power cut. Like an operator, it turns to
+// another node if the answer says so.
 func (s *simulation) recoverWithout(lost []string, left string) (report api.Recovery) {
 	before := s.Nodes[left].Catalog.Snapshot()
 	for _, id := range lost {
@@ -138,27 +140,36 @@ func (s *simulation) recoverWithout(lost []string, left string) (report api.Reco
 		s.Start(left)
 	}
 	time.Sleep(5 * time.Second)
-	began := time.Now()
+
+	began, asked := time.Now(), left
 	s.await(began.Add(endLimit), func() (err error) {
 		if time.Since(began) > groupTimeout {
 			if err := s.expireMembers(lost); err != nil {
 				return err
 			}
 		}
-		report, err = s.Recovery(left, http.MethodPost, lost...)
+		report, err = s.Recovery(asked, http.MethodPost, lost...)
+		if advice := askAnotherNode.FindStringSubmatch(fmt.Sprint(err)); advice != nil {
+			asked = advice[1]
+			s.note("the recovery is run again on %s", asked)
+		}
 		return err
 	})
+
 	s.Happened("recovered")
 	s.noteColdRecovery()
-	s.checkLosses(report, left, lost, before)
+	s.checkLosses(report, asked, lost, before)
 	return report
 }
 
+// askAnotherNode matches the rejection of a recovery whose node has missed the creation of a lost tablet.
+var askAnotherNode = regexp.MustCompile(`this report lacks.*run the command on (\w+)`)
+
 // checkLosses checks the tablets that a recovery reports without a replica. Each must have been created
-// while left was cut off, or have had no other node. It must be replaced, and its table must record any gap
-// that the report announces. The other oracles find a loss that is not reported.
-func (s *simulation) checkLosses(report api.Recovery, left string, lost []string, before *catalog.Snapshot) {
-	view := s.Nodes[left].Catalog.Snapshot()
+// while its survivor was cut off, or have had no other node. It must be replaced, and its table must record
+// any gap that the report announces. The other oracles find a loss that is not reported.
+func (s *simulation) checkLosses(report api.Recovery, asked string, lost []string, before *catalog.Snapshot) {
+	view := s.Nodes[asked].Catalog.Snapshot()
 	incomplete := slices.ContainsFunc(report.Tablets, func(t api.LostTablet) bool { return t.Table == ordersTable && !t.Whole })
 	if incomplete && slices.Contains(s.Events(), "put") && !strings.Contains(fmt.Sprint(report.Losses), "direct writes") {
 		s.T.Fatalf("got the losses %q, want the puts of table %s", report.Losses, ordersTable)
