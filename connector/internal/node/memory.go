@@ -19,7 +19,10 @@ type memoryShares struct {
 const (
 	mib = 1 << 20
 
-	programBytes = 48 * mib // approximate resident size of the binary
+	programBytes = 60 * mib // resident size of the binary, which is 53 to 63 MiB depending on the page cache
+
+	rowsMin  = 20 * mib // with less, one flush would use the entire budget
+	queueMin = 4 * mib  // for records, and for the cache
 
 	awakeTabletBytes = 384 << 10 // node.memory per awake replica, of which it takes about a third without its rows
 	tabletsPerProc   = 1500      // awake replicas per GOMAXPROCS
@@ -34,11 +37,16 @@ const (
 	appendsMax  = 64
 )
 
+// divideMemory gives the rows 7/16 of the memory, and the records and the cache 1/16 each. The program takes
+// much of a small node, so there the rows get half of what it leaves, and the other two shrink with them.
 func divideMemory(memory int64) memoryShares {
+	rows := min(memory*7/16, max((memory-programBytes)/2, rowsMin))
+	queue := min(memory/16, max(rows/7, queueMin))
+
 	return memoryShares{
-		rows:    min(memory*7/16, max(memory*5/16, (memory-programBytes)/2)), // the program takes much of a small node
-		records: min(memory/16, recordsMax),
-		cache:   min(memory/16, cacheMax),
+		rows:    rows,
+		records: min(queue, recordsMax),
+		cache:   min(queue, cacheMax),
 		tablets: min(int(memory/awakeTabletBytes), tabletsPerProc*runtime.GOMAXPROCS(0)),
 		appends: int(min(max(memory/appendShare, appendsMin), appendsMax)),
 	}
