@@ -4,12 +4,10 @@ import (
 	"errors"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 )
 
 // In a quarter of the seeds, settings and columns change through online applies, and the nodes keep
@@ -49,14 +47,10 @@ func (s *simulation) submitNewest(id string, patterns bool) bool {
 		}
 	}
 
-	isUpgrading := s.upgrades() && s.Nodes[id].Catalog.Snapshot().Format < catalog.NewestFormat
 	plan, err := s.Submit(id, s.withOrdersLayout(id, next))
 	s.note("apply on %s: revision %d, applied %v, %v", id, plan.Revision, plan.Applied, err)
 	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected {
-		// The newest features are rightly rejected until the upgrade ends. finishApplies needs them to be accepted.
-		if !isUpgrading || !strings.Contains(err.Error(), "finish the upgrade of all nodes") {
-			s.T.Fatal(err)
-		}
+		s.T.Fatal(err)
 	}
 	if plan.Applied {
 		s.Happened("online apply")

@@ -87,7 +87,7 @@ connectors: [{name: counters, topics: [counters], table: counters, write: merge,
 
 // prepareCounters adds the table to two fifths of the seeds that start with the newest data format.
 func (s *simulation) prepareCounters() {
-	if s.old() || s.Seed%5 > 1 {
+	if s.upgrades() || s.Seed%5 > 1 {
 		return
 	}
 	more, err := configs.ParseStoredDefinition(countersDefinition)

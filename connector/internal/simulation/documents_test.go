@@ -37,7 +37,7 @@ tables:
     hash: {buckets: 1}
 connectors: [{name: documents, topics: [documents], table: documents, write: merge, constants: {views: 1}}]`
 
-// prepareDocuments adds the table to two in seven of the seeds that start with the newest data format.
+// prepareDocuments adds the table to two in seven of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareDocuments() {
 	if s.old() || s.Seed%7 != 3 && s.Seed%7 != 4 {
 		return

@@ -56,7 +56,9 @@ func (s *simulation) checkOrders() {
 		s.await(began.Add(liveWithin), func() error { return s.compareLive(id, ids[(i+1)%len(ids)]) })
 	}
 	s.await(began.Add(exportWithin), s.compareExport)
-	s.await(began.Add(exportWithin), s.compareFolders)
+	if !s.upgrades() {
+		s.await(began.Add(exportWithin), s.compareFolders)
+	}
 	s.await(time.Now().Add(endLimit), func() error {
 		v, err := s.Verify("n1", ordersTable)
 		if err == nil && !v.Result.Exact {

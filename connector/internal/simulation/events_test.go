@@ -22,7 +22,6 @@ func (s *simulation) noteFeatures() {
 	for feature, has := range map[string]bool{
 		"older release": s.old(), "access": s.Security != nil, "replays": s.replaying != nil, "batches": s.batches != nil,
 		"one-minute ranges": minutes, "standby nodes": s.Crowd > 0, "five nodes": len(s.IDs()) == 5,
-		"upgrade with updates": s.upgrades() && s.orders != nil,
 	} {
 		if has {
 			s.Happened(feature)

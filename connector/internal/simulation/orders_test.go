@@ -80,8 +80,7 @@ exports:
   - {table: orders, to: /lake/parquet, every: 30s, format: parquet, by: at, time_zone: '-00:01', wait: 0s}
 `
 
-// prepareOrders adds the table to two thirds of the seeds whose nodes do not start with an older
-// release.
+// prepareOrders adds the table to two thirds of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareOrders() {
 	if s.old() || rand.New(rand.NewPCG(s.Seed, 6)).IntN(3) == 0 {
 		return
@@ -92,6 +91,9 @@ func (s *simulation) prepareOrders() {
 	}
 	if err != nil {
 		s.T.Fatal(err)
+	}
+	if s.upgrades() { // the older release writes no folders
+		more.Exports = slices.DeleteFunc(more.Exports, func(e configs.Export) bool { return e.Format == configs.FormatParquet })
 	}
 	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
 	s.Config.Tables, s.Config.Connectors = append(s.Config.Tables, more.Tables...), append(s.Config.Connectors, more.Connectors...)

@@ -42,7 +42,7 @@ tables:
     expire: {column: seen, after: %s}
 connectors: [{name: sessions, topics: [sessions], table: sessions, write: merge, constants: {events: 1}}]`
 
-// prepareSessions adds the table to two in eleven of the seeds that start with the newest data format.
+// prepareSessions adds the table to two in eleven of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareSessions() {
 	if s.old() || s.Seed%11 < 9 {
 		return

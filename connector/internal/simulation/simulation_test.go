@@ -249,6 +249,7 @@ func (s *simulation) play() {
 		s.produceSome() // records that start_from: latest leaves out
 	}
 	s.StartAll()
+	s.storeOldOrders()
 	for step := range simSteps {
 		s.phase(step, 0)
 		s.produceSome()

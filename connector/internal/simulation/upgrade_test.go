@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -87,6 +88,26 @@ func (s *simulation) upgrades() bool { return len(s.Formats) > 0 }
 
 // old reports whether they also started with older rules.
 func (s *simulation) old() bool { return s.streams[0].tame }
+
+// storeOldOrders waits until the older release has stored updates and deletes. It fails if the first
+// definition needs a later format, because the tables would then only be created after the upgrade.
+func (s *simulation) storeOldOrders() {
+	if !s.upgrades() || s.orders == nil {
+		return
+	}
+	s.changeOrders(orderKeys)
+
+	s.await(time.Now().Add(endLimit), func() error {
+		s.restartStopped() // a node may have crashed in its first start
+		for _, n := range s.Nodes {
+			if next, _ := n.Catalog.Checkpoint(s.ordersSource()); next == s.orders.end {
+				return nil
+			}
+		}
+		return errors.New("the older release does not store the orders")
+	})
+	s.Happened("upgrade with updates")
+}
 
 // upgrade restarts nodes one at a time, most with this binary, and some with the older release
 // again.
