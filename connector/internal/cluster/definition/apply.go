@@ -213,6 +213,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		letterWarnings, letterRejections := checkDeadLetterTopics(base.Config, next, view, renamed)
 		plan.Warnings = slices.Concat(plan.Warnings, letterWarnings, keyWarnings(base.Config, next, renamed))
 		plan.Warnings = append(plan.Warnings, lateMergeWarnings(base.Config, next, view)...)
+		plan.Warnings = append(plan.Warnings, folderWarnings(base.Config, next, wanted, renamed)...)
 		undone = append(undone, letterRejections...)
 		conditionWarnings, conditionRejections := checkConditions(base.Config, next, wanted, view)
 		plan.Warnings, undone = append(plan.Warnings, conditionWarnings...), append(undone, conditionRejections...)

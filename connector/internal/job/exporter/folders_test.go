@@ -37,7 +37,14 @@ type foldersCluster struct {
 }
 
 func withFolders(t *testing.T, nodes int, ranges, export string, test func(c foldersCluster)) {
+	withFoldersAt(t, 0, nodes, ranges, export, test)
+}
+
+// withFoldersAt begins some hours after midnight. A start cannot be earlier than that midnight.
+func withFoldersAt(t *testing.T, hour, nodes int, ranges, export string, test func(c foldersCluster)) {
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Duration(hour) * time.Hour)
+
 		config := clustertest.RetainConfig(ranges) + "node: {destinations: [/lake]}\nexports: [" + export + "]\n"
 		config = strings.Replace(config, "connectors:", "    hash: {columns: [id], buckets: 2}\nconnectors:", 1)
 		c := clustertest.NewOf(t, nodes, nodes, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

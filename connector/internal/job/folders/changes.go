@@ -114,6 +114,8 @@ func (r *round) markChanges(written, growth byPeriod) {
 		if f := r.index.Folders[start]; f != nil {
 			f.Lacks += changes
 			f.noteChange(r.snapshot.Timestamp)
+		} else {
+			r.countBeforeStart(start, changes)
 		}
 	}
 }

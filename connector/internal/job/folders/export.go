@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/progress"
@@ -88,6 +89,8 @@ type round struct {
 	isRebuilt    bool  // the table was rebuilt since the last round
 	mustSave     bool  // the index differs from the saved one in more than index.Checked
 	hasMore      bool  // another round is needed
+
+	gap *api.ExportGap // set by the last round
 }
 
 // Export writes the folders that are due. It returns both a result and an error if it has rejected some
@@ -115,6 +118,7 @@ func runRounds(ctx context.Context, o Options, purge *Selection) (*round, error)
 			return nil, err
 		}
 		if !r.hasMore {
+			r.gap = r.findGap(ctx)
 			return r, nil
 		}
 	}

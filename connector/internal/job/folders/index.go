@@ -55,6 +55,9 @@ type index struct {
 	Folders map[int64]*folder  `json:"folders"` // by the start of the period
 	Layouts map[int]*layout    `json:"layouts"` // those of the folders, and the current one
 	Current int                `json:"current"` // the layout of the table as of Checked
+
+	// BeforeStart counts the changes that no folder gets, because their period is before the export's start.
+	BeforeStart byPeriod `json:"before_start,omitempty"`
 }
 
 // folder is the state of a period that is published, or is being published.

@@ -230,6 +230,8 @@ func (r *round) describePeriods(out *Result) {
 	if r.Export.Start.IsZero() {
 		out.Folders.SkippedRows = r.rowsBefore(r.followedFrom)
 	}
+	out.Folders.ChangesBeforeStart = r.changesBeforeStart()
+	out.Folders.Gap = r.gap
 
 	// The export is as far behind as its oldest period that should have been written.
 	out.TableThrough = api.Instant(min(tableThrough, r.readyAt(unpublished[0])))

@@ -250,7 +250,8 @@ function exportList(exports) {
 
 /** @param {Export} e */
 function lackingChanges(e) {
-  const changes = e.last?.folders?.lacking_changes;
+  const folders = e.last?.folders;
+  const changes = (folders?.lacking_changes ?? 0) + (folders?.changes_before_start ?? 0);
   return changes ? `The folders lack at least ${plural(changes, "later change")}` : undefined;
 }
 
