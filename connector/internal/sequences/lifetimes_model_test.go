@@ -29,8 +29,8 @@ type timedWrite struct {
 type timedRow struct {
 	exists               bool
 	count, version, ends int
-	deletedIn            int  // the turn of its last delete
-	marked               bool // that delete keeps older direct writes out too
+	deletedIn            int // the turn of its last delete
+	markerVersion        int // of its last delete that keeps older direct writes out too, or 0
 }
 
 const neverEnds = 1 << 30
@@ -145,7 +145,10 @@ func (s *lifetimes) runPass() {
 
 func (s *lifetimes) delete(id int, marked bool) {
 	row := s.keys[id]
-	*row = timedRow{version: row.version, deletedIn: s.now(), marked: row.marked || marked}
+	*row = timedRow{version: row.version, deletedIn: s.now(), markerVersion: row.markerVersion}
+	if marked {
+		row.markerVersion = row.version
+	}
 }
 
 func (s *lifetimes) write(w timedWrite) {
@@ -168,9 +171,14 @@ func (s *lifetimes) write(w timedWrite) {
 // apply applies a write. With onlyExtends, it cannot shorten the life of a row.
 func (s *lifetimes) apply(w timedWrite, onlyExtends bool) {
 	row := s.keys[w.id]
-	if s.versioned() && w.version < row.version && (row.exists || row.marked || !w.direct) {
+	lowest := row.version
+	if w.direct && !row.exists {
+		lowest = row.markerVersion
+	}
+	if s.versioned() && w.version < lowest {
 		return
 	}
+
 	switch {
 	case w.timeless && row.exists:
 		w.ends = row.ends

@@ -272,7 +272,9 @@ func (c *cluster) export() {
 		check(fmt.Errorf("the export has %q, want %q", got, want))
 	}
 	c.compareFolders()
-	time.Sleep(time.Second) // a snapshot is of the last full second
+
+	// A snapshot is of the last full second. Just after a rebuild, the timestamps are up to a second ahead of the clock.
+	time.Sleep(max(time.Second, time.Until(time.UnixMicro(done[0].Last.Timestamp).Add(time.Second))))
 	ids := c.IDs()
 	live, err := c.RowsForDuckDB(c.T.Context(), ids[0], ids[len(ids)-1], table.Name, columns)
 	check(err)
