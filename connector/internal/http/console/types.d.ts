@@ -173,7 +173,7 @@ interface Export {
   state: string;
   reason?: string;
   lag_seconds: number;
-  last?: { rows: Int; folders?: { lacking_changes: number; changes_before_start?: number } };
+  last?: { rows: Int; folders?: { lacking_changes: number } };
   complete_through?: string;
 }
 

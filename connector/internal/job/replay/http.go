@@ -48,6 +48,8 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	log := r.Logger.With("run", r.progress.Run)
 	log.Info("replay begins", "where", strings.Join(r.request.Where, " and "), "dry", r.request.Dry)
 	err := r.asJob(ctx)
+	r.warnOfFolders()
+
 	last := r.progress
 	last.Remedies = r.left.remedies(r.System.Catalog.Snapshot())
 	last.Sample = r.sample

@@ -250,8 +250,7 @@ function exportList(exports) {
 
 /** @param {Export} e */
 function lackingChanges(e) {
-  const folders = e.last?.folders;
-  const changes = (folders?.lacking_changes ?? 0) + (folders?.changes_before_start ?? 0);
+  const changes = e.last?.folders?.lacking_changes;
   return changes ? `The folders lack at least ${plural(changes, "later change")}` : undefined;
 }
 
