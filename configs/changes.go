@@ -24,7 +24,7 @@ type Change struct {
 // summaryKeys are the settings that describe something new.
 var summaryKeys = []string{
 	"primary_key", "range.retain", "range.cold.after", "range.cold.to", "expire.column", "expire.after", "kafka", "topics",
-	"topics_regex", "table", "format", "start_from", "every", "by", "path", "start",
+	"topics_regex", "table", "format", "start_from", "every", "by", "path", "time_zone", "start",
 }
 
 // Changes compares two results of StoredDefinition. It works on their text, so that it covers every

@@ -13,16 +13,19 @@ import (
 	"nyala/store/schema"
 )
 
-// folderWarnings lists the effects of adding and removing exports with format: parquet.
+// folderWarnings lists the effects of adding, changing and removing exports with format: parquet.
 func folderWarnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (list []string) {
-	for _, e := range foldersOnlyIn(next, current) {
-		if column := binaryUUIDOf(e, w); column != "" {
+	for _, e := range next.Exports {
+		if column := newBinaryUUID(e, current, w, view); column != "" {
 			list = append(list, fmt.Sprintf("the export to %s writes column %s as a binary UUID, which Spark, Hive and Impala cannot "+
 				"read: for them, add uuid: text", e.Location(), column))
 		}
+	}
+
+	for _, e := range foldersOnlyIn(next, current) {
 		for _, connector := range rejectingConnectors(e.Table, view) {
 			list = append(list, fmt.Sprintf("connector %s has rejected many of its records, so the folders in %s would get their markers "+
-				"without those rows. Before you add the export, see nyala dead-letters list --state new --connector %[1]s",
+				"without those rows. To see them: nyala dead-letters list --state new --connector %[1]s",
 				connector, e.Location()))
 		}
 	}
@@ -45,14 +48,27 @@ func foldersOnlyIn(one, other *configs.Config) (exports []configs.Export) {
 	return exports
 }
 
-// binaryUUIDOf returns the name of a column in which an export writes UUIDs that are not text, or "".
-func binaryUUIDOf(e configs.Export, w catalog.Wanted) string {
-	i := slices.IndexFunc(w.Tables, func(t catalog.TableSpec) bool { return t.Name == e.Table })
-	if i < 0 || e.TextUUID {
+// newBinaryUUID returns a column in which an export's folders begin to have UUIDs that are not text, or "".
+func newBinaryUUID(e configs.Export, current *configs.Config, w catalog.Wanted, view *catalog.Snapshot) string {
+	before := slices.IndexFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
+	if t, exists := view.Table(e.Table); exists && before >= 0 && binaryUUID(current.Exports[before], t.Schema) != "" {
 		return ""
 	}
 
-	for _, c := range w.Tables[i].Schema.Columns {
+	i := slices.IndexFunc(w.Tables, func(t catalog.TableSpec) bool { return t.Name == e.Table })
+	if i < 0 {
+		return ""
+	}
+	return binaryUUID(e, w.Tables[i].Schema)
+}
+
+// binaryUUID returns a column of a table that an export's folders have as a binary UUID, or "".
+func binaryUUID(e configs.Export, table *schema.Schema) string {
+	if e.Format != configs.FormatParquet || e.TextUUID {
+		return ""
+	}
+
+	for _, c := range table.Columns {
 		isExported := e.Columns == "" || slices.Contains(strings.Split(e.Columns, ","), c.Name)
 		if isExported && c.Holds(schema.UUID) {
 			return c.Name

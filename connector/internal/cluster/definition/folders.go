@@ -22,7 +22,8 @@ func folderRejections(current, next *configs.Config) (list []configs.Rejection) 
 		}
 		if key := changedFolderKey(current.Exports[i], e, next); key != "" {
 			list = append(list, reject([]string{"exports", e.Location(), key},
-				"change to as well; or remove the export, delete its files, run nyala table release-archive, and add it again",
+				"change to as well; or remove the export, delete the folders that Nyala has written and _nyala, run nyala table "+
+					"release-archive, and add it again",
 				"the export to %s cannot change its %s, because its existing files would stay beside the new ones", e.Location(), key))
 		}
 	}

@@ -41,11 +41,19 @@ func keyWarnings(current, next *configs.Config, view *catalog.Snapshot) (list []
 				changed = append(changed, setting+" of column "+name)
 			}
 		}
-		if changed != nil {
-			list = append(list, fmt.Sprintf("connector %s can read the same record as another primary key, because of a change in %s. "+
-				"The rows of table %s keep their keys, so later updates and deletes can miss them: to correct those keys, read the "+
-				"topics into a new table", k.Name, strings.Join(changed, ", "), k.Table))
+		if changed == nil {
+			continue
 		}
+
+		warning := fmt.Sprintf("connector %s can read the same record as another primary key, because of a change in %s. "+
+			"The rows of table %s keep their keys, so later updates and deletes can miss them: to correct those keys, read the "+
+			"topics into a new table", k.Name, strings.Join(changed, ", "), k.Table)
+
+		// A delete is accepted with a time that would make any other record a dead letter.
+		if old.Write == configs.WriteChanges {
+			warning += ". Do that instead of replaying dead letters, which would store the rows that earlier deletes have missed"
+		}
+		list = append(list, warning)
 	}
 	return list
 }
