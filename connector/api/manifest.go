@@ -187,16 +187,26 @@ type ExportFolders struct {
 	// SkippedRows are in a period that gets no folder, because retention had dropped a part of it when the
 	// export was added.
 	SkippedRows int64 `json:"skipped_rows,omitempty"`
-	// ChangesBeforeStart is a lower bound of the late rows, updates and deletes that no folder gets, because
-	// their period is before the export's start. They count from when its first folder is published.
+	// ChangesBeforeStart counts the writes and deletes that the export has not written, because their period
+	// is before its start. They count from when its first folder is published.
 	ChangesBeforeStart int64 `json:"changes_before_start,omitempty"`
 	// Gap is set if the destination has folders before the export's start, but not up to it.
 	Gap *ExportGap `json:"gap,omitempty"`
+	// Shift is set if the last of those folders has the rows of another period, as with another time zone.
+	Shift *ExportShift `json:"shift,omitempty"`
 }
 
-// ExportGap describes the periods before an export's start that have rows, and no folder.
+// ExportShift describes another program's folder whose rows an export would write to another one.
+type ExportShift struct {
+	Folder       string `json:"folder"`         // relative to the destination
+	RowsBelongIn string `json:"rows_belong_in"` // the export's folder for a typical one of these rows
+}
+
+// ExportGap describes the periods before an export's start that have no complete folder.
 type ExportGap struct {
 	Start  Instant `json:"start"`  // of the first period
 	Folder string  `json:"folder"` // of the first period, relative to the destination
 	Rows   int64   `json:"rows"`   // that the table has in these periods
+	// Unfinished means that the first folder exists, but lacks its marker.
+	Unfinished bool `json:"unfinished,omitempty"`
 }

@@ -347,7 +347,7 @@ func (p *page) folders(to string, f *api.ExportFolders) {
 		text += fmt.Sprintf("; %s will be rewritten, or at once after POST /api/v1/exports", count(f.AwaitingRewrite))
 	}
 	if f.ChangesBeforeStart > 0 {
-		text += "; the folders before its start lack at least " + plural(f.ChangesBeforeStart, "later change")
+		text += "; the folders before its start may lack " + plural(f.ChangesBeforeStart, "later change")
 	}
 	if f.SkippedRows > 0 {
 		text += "; it skips " + plural(f.SkippedRows, "row") + " of an older period, which retention had partly dropped"

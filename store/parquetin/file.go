@@ -43,9 +43,14 @@ func (n *node) repeated() bool { return n.RepetitionType() == parquet.Repetition
 // Open reads the footer. If the file is intact but unsupported, the error wraps
 // errors.ErrUnsupported.
 func Open(file *io.SectionReader) (*File, error) {
+	return OpenLimited(file, math.MaxInt32) // DuckDB writes pages of 100 MB
+}
+
+// OpenLimited is Open for a caller with little memory. A page of more than pageBytes counts as damaged.
+func OpenLimited(file *io.SectionReader, pageBytes int64) (*File, error) {
 	p := parquet.NewReaderProperties(nil)
 	p.BufferedStreamEnabled, p.BufferSize = true, bufferBytes
-	p.MaxCompressedPageSize, p.MaxUncompressedPageSize = math.MaxInt32, math.MaxInt32 // DuckDB writes pages of 100 MB
+	p.MaxCompressedPageSize, p.MaxUncompressedPageSize = pageBytes, pageBytes
 	in, err := pqfile.NewParquetReader(io.NewSectionReader(file, 0, file.Size()), pqfile.WithReadProps(p))
 	if err != nil {
 		return nil, err

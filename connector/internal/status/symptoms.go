@@ -150,7 +150,8 @@ func (s *Builder) addSymptoms(m *mergedConnector, c *configs.Connector) {
 		m.symptoms = append(m.symptoms, Finding{Cause: Cause{CauseBadRecord, c.Name}, Severity: api.SeverityOK,
 			Text: fmt.Sprintf("connector %s has rejected many of its records, so table %s may lack their rows. This note ends when all "+
 				"its dead letters are replayed or deleted. To see them: nyala dead-letters list --state new --connector %[1]s",
-				c.Name, t.Name)})
+				c.Name, t.Name),
+			Runbook: "docs/ingest/bad-records.md#dead-letters"})
 	}
 
 	// Queries cannot use a column that lacks most of its values, just as if most records were rejected.

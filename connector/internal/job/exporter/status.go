@@ -120,7 +120,7 @@ func checkExport(s *status.Builder, wanted configs.Export) {
 		e.LagSeconds = max(e.LagSeconds, age.Age.Seconds())
 	}
 	s.Exports = append(s.Exports, e)
-	noteGap(s, e)
+	noteTakeover(s, wanted, e)
 
 	f := status.Finding{Cause: status.Cause{Kind: causeExport, Subject: wanted.To}, Because: status.AnyOf(status.CauseNoQuorum),
 		Remedy: status.CheckDestination, Runbook: status.OverdueRunbook}
@@ -149,19 +149,6 @@ func checkExport(s *status.Builder, wanted configs.Export) {
 	case e.LagSeconds > 2*e.EverySeconds:
 		s.Warn("%s is %s behind", what, time.Duration(e.LagSeconds)*time.Second)
 	}
-}
-
-// noteGap reports the folders that neither an ETL nor the export that replaces it has written. It is only a
-// note, because the ETL may still be writing its last folder.
-func noteGap(s *status.Builder, e api.Export) {
-	if e.Last == nil || e.Last.Folders == nil || e.Last.Folders.Gap == nil {
-		return
-	}
-
-	gap := e.Last.Folders.Gap
-	s.WarnOf(status.OfTable(e.Table), "export of %s to %s leaves a gap: at its last run, the folders from %s up to its start were "+
-		"missing, so readers lack %d of the table's rows. If your ETL will not write them, set start to %s",
-		e.Table, e.To, gap.Folder, gap.Rows, time.UnixMicro(int64(gap.Start)).UTC().Format(time.RFC3339))
 }
 
 // reportBehind reports an export whose runs succeed, but lack the table's recent input.

@@ -27,7 +27,7 @@ func TestLateStartIsReportedUntilItsGapIsFilled(t *testing.T) {
 		c.produce(time.Now().Add(-3*time.Hour), 0, 2)
 		c.produce(time.Now().Add(-2*time.Hour), 2, 3)
 
-		r := remedytest.FollowStatus(c.Cluster, "the folders from dt=2000-01-01/hr=02 up to its start were missing, so readers lack 3 of")
+		r := remedytest.FollowStatus(c.Cluster, "the folders from dt=2000-01-01/hr=02 up to its start had no marker, so readers lack 3 of")
 		r.Add("exports: [" + foldersFrom(r.Value(`set\s+start\s+to\s+(\S+)`)) + "]")
 		c.AwaitThat("the gap is filled", func() bool {
 			last := c.export().Last
@@ -38,7 +38,7 @@ func TestLateStartIsReportedUntilItsGapIsFilled(t *testing.T) {
 		c.produce(time.Now().Add(-4*time.Hour), 3, 5)
 		c.AwaitThat("the status counts the late rows for the ETL's folder", func() bool {
 			printed := strings.Join(strings.Fields(remedytest.Try(c.Cluster, "status").String()), " ")
-			return strings.Contains(printed, "the folders before its start lack at least 2 later changes")
+			return strings.Contains(printed, "the folders before its start may lack 2 later changes")
 		})
 		c.Must(c.Shared.Remove(lastOfETL + "/part-0.parquet"))
 		if got := c.folders().Rows(); !slices.Equal(got, []string{"0", "1", "2"}) {
@@ -70,6 +70,12 @@ func TestApplyWarnsOfFoldersThatSparkCannotRead(t *testing.T) {
 				t.Errorf("with %s, got %q", test.keys, plan.Warnings)
 			}
 		}
+
+		// The fourth export loses its uuid: text. The first one has had its warning.
+		plan := c.Apply(clustertest.Adding("exports: [{table: users, to: /lake/users3, every: 1h, format: parquet}]"))
+		if !hasWarning(plan, "/lake/users3 writes column id") || hasWarning(plan, "/lake/users0") {
+			t.Errorf("got %q", plan.Warnings)
+		}
 	})
 }
 
@@ -89,6 +95,39 @@ func TestApplyWarnsOfFoldersThatWouldLackRejectedRecords(t *testing.T) {
 		if plan := addExport("/lake/more"); !hasWarning(plan, warning) {
 			t.Errorf("got %q", plan.Warnings)
 		}
+	})
+}
+
+func TestReplaySaysHowItsRowsReachTheFolders(t *testing.T) {
+	withFolders(t, 1, "every: 1d, ahead: 0", hourlyFolders, func(c foldersCluster) {
+		rejecting := clustertest.Rejecting(c.Config, true)
+		c.Apply(clustertest.Replacing(rejecting.ShownDefinition()))
+		c.ProduceValues(fmt.Sprintf(`{"at":%d,"id":1,"text":"a","unknown":1}`, time.Now().Add(-2*time.Hour).UnixMilli()))
+		c.AwaitDeadLetters("n1", 1)
+		c.Apply(clustertest.Replacing(c.Config.ShownDefinition()))
+
+		printed := remedytest.Nyala(c.Cluster, "dead-letters", "replay", "--yes").String()
+		r := remedytest.Follow(c.Cluster, printed, "the folders in "+foldersTo+" get the replayed rows only later: to write them now, send")
+		c.exportOnceComplete()
+		c.wantTable("events")
+		r.WantRows("events", "id", "1")
+	})
+}
+
+func TestFoldersOfAnotherTimeZoneAreReported(t *testing.T) {
+	withFoldersAt(t, 6, 1, "every: 1d, ahead: 0", hourlyFolders, func(c foldersCluster) {
+		c.produce(time.Now().Add(-3*time.Hour), 0, 2)
+		c.AwaitThat("the hour is published", func() bool { return len(c.folders().Rows()) == 2 })
+
+		// The ETL's clock shows an hour more.
+		file := c.folders()["dt=2000-01-01/hr=02"].Files[0].Path
+		data, err := vfs.ReadFile(c.Shared, foldersTo+"/dt=2000-01-01/hr=02/"+file)
+		c.Must(err)
+		c.Must(vfs.MakeDir(c.Shared, "/lake/etl/dt=2000-01-01/hr=03"))
+		c.Must(vfs.ReplaceFile(c.Shared, "/lake/etl/dt=2000-01-01/hr=03/etl.parquet", data))
+
+		c.Apply(clustertest.Adding("exports: [" + strings.Replace(foldersFrom("2000-01-01T04:00"), foldersTo, "/lake/etl", 1) + "]"))
+		c.AwaitStatusText(true, "the earlier folder dt=2000-01-01/hr=03 has rows that the export would write to dt=2000-01-01/hr=02")
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 	"math"
 
 	"nyala/configs"
-	"nyala/connector/api"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/progress"
@@ -90,7 +89,7 @@ type round struct {
 	mustSave     bool  // the index differs from the saved one in more than index.Checked
 	hasMore      bool  // another round is needed
 
-	gap *api.ExportGap // set by the last round
+	takeover takeover // set by the last round
 }
 
 // Export writes the folders that are due. It returns both a result and an error if it has rejected some
@@ -118,7 +117,7 @@ func runRounds(ctx context.Context, o Options, purge *Selection) (*round, error)
 			return nil, err
 		}
 		if !r.hasMore {
-			r.gap = r.findGap(ctx)
+			r.takeover = r.checkTakeover(ctx)
 			return r, nil
 		}
 	}

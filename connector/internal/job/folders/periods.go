@@ -231,7 +231,8 @@ func (r *round) describePeriods(out *Result) {
 		out.Folders.SkippedRows = r.rowsBefore(r.followedFrom)
 	}
 	out.Folders.ChangesBeforeStart = r.changesBeforeStart()
-	out.Folders.Gap = r.gap
+	out.Folders.Gap = r.takeover.gap
+	out.Folders.Shift = r.takeover.shift
 
 	// The export is as far behind as its oldest period that should have been written.
 	out.TableThrough = api.Instant(min(tableThrough, r.readyAt(unpublished[0])))

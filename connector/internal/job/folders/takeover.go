@@ -1,78 +1,171 @@
 package folders
 
-// What the periods before an export's start lack. Another program has written their folders, usually
-// the ETL that the export has replaced.
+// How an export with a start joins the folders of another program, usually the ETL that it replaces.
 
 import (
 	"context"
-	"maps"
+	"io"
+	"path"
 	"slices"
 	"sort"
+	"strings"
+	"time"
 
 	"nyala/connector/api"
+	"nyala/store/parquetin"
 )
 
-// findGap returns the periods between the other program's last folder and the export's start, or nil.
-// A destination without any earlier folder has no gap, because its owner wants to skip the history.
-func (r *round) findGap(ctx context.Context) *api.ExportGap {
-	earlier := r.periodsBeforeStart()
-	if len(earlier) == 0 {
-		return nil
-	}
+const (
+	// lookBackPeriods bounds the search for the other program's last folder. With hours, it is six weeks.
+	lookBackPeriods = 1000
 
-	// The other program may have stopped just before the table's first rows.
-	earlier = append(earlier, r.calendar.periodOf(earlier[len(earlier)-1]-1).Start)
-	hasFolder := func(i int) bool { return r.mayHaveFiles(ctx, r.periodAt(earlier[i])) }
+	// A sample of that folder's times has up to this many rows. A file with larger pages is not sampled,
+	// because a page must fit in memory.
+	sampledTimes     = 10_000
+	sampledPageBytes = 8 << 20
+)
 
-	// Each look costs a request, so the steps back double until one finds a folder.
-	missing, found := 0, 0
-	for !hasFolder(found) {
-		if found == len(earlier)-1 {
-			return nil
-		}
-		missing = found + 1
-		found = min(2*found+1, len(earlier)-1)
-	}
-	missing += sort.Search(found-missing, func(i int) bool { return hasFolder(missing + i) })
-	if missing == 0 {
-		return nil
-	}
-
-	first, last := r.periodAt(earlier[missing-1]), r.periodAt(earlier[0])
-	return &api.ExportGap{
-		Start:  api.Instant(first.Start),
-		Folder: r.calendar.folderOf(first),
-		Rows:   r.rowsBefore(last.End) - r.rowsBefore(first.Start),
-	}
+// takeover has what is wrong between the other program's last folder and the export's first.
+type takeover struct {
+	gap   *api.ExportGap
+	shift *api.ExportShift
 }
 
-// periodsBeforeStart returns the starts of the periods with rows that an earlier start would publish now,
-// from the newest.
-func (r *round) periodsBeforeStart() (starts []int64) {
-	if !r.index.hasPeriods() || r.Export.Start.IsZero() {
-		return nil
+// checkTakeover finds nothing in a destination without earlier folders, whose owner wants to skip the
+// history. It has no error, because an export needs no right to read the other program's folders.
+func (r *round) checkTakeover(ctx context.Context) (found takeover) {
+	earlier := r.periodsBeforeStart()
+	last, exists := r.findLastFolder(ctx, earlier)
+	if !exists {
+		return found
 	}
 
-	rows := byPeriod{}
-	for _, t := range r.index.Tablets {
-		rows.add(t.Rows, 1)
+	// With another time zone, the gap would be a wrong one too.
+	found.shift = r.findShift(ctx, earlier[last])
+	if found.shift != nil {
+		return found
+	}
+
+	missing := earlier[:last]
+	isUnfinished := r.lacksMarker(ctx, earlier[last:])
+	if isUnfinished {
+		missing = earlier[:last+1]
+	}
+
+	// An earlier start could not write the periods whose rows the table has dropped.
+	missing = slices.DeleteFunc(missing, func(period span) bool { return period.Start < r.index.KeptFrom })
+	if len(missing) == 0 {
+		return found
+	}
+
+	first := missing[len(missing)-1]
+	found.gap = &api.ExportGap{
+		Start:      api.Instant(first.Start),
+		Folder:     r.calendar.folderOf(first),
+		Unfinished: isUnfinished && len(missing) == last+1,
+		Rows:       r.rowsBefore(missing[0].End) - r.rowsBefore(first.Start),
+	}
+	return found
+}
+
+// periodsBeforeStart lists the periods before the export's start that are complete, from the newest.
+func (r *round) periodsBeforeStart() (periods []span) {
+	if !r.index.hasPeriods() || r.Export.Start.IsZero() || r.snapshot.CompleteThrough == 0 {
+		return nil
 	}
 
 	firstIncomplete := r.calendar.periodOf(r.snapshot.CompleteThrough - r.Export.Wait.Microseconds())
-	for _, start := range slices.Backward(slices.Sorted(maps.Keys(rows))) {
-		if r.index.KeptFrom <= start && start < min(r.followedFrom, firstIncomplete.Start) {
-			starts = append(starts, start)
-		}
+	for end := min(r.followedFrom, firstIncomplete.Start); len(periods) < lookBackPeriods; {
+		period := r.calendar.periodOf(end - 1)
+		periods = append(periods, period)
+		end = period.Start
 	}
-	return starts
+	return periods
 }
 
-// mayHaveFiles reports whether a period's folder is not known to be empty. The export needs no right to
-// list the other program's folders, so an error must not fail it.
-func (r *round) mayHaveFiles(ctx context.Context, period span) bool {
+// findLastFolder returns the position of the newest period that has a folder.
+func (r *round) findLastFolder(ctx context.Context, earlier []span) (last int, exists bool) {
+	hasFolder := func(i int) bool {
+		names, err := r.visibleNames(ctx, earlier[i])
+		return err != nil || len(names) > 0 // one that cannot be listed is not known to be missing
+	}
+
+	// Each look costs a request, so the steps back grow, and the last step is then bisected. They can miss
+	// only a program whose folders cover less than an eighth of the gap.
+	for from, i := 0, 0; i < len(earlier); from, i = i+1, i+1+i/8 {
+		if hasFolder(i) {
+			return from + sort.Search(i-from, func(k int) bool { return hasFolder(from + k) }), true
+		}
+	}
+	return 0, false
+}
+
+// lacksMarker reports whether the first of some folders has no marker, although the one before it has.
+// Some programs write no markers at all.
+func (r *round) lacksMarker(ctx context.Context, earlier []span) bool {
+	names, err := r.visibleNames(ctx, earlier[0])
+	if err != nil || slices.Contains(names, markerName) || len(earlier) == 1 {
+		return false
+	}
+
+	before, _ := r.visibleNames(ctx, earlier[1])
+	return slices.Contains(before, markerName)
+}
+
+func (r *round) visibleNames(ctx context.Context, period span) ([]string, error) {
 	r.Progress()
 	names, err := r.Place.List(ctx, r.calendar.folderOf(period))
-	return err != nil || len(slices.DeleteFunc(names, isHidden)) > 0
+	return slices.DeleteFunc(names, isHidden), err
+}
+
+// findShift describes the other program's folder of a period, if its times all belong in other folders.
+// That program then has another time zone. A few such times prove nothing, because it may sort events by
+// their arrival.
+func (r *round) findShift(ctx context.Context, period span) *api.ExportShift {
+	names, _ := r.visibleNames(ctx, period)
+	i := slices.IndexFunc(names, func(name string) bool { return !strings.HasPrefix(name, "_") && !r.isOwnFile(name) })
+	if i < 0 {
+		return nil
+	}
+
+	dir := r.calendar.folderOf(period)
+	times := r.sampleTimes(ctx, path.Join(dir, names[i]))
+	if len(times) == 0 || slices.ContainsFunc(times, func(at int64) bool { return period.Start <= at && at < period.End }) {
+		return nil
+	}
+
+	// The result names no time itself, because a purge could not erase that value from the status.
+	slices.Sort(times)
+	return &api.ExportShift{Folder: dir, RowsBelongIn: r.calendar.folderOf(r.calendar.periodOf(times[len(times)/2]))}
+}
+
+// sampleTimes returns the first values of the export's by in a Parquet file. It returns none if it cannot
+// read them, or if they have no time zone.
+func (r *round) sampleTimes(ctx context.Context, name string) (times []int64) {
+	defer func() {
+		if recover() != nil { // this is how parquetin reports a damaged file
+			times = nil
+		}
+	}()
+
+	file, size, err := r.Place.Open(ctx, name)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+
+	in, err := parquetin.OpenLimited(io.NewSectionReader(file, 0, size), sampledPageBytes)
+	if err != nil {
+		return nil
+	}
+	column := slices.IndexFunc(in.Names, func(name string) bool { return strings.EqualFold(name, r.Export.By) })
+
+	for rows := 0; column >= 0 && rows < sampledTimes && in.Next() == nil; rows++ {
+		if at, isInstant := in.Take(column).(time.Time); isInstant {
+			times = append(times, at.UnixMicro())
+		}
+	}
+	return times
 }
 
 // countBeforeStart records the changes of a period without a folder of the export. They count once the

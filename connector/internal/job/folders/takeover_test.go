@@ -1,19 +1,20 @@
 package folders
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/export/place"
 )
 
 // putForeign writes another program's marker into the folder of a time.
-func (w *world) putForeign(at int64) {
-	w.t.Helper()
+func (w *world) putForeign(at int64) { w.putForeignFile(at, markerName, nil) }
+
+func (w *world) putForeignFile(at int64, name string, data []byte) {
 	c := must(newCalendar(w.export.Path, w.export.TimeZone))
-	if err := on(w.disk).Put(w.t.Context(), c.folderOf(c.periodOf(at))+"/_SUCCESS", nil); err != nil {
-		w.t.Fatal(err)
-	}
+	must(0, on(w.disk).Put(w.t.Context(), c.folderOf(c.periodOf(at))+"/"+name, data))
 }
 
 func TestGapBeforeTheStartIsFound(t *testing.T) {
@@ -43,6 +44,75 @@ func TestGapBeforeTheStartIsFound(t *testing.T) {
 		w.export.Start = time.UnixMicro(int64(gap.Start))
 		if done := w.run(); done.Folders.Gap != nil || done.Rows != 10*missing {
 			t.Errorf("with %d missing folders and the remedy, got %+v, %+v", missing, done, done.Folders)
+		}
+	}
+}
+
+// Jobs wait for the markers of these periods too. Kafka may also have deleted their records.
+func TestGapWithoutRowsIsFound(t *testing.T) {
+	for _, missing := range []int64{1, 9, 40, 700} {
+		w := newWorld(t)
+		w.export.Start = time.UnixMicro(midnight)
+		for h := missing + 1; h < missing+200; h++ {
+			w.putForeign(midnight - h*hour)
+		}
+
+		if gap := w.run().Folders.Gap; gap == nil || gap.Start != api.Instant(midnight-missing*hour) || gap.Rows != 0 {
+			t.Errorf("with %d missing folders, got %+v", missing, gap)
+		}
+	}
+}
+
+func TestUnfinishedFolderBelongsToTheGap(t *testing.T) {
+	w := newWorld(t)
+	w.export.Start = time.UnixMicro(midnight + 9*hour)
+	w.write(midnight+8*hour, 0, 10)
+	w.putForeignFile(midnight+7*hour, "part-0.parquet", nil)
+	w.putForeignFile(midnight+8*hour, "part-0.parquet", nil)
+	if gap := w.run().Folders.Gap; gap != nil {
+		t.Errorf("for a program that writes no markers, got %+v", gap)
+	}
+
+	w.putForeign(midnight + 7*hour)
+	want := api.ExportGap{Start: api.Instant(midnight + 8*hour), Folder: "dt=2027-01-04/hr=08", Rows: 10, Unfinished: true}
+	if gap := w.run().Folders.Gap; gap == nil || *gap != want {
+		t.Errorf("got %+v, want %+v", gap, want)
+	}
+}
+
+func TestAnotherTimeZoneIsFound(t *testing.T) {
+	for _, isInt96 := range []bool{false, true} {
+		// The other program's time zone is UTC. Its file has the rows from 8:00 on.
+		etl := newWorld(t)
+		etl.export.Int96 = isInt96
+		etl.write(midnight+8*hour+minute, 0, 10)
+		etl.run()
+		name := "dt=2027-01-04/hr=08/" + etl.folders()["dt=2027-01-04/hr=08"].Files[0].Path
+		file := must(place.Read(t.Context(), on(etl.disk), name))
+		damaged := slices.Concat(file[:4], make([]byte, 200), file[204:])
+
+		for _, test := range []struct {
+			zone string
+			file []byte
+			want string
+		}{
+			{"UTC", file, ""},
+			{"Europe/Berlin", file, "dt=2027-01-04/hr=09"},
+			{"Europe/Berlin", damaged, ""},
+			{"Europe/Berlin", []byte("not Parquet"), ""},
+		} {
+			w := newWorld(t)
+			w.export.TimeZone, w.export.StartIsLocal = test.zone, true
+			w.export.Start = time.UnixMicro(midnight + 9*hour).UTC()
+			must(0, on(w.disk).Put(t.Context(), name, test.file))
+
+			got := ""
+			if shift := w.run().Folders.Shift; shift != nil {
+				got = shift.RowsBelongIn
+			}
+			if got != test.want {
+				t.Errorf("int96 %v, %s, %d bytes: got %q, want %q", isInt96, test.zone, len(test.file), got, test.want)
+			}
 		}
 	}
 }

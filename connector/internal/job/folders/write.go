@@ -74,7 +74,7 @@ func (r *round) checkContent(f *folder, found content) error {
 			"stop that program, and remove its files from that folder, including hidden .crc files", found.foreign, dir)
 	case found.foreign != "" && r.index.hasPeriods():
 		return fmt.Errorf("another program has written %q in %s: if that is the ETL which Nyala replaces, set start to the first period "+
-			"that it does not write; otherwise remove the file", found.foreign, dir)
+			"that it does not write, and check that time_zone is the ETL's; otherwise move the folder away", found.foreign, dir)
 	case found.foreign != "":
 		return fmt.Errorf("another program has written %q in %s: stop that program, and remove its files or wait for the next folder",
 			found.foreign, dir)
