@@ -29,8 +29,11 @@ func noteTakeover(s *status.Builder, wanted configs.Export, e api.Export) {
 			"would write to %s. So readers may lack rows, or find them twice", e.Table, e.To, zone, shift.Folder, shift.RowsBelongIn)
 		note.Remedy = "compare time_zone with that of your ETL"
 	case gap != nil:
-		note.Text = fmt.Sprintf("export of %s to %s leaves a gap: at its last run, the folders from %s up to its start had no "+
-			"marker, so readers lack %d of the table's rows", e.Table, e.To, gap.Folder, gap.Rows)
+		note.Text = fmt.Sprintf("export of %s to %s leaves a gap: at its last run, the folders from %s up to its start had no marker",
+			e.Table, e.To, gap.Folder)
+		if gap.Rows > 0 {
+			note.Text += fmt.Sprintf(", so readers lack %d of the table's rows", gap.Rows)
+		}
 		note.Remedy = "if your ETL will not write them, " + gapRemedy(gap, zone)
 	default:
 		return
