@@ -97,7 +97,9 @@ func TestNamedTestsFindMistakes(t *testing.T) {
 		t.Run(g.mutation, func(run *testing.T) {
 			binary := binaries[g.pkg]()
 			run.Parallel()
-			find(run, mutation{rules: []string{g.mutation}, finding: g.finding}, binary, "-test.run=^"+g.test+"$")
+
+			// Some tests meet the guard only in a race. The first failure ends the repetitions.
+			find(run, mutation{rules: []string{g.mutation}, finding: g.finding}, binary, "-test.run=^"+g.test+"$", "-test.count=20")
 		})
 	}
 }

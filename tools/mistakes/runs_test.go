@@ -117,7 +117,8 @@ var simulated = []mutation{
 	{rules: []string{"a manifest has a later timestamp"}, seeds: 60, finding: replicaOther},
 	{rules: []string{"reads below the horizon are answered"}, seeds: 100, finding: `snapshot of `},
 	{rules: []string{"tablets do not reject older settings versions"}, seeds: 80, finding: wrongSettings},
-	{rules: []string{"a settings version's start is read before tablets reject older versions"}, seeds: 150, finding: wrongSettings},
+	{rules: []string{"a settings version's start is read before tablets reject older versions"}, seeds: 150,
+		finding: wrongSettings + "|at the cut "}, // a pause fences the tablets in the same way
 	{rules: []string{"new settings apply to all offsets"}, seeds: 40, finding: wrongSettings + "|" + verifyOther},
 	{rules: []string{"tablets are not sent the new columns"}, seeds: 20, finding: notCaughtUp},
 	// A record becomes both a row and a dead letter, so a replay may apply it a second time.
