@@ -27,7 +27,12 @@ func TestLateStartIsReportedUntilItsGapIsFilled(t *testing.T) {
 		c.produce(time.Now().Add(-3*time.Hour), 0, 2)
 		c.produce(time.Now().Add(-2*time.Hour), 2, 3)
 
-		r := remedytest.FollowStatus(c.Cluster, "the folders from dt=2000-01-01/hr=02 up to its start had no marker, so readers lack 3 of")
+		r := remedytest.FollowStatus(c.Cluster, "up to its start had no marker", "if your ETL will not write them")
+		from, rows := r.Value(`folders\s+from\s+(\S+)`), r.Value(`readers\s+lack\s+(\d+)`)
+		if from != "dt=2000-01-01/hr=02" || rows != "3" {
+			t.Errorf("got a gap from %s, with %s rows", from, rows)
+		}
+
 		r.Add("exports: [" + foldersFrom(r.Value(`set\s+start\s+to\s+(\S+)`)) + "]")
 		c.AwaitThat("the gap is filled", func() bool {
 			last := c.export().Last
