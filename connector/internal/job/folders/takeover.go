@@ -112,12 +112,6 @@ func (r *round) lacksMarker(ctx context.Context, earlier []span) bool {
 	return slices.Contains(before, markerName)
 }
 
-func (r *round) visibleNames(ctx context.Context, period span) ([]string, error) {
-	r.Progress()
-	names, err := r.Place.List(ctx, r.calendar.folderOf(period))
-	return slices.DeleteFunc(names, isHidden), err
-}
-
 // findShift describes the other program's folder of a period, if its times all belong in other folders.
 // That program then has another time zone. A few such times prove nothing, because it may sort events by
 // their arrival.

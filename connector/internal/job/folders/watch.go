@@ -31,12 +31,10 @@ func (r *round) watchFolders(ctx context.Context) error {
 			continue
 		}
 
-		r.Progress()
-		names, err := r.Place.List(ctx, r.calendar.folderOf(f.span))
+		names, err := r.visibleNames(ctx, f.span)
 		if err != nil {
 			return err
 		}
-		names = slices.DeleteFunc(names, isHidden)
 
 		isForeign := func(name string) bool { return name != markerName && !r.isOwnFile(name) }
 		isIntact := len(names) == f.fileCount()+1 && !slices.ContainsFunc(names, isForeign)
@@ -48,6 +46,13 @@ func (r *round) watchFolders(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// visibleNames lists a period's folder, without the files that readers skip.
+func (r *round) visibleNames(ctx context.Context, period span) ([]string, error) {
+	r.Progress()
+	names, err := r.Place.List(ctx, r.calendar.folderOf(period))
+	return slices.DeleteFunc(names, isHidden), err
 }
 
 // isHidden reports whether readers skip a file, such as one in progress, or Hadoop's checksums.
