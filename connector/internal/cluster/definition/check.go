@@ -100,7 +100,7 @@ func exportRejections(file, current, next *configs.Config) (list []configs.Rejec
 	list = folderRejections(current, next)
 	for _, e := range next.Exports {
 		own, allowed := file.DestinationOf(e)
-		known := slices.ContainsFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
+		_, known := exportTo(current, e.Location())
 		if !allowed && !known {
 			list = append(list, reject([]string{"exports", e.Location(), "to"},
 				"add it to node.destinations in their files, and reload them",
@@ -114,6 +114,16 @@ func exportRejections(file, current, next *configs.Config) (list []configs.Rejec
 		}
 	}
 	return list
+}
+
+// exportTo returns a definition's export to a location. There is at most one.
+func exportTo(definition *configs.Config, location string) (_ configs.Export, exists bool) {
+	for _, e := range definition.Exports {
+		if e.Location() == location {
+			return e, true
+		}
+	}
+	return configs.Export{}, false
 }
 
 // backupRejections is exportRejections for backups.

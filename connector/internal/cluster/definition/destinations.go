@@ -31,8 +31,7 @@ type newDestination struct {
 
 func newDestinations(current, next *configs.Config) (added []*newDestination) {
 	for _, e := range next.Exports {
-		same := func(o configs.Export) bool { return o.Location() == e.Location() && o.Format == e.Format }
-		if slices.ContainsFunc(current.Exports, same) {
+		if before, isKnown := exportTo(current, e.Location()); isKnown && before.Format == e.Format {
 			continue
 		}
 		need := place.Guarantees{Exclusive: true, Fenced: e.Format == configs.FormatParquet}

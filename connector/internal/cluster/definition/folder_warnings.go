@@ -6,7 +6,6 @@ package definition
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -40,8 +39,7 @@ func folderWarnings(current, next *configs.Config, w catalog.Wanted, view *catal
 // foldersOnlyIn returns the exports with format: parquet whose destination the other definition lacks.
 func foldersOnlyIn(one, other *configs.Config) (exports []configs.Export) {
 	for _, e := range one.Exports {
-		isInOther := slices.ContainsFunc(other.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
-		if e.Format == configs.FormatParquet && !isInOther {
+		if _, isInOther := exportTo(other, e.Location()); e.Format == configs.FormatParquet && !isInOther {
 			exports = append(exports, e)
 		}
 	}
@@ -50,8 +48,8 @@ func foldersOnlyIn(one, other *configs.Config) (exports []configs.Export) {
 
 // newBinaryUUID returns a column in which an export's folders begin to have UUIDs that are not text, or "".
 func newBinaryUUID(e configs.Export, current *configs.Config, w catalog.Wanted, view *catalog.Snapshot) string {
-	before := slices.IndexFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
-	if t, exists := view.Table(e.Table); exists && before >= 0 && binaryUUID(current.Exports[before], t.Schema) != "" {
+	before, isKnown := exportTo(current, e.Location())
+	if t, exists := view.Table(e.Table); exists && isKnown && binaryUUID(before, t.Schema) != "" {
 		return ""
 	}
 
@@ -68,8 +66,9 @@ func binaryUUID(e configs.Export, table *schema.Schema) string {
 		return ""
 	}
 
+	chosen := e.ColumnNames()
 	for _, c := range table.Columns {
-		isExported := e.Columns == "" || slices.Contains(strings.Split(e.Columns, ","), c.Name)
+		isExported := chosen == nil || slices.Contains(chosen, c.Name)
 		if isExported && c.Holds(schema.UUID) {
 			return c.Name
 		}

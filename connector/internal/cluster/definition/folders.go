@@ -16,11 +16,11 @@ import (
 // folderRejections lists the changes after which a reader of a destination would find rows twice.
 func folderRejections(current, next *configs.Config) (list []configs.Rejection) {
 	for _, e := range next.Exports {
-		i := slices.IndexFunc(current.Exports, func(o configs.Export) bool { return o.Location() == e.Location() })
-		if i < 0 {
+		before, isKnown := exportTo(current, e.Location())
+		if !isKnown {
 			continue
 		}
-		if key := changedFolderKey(current.Exports[i], e, next); key != "" {
+		if key := changedFolderKey(before, e, next); key != "" {
 			list = append(list, reject([]string{"exports", e.Location(), key},
 				"change to as well; or remove the export, delete the folders that Nyala has written and _nyala, run nyala table "+
 					"release-archive, and add it again",

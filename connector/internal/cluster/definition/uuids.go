@@ -15,9 +15,8 @@ import (
 func uuidRejections(current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (list []configs.Rejection) {
 	for _, e := range next.Exports {
 		// An export that is added again may find its destination empty, so only the writer can judge it.
-		isChanged := slices.ContainsFunc(current.Exports, func(o configs.Export) bool {
-			return o.Location() == e.Location() && o.TextUUID != e.TextUUID
-		})
+		before, isKnown := exportTo(current, e.Location())
+		isChanged := isKnown && before.TextUUID != e.TextUUID
 		t, exists := view.Table(e.Table)
 		if !isChanged || !exists || e.Format == configs.FormatParquet {
 			continue
