@@ -65,6 +65,8 @@ type world struct {
 	keptFrom    int64
 	dueBelow    int64
 
+	isCompletenessUnknown bool
+
 	readRanges map[int64]bool // the ranges whose tablets were read
 }
 
@@ -152,6 +154,9 @@ func (w *world) Snapshot(context.Context, string, int64) (*export.Snapshot, erro
 	w.now++
 	s := &export.Snapshot{Cluster: "c", Table: "events", TableID: w.tableID, FirstSchema: w.firstSchema, Schema: w.schema,
 		Timestamp: w.now, CompleteThrough: cmp.Or(w.paused, w.now)}
+	if w.isCompletenessUnknown {
+		s.CompleteThrough = 0
+	}
 	if w.keptFrom != math.MinInt64 {
 		s.KeptFrom = timeText(w.keptFrom)
 	}

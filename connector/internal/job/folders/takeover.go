@@ -35,19 +35,19 @@ type takeover struct {
 // history. It has no error, because an export needs no right to read the other program's folders.
 func (r *round) checkTakeover(ctx context.Context) (found takeover) {
 	earlier := r.periodsBeforeStart()
-	last, exists := r.findLastFolder(ctx, earlier)
+	last, names, exists := r.findLastFolder(ctx, earlier)
 	if !exists {
 		return found
 	}
 
 	// With another time zone, the gap would be a wrong one too.
-	found.shift = r.findShift(ctx, earlier[last])
+	found.shift = r.findShift(ctx, earlier[last], names)
 	if found.shift != nil {
 		return found
 	}
 
 	missing := earlier[:last]
-	isUnfinished := r.lacksMarker(ctx, earlier[last:])
+	isUnfinished := r.lacksMarker(ctx, names, earlier[last+1:])
 	if isUnfinished {
 		missing = earlier[:last+1]
 	}
@@ -70,12 +70,20 @@ func (r *round) checkTakeover(ctx context.Context) (found takeover) {
 
 // periodsBeforeStart lists the periods before the export's start that are complete, from the newest.
 func (r *round) periodsBeforeStart() (periods []span) {
-	if !r.index.hasPeriods() || r.Export.Start.IsZero() || r.snapshot.CompleteThrough == 0 {
+	if !r.index.hasPeriods() || r.Export.Start.IsZero() {
 		return nil
 	}
 
-	firstIncomplete := r.calendar.periodOf(r.snapshot.CompleteThrough - r.Export.Wait.Microseconds())
-	for end := min(r.followedFrom, firstIncomplete.Start); len(periods) < lookBackPeriods; {
+	// Once the export's first folder is published, they all are, even while the table's completeness is unknown.
+	end := r.followedFrom
+	if !r.index.Folders[r.followedFrom].isPublished() {
+		if r.snapshot.CompleteThrough == 0 {
+			return nil
+		}
+		end = min(end, r.calendar.periodOf(r.snapshot.CompleteThrough-r.Export.Wait.Microseconds()).Start)
+	}
+
+	for len(periods) < lookBackPeriods {
 		period := r.calendar.periodOf(end - 1)
 		periods = append(periods, period)
 		end = period.Start
@@ -83,10 +91,13 @@ func (r *round) periodsBeforeStart() (periods []span) {
 	return periods
 }
 
-// findLastFolder returns the position of the newest period that has a folder.
-func (r *round) findLastFolder(ctx context.Context, earlier []span) (last int, exists bool) {
+// findLastFolder returns the position of the newest period that has a folder, and the names in it. There
+// are none if it cannot be listed.
+func (r *round) findLastFolder(ctx context.Context, earlier []span) (last int, names []string, exists bool) {
+	listed := map[int][]string{}
 	hasFolder := func(i int) bool {
 		names, err := r.visibleNames(ctx, earlier[i])
+		listed[i] = names
 		return err != nil || len(names) > 0 // one that cannot be listed is not known to be missing
 	}
 
@@ -94,29 +105,28 @@ func (r *round) findLastFolder(ctx context.Context, earlier []span) (last int, e
 	// only a program whose folders cover less than an eighth of the gap.
 	for from, i := 0, 0; i < len(earlier); from, i = i+1, i+1+i/8 {
 		if hasFolder(i) {
-			return from + sort.Search(i-from, func(k int) bool { return hasFolder(from + k) }), true
+			last = from + sort.Search(i-from, func(k int) bool { return hasFolder(from + k) })
+			return last, listed[last], true
 		}
 	}
-	return 0, false
+	return 0, nil, false
 }
 
-// lacksMarker reports whether the first of some folders has no marker, although the one before it has.
+// lacksMarker reports whether a folder's names have no marker, although the folder before it has one.
 // Some programs write no markers at all.
-func (r *round) lacksMarker(ctx context.Context, earlier []span) bool {
-	names, err := r.visibleNames(ctx, earlier[0])
-	if err != nil || slices.Contains(names, markerName) || len(earlier) == 1 {
+func (r *round) lacksMarker(ctx context.Context, names []string, earlier []span) bool {
+	if len(names) == 0 || slices.Contains(names, markerName) || len(earlier) == 0 {
 		return false
 	}
 
-	before, _ := r.visibleNames(ctx, earlier[1])
+	before, _ := r.visibleNames(ctx, earlier[0])
 	return slices.Contains(before, markerName)
 }
 
 // findShift describes the other program's folder of a period, if its times all belong in other folders.
 // That program then has another time zone. A few such times prove nothing, because it may sort events by
 // their arrival.
-func (r *round) findShift(ctx context.Context, period span) *api.ExportShift {
-	names, _ := r.visibleNames(ctx, period)
+func (r *round) findShift(ctx context.Context, period span, names []string) *api.ExportShift {
 	i := slices.IndexFunc(names, func(name string) bool { return !strings.HasPrefix(name, "_") && !r.isOwnFile(name) })
 	if i < 0 {
 		return nil
@@ -153,8 +163,14 @@ func (r *round) sampleTimes(ctx context.Context, name string) (times []int64) {
 		return nil
 	}
 	column := slices.IndexFunc(in.Names, func(name string) bool { return strings.EqualFold(name, r.Export.By) })
+	if column < 0 {
+		return nil
+	}
 
-	for rows := 0; column >= 0 && rows < sampledTimes && in.Next() == nil; rows++ {
+	for range sampledTimes {
+		if in.Next() != nil {
+			break
+		}
 		if at, isInstant := in.Take(column).(time.Time); isInstant {
 			times = append(times, at.UnixMicro())
 		}

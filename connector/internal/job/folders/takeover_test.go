@@ -7,6 +7,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/export/place"
+	"nyala/store/schema"
 )
 
 // putForeign writes another program's marker into the folder of a time.
@@ -146,6 +147,37 @@ func TestPeriodIsNoGapUntilItIsComplete(t *testing.T) {
 	if gap := w.run().Folders.Gap; gap != nil {
 		t.Errorf("after the other program has written it, got %+v", gap)
 	}
+}
+
+// The status shows only the last result, so each kind of run must report the gap.
+func TestGapStaysReported(t *testing.T) {
+	w := newWorld(t)
+	w.export.Start = time.UnixMicro(midnight + 9*hour)
+	w.putForeign(midnight + 7*hour)
+	w.write(midnight+8*hour, 0, 10)
+	w.write(midnight+9*hour, 10, 20)
+	wantGap := func(when string, done *Result, rows int64) {
+		t.Helper()
+		want := api.ExportGap{Start: api.Instant(midnight + 8*hour), Folder: "dt=2027-01-04/hr=08", Rows: rows}
+		if gap := done.Folders.Gap; gap == nil || *gap != want {
+			t.Errorf("%s, got %+v, want %+v", when, gap, want)
+		}
+	}
+	wantGap("at first", w.run(), 10)
+
+	w.paused = w.now
+	w.now += hour
+	wantGap("during a pause", w.run(), 10)
+
+	w.rebuild(func(*schema.Schema) {})
+	wantGap("after a rebuild", w.run(), 10)
+
+	w.isCompletenessUnknown = true
+	wantGap("while the table's completeness is unknown", w.run(), 10)
+
+	w.delete(0, 3)
+	done, _, err := Purge(t.Context(), w.options(w.disk), w.selection("id < 3", false))
+	wantGap("in a purge", must(done, err), 7)
 }
 
 func TestChangesBeforeTheStartAreCounted(t *testing.T) {
