@@ -42,7 +42,7 @@ func rebuildGuards() []guard {
 			"Final:true.*Resumed:1"),
 		one("writes resume after the markers", writes, `!p.Closing`, `($code || $broken)`, "TestPauseEnds", "sequence=1 with"),
 		one("a put resends its applied rows", "connector/write/switch.go", `rows.Keep(p.left)`, skip,
-			"TestPutContinuesAfterTheFenceOfAPause", "op=merge&returning=true with"),
+			"TestPutContinuesAfterTheFenceOfAPause", `"returned":.*"id":[2-6],"n":2`),
 		one("replays are applied again", "connector/internal/job/replay/rebuild.go", `ok && open.predates(row, t)`, never,
 			keeps, "replay: got"),
 		one("a replay follows the final pass", "connector/internal/job/replay/rebuild.go", `view.Swapping(table)`, never,

@@ -78,6 +78,9 @@ func TestReadsFindMistakes(t *testing.T) {
 	}
 }
 
+// repetitions has the mutations that their test meets only in a race, with the most runs that it may need.
+var repetitions = map[string]int{"disks: a full node leaves without draining": 20}
+
 // TestNamedTestsFindMistakes disables one guard at a time, and runs the test that should detect it.
 func TestNamedTestsFindMistakes(t *testing.T) {
 	onlyInFirstShard(t)
@@ -97,9 +100,8 @@ func TestNamedTestsFindMistakes(t *testing.T) {
 		t.Run(g.mutation, func(run *testing.T) {
 			binary := binaries[g.pkg]()
 			run.Parallel()
-
-			// Some tests meet the guard only in a race. The first failure ends the repetitions.
-			find(run, mutation{rules: []string{g.mutation}, finding: g.finding}, binary, "-test.run=^"+g.test+"$", "-test.count=20")
+			find(run, mutation{rules: []string{g.mutation}, finding: g.finding}, binary,
+				"-test.run=^"+g.test+"$", fmt.Sprint("-test.count=", cmp.Or(repetitions[g.mutation], 1)))
 		})
 	}
 }
@@ -169,13 +171,20 @@ func run(m mutation, binary string, args ...string) (string, error) {
 var (
 	complaint = regexp.MustCompile(`(?m)^(?:panic: .*|\s+\w+\.go:\d+: (?:[^s]|s[^e]|se[^e]|see[^d]|seed \d+: ).*|SIG.*)$`)
 	played    = regexp.MustCompile(`seed=\d+`)
+
+	// With -test.v, a message's first line is indented by four spaces, and its others by eight.
+	furtherLines = regexp.MustCompile(`^(?:\n {8}.*)*`)
 )
 
-// finding returns the first failure message after the last seed that was run.
+// finding returns the first failure message with all its lines, after the last seed that was run.
 func finding(out string) string {
-	line := strings.TrimSpace(complaint.FindString(out))
-	if runs := played.FindAllString(out, -1); len(runs) > 0 {
-		line = runs[len(runs)-1] + ": " + line
+	message := ""
+	if at := complaint.FindStringIndex(out); at != nil {
+		message = strings.TrimSpace(out[at[0]:at[1]] + furtherLines.FindString(out[at[1]:]))
 	}
-	return line
+
+	if runs := played.FindAllString(out, -1); len(runs) > 0 {
+		message = runs[len(runs)-1] + ": " + message
+	}
+	return message
 }
