@@ -234,6 +234,9 @@ const (
 	// SkipRepeatedDeletes skips a tombstone that directly follows Debezium's delete event, in a table with a
 	// version column. For example, it no longer removes a row that is newer than that event.
 	SkipRepeatedDeletes Rule = 7
+	// MisreadDeletes rejects a delete whose key has a time in another unit, such as 1795000000 for
+	// milliseconds, if the bounds of that column reject the row too.
+	MisreadDeletes Rule = 7
 	// WholeMeasurements gives a new column the type float64 if its first value is a whole number that may
 	// be a measurement, such as "power":0. It needs GuessedTypes.
 	WholeMeasurements Rule = 7

@@ -24,7 +24,7 @@ var pinned = map[string]string{
 		MoreEnvelopeOperations PaddedBinary KeepUnloggedColumns SkipPartitionTruncations GoldenGateTimes MongoDBEmptyLookups
 		MongoDBBareNaN HBaseDroppedCellDeletes HBaseEmptyCellsAreBinary OTLPListsInvalidText OTLPLogTime`,
 	"6": `HashedInAnyCase ExpiryBounds TypedJSON FilterSeesRequiredNulls MisreadTimes`,
-	"7": `ColumnBounds WholeMeasurements SkipRepeatedDeletes`,
+	"7": `ColumnBounds WholeMeasurements SkipRepeatedDeletes MisreadDeletes`,
 }
 
 // The test reads the source, so that it also finds a rule that nobody has pinned.

@@ -19,6 +19,8 @@ func expiryGuards() []guard {
 			"TestWrongClockDoesNotFreezeARowOfANewTable", "got"),
 		one("a delete may have any version", "ingest/internal/convert/time_check.go", `!p.column.IsVersion`, `($code || $broken)`,
 			"TestWrongClockDoesNotFreezeARowOfANewTable", "got"),
+		one("a delete may have any unit", "ingest/internal/convert/time_bounds.go", `!slices.Contains(s.Key, p.Position)`,
+			`($code || $broken)`, "TestTombstoneInSecondsIsReplayedWithItsRow", `got \[1 2 3\]`),
 		one("a write adds to an expired row", "store/vector.go", `ok && n < bound`, never,
 			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),
 		one("a replay backdates a row", "store/expiry.go", `given.Int < stored.Int`, never, "TestReplayDoesNotBackdateARow", rows),

@@ -1,9 +1,12 @@
 package connectors_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
@@ -36,6 +39,28 @@ func TestTimeInSecondsNeverBecomesAMinimum(t *testing.T) {
 		_, err := c.ReplayOn("n1", replay.Request{})
 		c.Must(err)
 		c.WantEvents("n1", append([]string{"1|2|2026-11-06T21:20:01Z"}, others...), "id", "hits", "first_seen")
+	})
+}
+
+func TestTombstoneInSecondsIsReplayedWithItsRow(t *testing.T) {
+	const definition = `tables:
+  - name: events
+    columns: [{name: at, type: timestamp}, {name: id, type: int64}]
+    primary_key: [at, id]
+    hash: {columns: [id], buckets: 1}
+    range: {column: at, every: 1d}
+connectors: [{name: app, topics: [app], table: events, write: changes}]
+`
+	clustertest.OnOneNode(t, definition, func(t *testing.T, c clustertest.OneNode) {
+		row := func(id int) []byte { return fmt.Appendf(nil, `{"at":%d,"id":%d}`, 946_684_800, id) }
+		c.ProduceTo("app", &kgo.Record{Value: row(1)}, &kgo.Record{Value: row(2)}, &kgo.Record{Value: row(3)},
+			&kgo.Record{Key: row(1)}, &kgo.Record{Key: row(2)}, &kgo.Record{Value: row(2)})
+		c.AwaitDecided("n1", 6)
+
+		c.Apply(clustertest.Adding(strings.Replace(definition, "write:", "timestamp_unit: s, write:", 1)))
+		_, err := c.ReplayOn("n1", replay.Request{})
+		c.Must(err)
+		c.WantEvents("n1", []string{"2", "3"}, "id")
 	})
 }
 

@@ -4,11 +4,13 @@ package convert
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"nyala/ingest/decode"
 	"nyala/internal/rounding"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -22,6 +24,8 @@ type timeBounds struct {
 	mayLack bool // a row may have no time, which a range column in the key must have
 	unit    int  // index in units: how numbers are read
 	copied  bool // the column copies another one, so it can take the record's timestamp without loss
+
+	onlyUnits bool // for the key of a delete: only a time in another unit is rejected
 
 	rounder *rounding.Rounder // for that timestamp; nil unless the column has round
 }
@@ -53,9 +57,14 @@ func newTimeBounds(o *Settings, s *schema.Schema) (ofDeletes, ofWrites []*timeBo
 		if check == nil {
 			continue
 		}
-		ofWrites = append(ofWrites, check.forRecords(o))
+
+		bounds := check.forRecords(o)
+		ofWrites = append(ofWrites, bounds)
 		if ahead := check.ForDeletes(); ahead != nil {
 			ofDeletes = append(ofDeletes, ahead.forRecords(o))
+		}
+		if ofKeys := bounds.forKeysOfDeletes(o, s); ofKeys != nil {
+			ofDeletes = append(ofDeletes, ofKeys)
 		}
 	}
 	return ofDeletes, ofWrites
@@ -80,6 +89,19 @@ func (p *TimeCheck) forRecords(o *Settings) *timeBounds {
 	return b
 }
 
+// forKeysOfDeletes returns the check of the unit in a delete's key, or nil if the column needs none.
+//
+// With a wrong unit, the rows become dead letters. Their deletes must do so too. Otherwise they would
+// miss, and a replay with the right unit would store the deleted rows.
+func (p *timeBounds) forKeysOfDeletes(o *Settings, s *schema.Schema) *timeBounds {
+	if p.isDate || p.copied || !slices.Contains(s.Key, p.Position) || !rule.Applies(rule.MisreadDeletes, o.Rules) {
+		return nil
+	}
+	ofKeys := *p
+	ofKeys.onlyUnits = true
+	return &ofKeys
+}
+
 // within is the fast path: one comparison accepts nearly all rows. It checks the last row of a
 // timestamp column, which must have a value.
 func (p *timeBounds) within(c *batch.ColumnBuilder, recorded int64) bool {
@@ -96,6 +118,10 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *Rejection {
 	if p.isDate {
 		return p.checkValue(int64(c.LastInt32()), recorded)
 	}
+	if p.onlyUnits {
+		return p.checkUnit(c.LastInt64(), recorded)
+	}
+
 	why := p.checkValue(c.LastInt64(), recorded)
 	if why == nil || !p.copied || !IsUsable(recorded) {
 		return why
@@ -108,6 +134,32 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *Rejection {
 	c.Truncate(c.Rows() - 1)
 	c.AppendInt(at)
 	return p.checkValue(at, recorded)
+}
+
+// checkUnit rejects a time beyond the bounds only if another unit makes it plausible, because a row that
+// has grown older than past must stay deletable.
+func (p *timeBounds) checkUnit(v, recorded int64) *Rejection {
+	why := p.checkValue(v, recorded)
+	if why == nil || !IsUsable(recorded) {
+		return nil
+	}
+
+	// The row may have any age. Without a bound for the future, an old time would pass as a distant one.
+	plausible := *p
+	plausible.past, plausible.future = spanLimit, min(p.future, 366*microsPerDay)
+	other, meant := plausible.otherUnit(p.micros(v), recorded*1000)
+	if other == "" {
+		return nil
+	}
+
+	bound := "past"
+	if why.Code == TooFarAhead {
+		bound = "future"
+	}
+	why.Message = fmt.Sprintf("%s: column %s is %s, so the delete would miss its row: numbers are read as %s (timestamp_unit, or the "+
+		"column's unit in fields), as %s it would be %s; if the time is right, %s",
+		why.Code, p.column.Name, p.text(v), units[p.unit].name, other, p.text(meant), p.advice(bound))
+	return why
 }
 
 // IsUsable reports whether a record's timestamp is a time in milliseconds.
@@ -162,6 +214,8 @@ func (p *timeBounds) otherUnit(at, now int64) (name string, meant int64) {
 	read := units[p.unit].nanos
 	for _, u := range units {
 		switch {
+		case u.nanos == read:
+			continue
 		case u.nanos < read:
 			meant = at / (read / u.nanos)
 		case at < 0 || at > spanLimit/(u.nanos/read):

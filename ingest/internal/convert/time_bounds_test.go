@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -99,6 +100,49 @@ func TestTimeBounds(t *testing.T) {
 			if !strings.Contains(why.Message, part) {
 				t.Errorf("%s: %s: want %q in it", c.name, why.Message, part)
 			}
+		}
+	}
+}
+
+func TestDeleteIsRejectedOnlyForAnotherUnit(t *testing.T) {
+	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
+	old := time.Date(2005, 1, 1, 0, 0, 0, 0, time.UTC)
+	earlierRules, onlyPast := bounded(decode.Milliseconds), Settings{Bounds: rangeBounds(microsPerDay, 0)}
+	earlierRules.Rules = decode.Rules(rule.MisreadDeletes - 1)
+
+	for _, c := range []struct {
+		name     string
+		settings Settings
+		recorded time.Time
+		at       int64
+		want     string // in the dead letter's reason; "": a delete
+	}{
+		{"now", bounded(decode.Milliseconds), now, now.UnixMilli(), ""},
+		{"an old row", bounded(decode.Milliseconds), now, old.UnixMilli(), ""},
+		{"a row of 1975", onlyPast, now, old.AddDate(-30, 0, 0).UnixMilli(), ""},
+		{"a row far ahead", bounded(decode.Milliseconds), now, now.AddDate(80, 0, 0).UnixMilli(), ""},
+		{"an unset time", bounded(decode.Milliseconds), now, 0, ""},
+		{"seconds as ms", bounded(decode.Milliseconds), now, now.Unix(), "as s it would be 2026-12-18T07:00:00"},
+		{"an old row in seconds", bounded(decode.Milliseconds), now, old.Unix(), "as s it would be 2005-01-01"},
+		{"milliseconds as us", bounded(decode.Microseconds), now, now.UnixMilli(), "as ms it would be 2026-12-18"},
+		{"no bounds, which accept the row too", Settings{}, now, now.Unix(), ""},
+		{"no timestamp, which accepts the row too", bounded(decode.Milliseconds), time.UnixMilli(-1), now.Unix(), ""},
+		{"earlier rules", earlierRules, now, now.Unix(), ""},
+	} {
+		s := timeTable(schema.Timestamp)
+		c.settings.Changes = true
+		d, err := New(&c.settings, s, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		rows := batch.NewBuilder(s.Columns, 1)
+		op, why := d.Convert(&kgo.Record{Key: fmt.Appendf(nil, `{"at":%d,"id":1}`, c.at), Timestamp: c.recorded}, rows)
+		if c.want == "" && (why != nil || op != batch.Delete || rows.Rows() != 1) {
+			t.Errorf("%s: got %v, %v and %d rows, want a delete", c.name, op, why, rows.Rows())
+		}
+		if c.want != "" && (why == nil || !strings.Contains(why.Message, c.want) || rows.Rows() != 0) {
+			t.Errorf("%s: got %v and %d rows, want a dead letter with %q", c.name, why, rows.Rows(), c.want)
 		}
 	}
 }

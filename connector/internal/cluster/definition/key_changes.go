@@ -49,9 +49,9 @@ func keyWarnings(current, next *configs.Config, view *catalog.Snapshot) (list []
 			"The rows of table %s keep their keys, so later updates and deletes can miss them: to correct those keys, read the "+
 			"topics into a new table", k.Name, strings.Join(changed, ", "), k.Table)
 
-		// A delete is accepted with a time that would make any other record a dead letter.
+		// A delete is accepted with almost any time. Only one in another unit becomes a dead letter.
 		if old.Write == configs.WriteChanges {
-			warning += ". Do that instead of replaying dead letters, which would store the rows that earlier deletes have missed"
+			warning += ". A replay can store the rows that earlier deletes have missed, unless those deletes are dead letters too"
 		}
 		list = append(list, warning)
 	}

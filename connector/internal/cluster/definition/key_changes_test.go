@@ -38,7 +38,7 @@ func TestApplyWarnsIfKeysAreReadDifferently(t *testing.T) {
 			{"{column: at}", "{column: at, unit: s}", "hbase.row_key"},
 			{`until: "#"`, `until: "_"`, "hbase.row_key"},
 			{"{column: at}", "{column: at, reversed: true}", "hbase.row_key"},
-			{"{column: at}", "{column: at, unit: s}", "instead of replaying dead letters"},
+			{"{column: at}", "{column: at, unit: s}", "that earlier deletes have missed"},
 			{"write: upsert", "timestamp_unit: s", "the unit of column day"},
 			{"write: upsert", "time_zone: Europe/Berlin", "the time zone of column day"},
 			{"write: upsert", "fields: {visitor: user.id}", "the source of column visitor"},
