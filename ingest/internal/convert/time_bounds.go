@@ -144,10 +144,16 @@ func (p *timeBounds) checkUnit(v, recorded int64) *Rejection {
 		return nil
 	}
 
-	// The row may have any age. Without a bound for the future, an old time would pass as a distant one.
+	// Without a bound for the future, an old time would pass as a distant one.
 	plausible := *p
-	plausible.past, plausible.future = spanLimit, min(p.future, 366*microsPerDay)
+	if p.future >= spanLimit {
+		plausible.future = 366 * microsPerDay
+	}
 	other, meant := plausible.otherUnit(p.micros(v), recorded*1000)
+	if other == "" { // the row may have grown older than past
+		plausible.past = spanLimit
+		other, meant = plausible.otherUnit(p.micros(v), recorded*1000)
+	}
 	if other == "" {
 		return nil
 	}

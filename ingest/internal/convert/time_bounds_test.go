@@ -108,6 +108,7 @@ func TestDeleteIsRejectedOnlyForAnotherUnit(t *testing.T) {
 	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
 	old := time.Date(2005, 1, 1, 0, 0, 0, 0, time.UTC)
 	earlierRules, onlyPast := bounded(decode.Milliseconds), Settings{Bounds: rangeBounds(microsPerDay, 0)}
+	wide := Settings{Bounds: rangeBounds(15_000*microsPerDay, 400*microsPerDay)}
 	earlierRules.Rules = decode.Rules(rule.MisreadDeletes - 1)
 
 	for _, c := range []struct {
@@ -124,6 +125,8 @@ func TestDeleteIsRejectedOnlyForAnotherUnit(t *testing.T) {
 		{"an unset time", bounded(decode.Milliseconds), now, 0, ""},
 		{"seconds as ms", bounded(decode.Milliseconds), now, now.Unix(), "as s it would be 2026-12-18T07:00:00"},
 		{"an old row in seconds", bounded(decode.Milliseconds), now, old.Unix(), "as s it would be 2005-01-01"},
+		{"1998 in seconds", wide, now, old.AddDate(-7, 0, 0).Unix(), "as s it would be 1998-01-01"},
+		{"380 days ahead in seconds", wide, now, now.AddDate(0, 0, 380).Unix(), "as s it would be 2028-01-02"},
 		{"milliseconds as us", bounded(decode.Microseconds), now, now.UnixMilli(), "as ms it would be 2026-12-18"},
 		{"no bounds, which accept the row too", Settings{}, now, now.Unix(), ""},
 		{"no timestamp, which accepts the row too", bounded(decode.Milliseconds), time.UnixMilli(-1), now.Unix(), ""},
