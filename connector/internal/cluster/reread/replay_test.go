@@ -2,6 +2,7 @@ package reread_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +81,80 @@ func TestReplayAppliesTheDeadLettersOfAKeyInTurn(t *testing.T) {
 			})
 		})
 	}
+}
+
+const versionedChanges = `
+tables:
+  - name: events
+    columns: [{name: id, type: int64}, {name: at, type: timestamp, past: 1d}, {name: state, type: string}, {name: n, type: int64}]
+    primary_key: [id, at]
+    version_column: n
+connectors: [{name: app, edition: 2, topics: [app], table: events, write: changes}]
+`
+
+// keyInSeconds makes each record a dead letter until the unit is corrected.
+const keyInSeconds = `"id":%d,"at":946684800`
+
+func row(id, version int) *kgo.Record {
+	return &kgo.Record{Value: fmt.Appendf(nil, "{"+keyInSeconds+`,"state":"v%d","n":%[2]d}`, id, version)}
+}
+
+func tombstone(id int) *kgo.Record {
+	return &kgo.Record{Key: fmt.Appendf(nil, "{"+keyInSeconds+"}", id)}
+}
+
+// A version decides on the rows, but not on the tombstones between them.
+func TestReplayAppliesTombstonesBetweenVersionedRows(t *testing.T) {
+	for name, test := range map[string]struct {
+		breaks replay.Breaks
+		limit  string // of an earlier replay
+	}{
+		"in several steps":   {breaks: replay.Breaks{Letters: 1}},
+		"in several entries": {breaks: replay.Breaks{EntryRows: 1}},
+		"in several replays": {limit: "3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUser(t, versionedChanges, func(u user) {
+				u.ProduceTo("app", row(1, 2), row(2, 1), row(3, 1), row(1, 1), tombstone(1), tombstone(2), row(2, 2), row(3, 1))
+				u.AwaitDeadLetters("n1", 8)
+				u.apply("timestamp_unit: ms", "timestamp_unit: s")
+
+				clustertest.Replayer(u.Nodes["n1"]).Breaks = test.breaks
+				if test.limit != "" {
+					u.nyala("dead-letters", "replay", "--limit", test.limit)
+				}
+				u.nyala("dead-letters", "replay")
+				u.wantStates("2|v2", "3|v1")
+				u.wantText(u.nyala("dead-letters", "replay", "--dry-run"), "Of 0 dead letters")
+			})
+		})
+	}
+}
+
+// After this interruption, nobody knows when the replay wrote its row, so the tombstone is left.
+func TestRowStaysBehindItsLeftTombstone(t *testing.T) {
+	withUser(t, versionedChanges, func(u user) {
+		u.ProduceTo("app", row(1, 1), tombstone(1), row(1, 2))
+		u.AwaitDeadLetters("n1", 3)
+		u.apply("timestamp_unit: ms", "timestamp_unit: s")
+
+		replayer := clustertest.Replayer(u.Nodes["n1"])
+		replayer.Breaks = replay.Breaks{Letters: 1, After: func(ctx context.Context, step string) error {
+			if step == "put" {
+				return clustertest.Interrupt(ctx)
+			}
+			return nil
+		}}
+		if _, err := u.ReplayOn("n1", replay.Request{}); err == nil {
+			u.T.Fatal("the replay was not interrupted")
+		}
+
+		replayer.Breaks = replay.Breaks{}
+		time.Sleep(time.Second)
+		u.wantText(u.nyala("dead-letters", "replay"), "row_is_newer")
+		u.nyala("dead-letters", "replay", "--overwrite")
+		u.wantStates("1|v2")
+	})
 }
 
 func TestReplayLeavesARowThatIsWrittenAfterItsClaim(t *testing.T) {

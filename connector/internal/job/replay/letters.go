@@ -194,6 +194,7 @@ type judgedLetter struct {
 
 	// findStoredRows sets these.
 	replaces []storedKey // the keys whose values it would replace, however new those are
+	advances []storedKey // the keys that it would give a higher version
 	revives  bool        // a row may have been deleted since the record
 	outdated bool        // a row is ignored anyway, because its deleted one had a higher version
 }

@@ -26,22 +26,40 @@ const rowIsNewer = "row_is_newer"
 // was stored late, as in a backfill, or if a rebuild has copied the row since. Only the operator can then
 // decide. The replay's own writes are known, so several dead letters of one key are applied in turn.
 func (r *Replay) checkNewerRows(l *judgedLetter) {
-	if l.Row == nil || len(l.replaces) == 0 || r.request.Overwrite {
+	if l.Row == nil || r.request.Overwrite {
 		return
 	}
-	if !r.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
-		r.warn(fmt.Sprintf("dead letters can overwrite newer rows of table %s until all nodes are upgraded", l.table))
-		return
-	}
+	canGuard := r.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords)
+	isNewer := func(k storedKey) bool { return r.replayed.isNewer(k, l.origin) }
 
-	if slices.ContainsFunc(l.replaces, func(k storedKey) bool { return r.replayed.isNewer(k, l.origin) }) {
+	switch {
+	case slices.ContainsFunc(l.advances, r.replayed.followsLeftDelete):
+		// Otherwise, Request.Overwrite would apply that delete after this row.
 		l.Verdict = r.leave(l.origin, l.table)
-		return
+	case len(l.replaces) == 0:
+		// A higher version needs no check. But only a guarded write counts as the replay's own, and any
+		// other one would keep out a tombstone that follows.
+		if canGuard && len(l.advances) > 0 && !slices.ContainsFunc(l.advances, isNewer) {
+			r.guard(l, l.advances)
+		}
+	case !canGuard:
+		r.warn(fmt.Sprintf("dead letters can overwrite newer rows of table %s until all nodes are upgraded", l.table))
+	case slices.ContainsFunc(l.replaces, isNewer):
+		if l.Op == batch.Delete {
+			r.replayed.of(l.replaces[0].id).hasLeftDelete = true
+		}
+		l.Verdict = r.leave(l.origin, l.table)
+	default:
+		r.guard(l, l.replaces)
 	}
-	for _, k := range l.replaces {
+}
+
+// guard accepts a dead letter for its keys, on the condition that nobody else writes its row first.
+func (r *Replay) guard(l *judgedLetter, keys []storedKey) {
+	for _, k := range keys {
 		r.replayed.of(k.id).last = l.origin
 	}
-	l.Row = guarded(&l.Verdict, l.replaces[0].written+1)
+	l.Row = guarded(&l.Verdict, keys[0].written+1)
 }
 
 // guarded returns a verdict's row as an entry that has UnlessWritten, so that the node that sends the claim passes
@@ -124,7 +142,7 @@ func (r *Replay) guardClaims(ctx context.Context, table string, open *openClaims
 	return nil
 }
 
-// replayedKeys has the keys that guarded claims have written, or are about to write.
+// replayedKeys has the keys that guarded claims have written or are about to write, and those whose delete was left.
 type replayedKeys map[keyID]*replayedKey
 
 // replayedKeysMax bounds the memory of a replay to about 40 MB. A dead letter of a forgotten key is left.
@@ -137,6 +155,8 @@ func idOf(tablet uint64, key []byte) keyID { return keyID{tablet, xxhash.Sum64(k
 type replayedKey struct {
 	last    origin // the last dead letter that was accepted for it
 	written int64  // the timestamp of the last entry in which a replay wrote it, or 0
+
+	hasLeftDelete bool // this replay has left a dead letter that deletes it
 }
 
 // of returns the entry of a key, which it adds if needed.
@@ -158,6 +178,10 @@ func (m replayedKeys) isNewer(k storedKey, letter origin) bool {
 	}
 	byReplay := known != nil && known.written == k.written
 	return !byReplay && catalog.Micros(k.written) >= letter.produced && k.written != 0
+}
+
+func (m replayedKeys) followsLeftDelete(k storedKey) bool {
+	return m[k.id] != nil && m[k.id].hasLeftDelete
 }
 
 // precedes reports whether a record is older than another one. Within a partition, only offsets say that.

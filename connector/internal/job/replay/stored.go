@@ -64,8 +64,13 @@ func (r *Replay) findStoredRowsOf(ctx context.Context, table string, letters []*
 
 		// A delete without a version removes a row of any version, and between equal versions the later write wins.
 		versionDecides := t.Schema.VersionColumn() >= 0 && k.Version != batch.NoVersion && k.Version != k.LiveVersion
-		if !versionDecides && k.Op != batch.Insert && !merges[k.Claim] {
-			l.replaces = append(l.replaces, storedKey{idOf(k.Tablet, k.Key), k.Written})
+		key := storedKey{idOf(k.Tablet, k.Key), k.Written}
+		switch {
+		case k.Op == batch.Insert || merges[k.Claim]:
+		case !versionDecides:
+			l.replaces = append(l.replaces, key)
+		case k.Version > k.LiveVersion && !l.outdated:
+			l.advances = append(l.advances, key)
 		}
 	}
 	return err
