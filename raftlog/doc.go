@@ -18,7 +18,7 @@
 // receives the manifest, fetches the files that it lacks, and resumes with the entry after F.
 //
 // hashicorp/raft was not designed for this, and the following rules keep it safe. Each is explained
-// where it is enforced, in the right column, and has a test, TestRule01* to TestRule17*:
+// where it is enforced, in the right column, and has a test, TestRule01* to TestRule18*:
 //
 //	 1  the entry at F always exists, at least as (F, term); an install drops all up to it  logStore
 //	 2  an append that starts below F is shifted to start at F                              shiftAppend
@@ -37,6 +37,7 @@
 //	15  a joining replica does not vote until its log is past its last removal              mayVote
 //	16  a candidate with a longer log is heard even if the local log lists it as nonvoter   admitUnknown
 //	17  a leader does not remove itself; its successor does                                 Remove
+//	18  a group whose log has failed sends, stores and applies no more entries              halt
 //
 // # Goroutines
 //

@@ -74,40 +74,6 @@ func TestFailedDiskProbeStopsNode(t *testing.T) {
 	})
 }
 
-// TestUnreadableEntry: an unreadable entry stops its group, but not the process or the other
-// groups.
-func TestUnreadableEntry(t *testing.T) {
-	sim(t, func(t *testing.T) {
-		w := newWorld(t, 1)
-		w.boot("n1", "n2", "n3")
-		w.waitLeader()
-		w.writes(200)
-		for _, n := range w.nodes {
-			n.stop()
-		}
-		// Nothing is cached after a restart, so the replay reads from disk. A node on its own has
-		// no leader, and replays nothing yet.
-		n := w.nodes[0]
-		n.up(nil)
-		n.faults.Add(vfs.Rule{Op: vfs.OpRead, Path: "data/wal/*", Err: errors.New("unreadable")})
-		for _, other := range w.nodes[1:] {
-			other.up(nil)
-		}
-		g := n.group()
-		if !w.until(10*time.Second, func() bool { return g.Err() != nil && g.Status().State == "Shutdown" }) {
-			t.Errorf("group is still running: %s", w.describe())
-		}
-		if err := n.log.Err(); err != nil {
-			t.Errorf("the entire node failed: %v", err)
-		}
-		w.writes(5)
-		n.stop()
-		n.up(nil)
-		w.writes(5)
-		w.finish()
-	})
-}
-
 // TestProposeErrors checks the errors that callers get.
 func TestProposeErrors(t *testing.T) {
 	sim(t, func(t *testing.T) {

@@ -283,7 +283,7 @@ func (g *Group) spawn(f func()) bool {
 
 // halt is called on raft's goroutines when the group's log fails, where raft would crash the
 // process. It has the group stopped asynchronously, and returns once raft's messages can no longer
-// leave this node.
+// leave this node. raft runs on for a moment, so StoreLogs and ApplyBatch check Err (rule 18).
 func (g *Group) halt(err error) {
 	g.mu.Lock()
 	if g.mu.err == nil {
@@ -392,7 +392,11 @@ func (g *Group) Status() GroupStatus {
 		return status
 	}
 
-	status.State = r.State().String()
+	select {
+	case <-g.stopped: // raft becomes a follower again if it handles one more request as it shuts down
+	default:
+		status.State = r.State().String()
+	}
 	status.Term = r.CurrentTerm()
 	status.Commit = r.CommitIndex()
 	status.Handled = r.AppliedIndex()

@@ -22,8 +22,14 @@ type machine struct {
 
 // ApplyBatch passes committed entries to the state machine. raft calls it on its FSM goroutine, in
 // log order. raft omits no-ops and barriers, and includes membership changes because this is a
-// batching FSM (rule 8).
+// batching FSM (rule 8). Each result is the state machine's, or the error of a failed group.
 func (m *machine) ApplyBatch(logs []*raft.Log) []any {
+	// Rule 18. raft goes on until it is shut down, and may have got a no-op in place of an unreadable entry.
+	// The state machine could make a state durable that lacks this entry.
+	if failed := m.g.Err(); failed != nil {
+		return slices.Repeat([]any{failed}, len(logs))
+	}
+
 	entries := make([]Entry, len(logs))
 	for i, l := range logs {
 		assert.That(l.Index > m.applied.Load(), "raftlog: group %d: entry %d applied at %d", m.g.id, l.Index, m.applied.Load())

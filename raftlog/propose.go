@@ -278,6 +278,9 @@ func (g *Group) complete() {
 	for together := range g.futures {
 		future := together[0].future
 		err := future.Error()
+		if err == nil {
+			err, _ = future.Response().(error) // the entry is committed, but this replica has failed
+		}
 		g.completeReads(err)
 
 		switch {

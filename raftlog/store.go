@@ -196,8 +196,8 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 
 	if err != nil {
 		s.g.halt(fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, index, err))
-		// raft may be about to apply the entry, and panics without one. The group has stopped, so
-		// this placeholder has no visible effect.
+		// raft may be about to apply the entry, and panics without one. This placeholder has no effect,
+		// because a failed group sends, stores and applies no more entries (rule 18).
 		*l = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
@@ -218,6 +218,12 @@ func (s *logStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{
 
 // StoreLogs appends entries and returns when they are durable.
 func (s *logStore) StoreLogs(logs []*raft.Log) error {
+	// Rule 18. raft takes the placeholder of an unreadable entry for a conflict. This append would then
+	// truncate entries that the replica has acknowledged.
+	if failed := s.g.Err(); failed != nil {
+		return failed
+	}
+
 	if f := s.g.log.o.test.storeLogs; f != nil {
 		if err := f(s.g.id); err != nil {
 			s.setTruncate(0)

@@ -25,7 +25,7 @@ var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), id
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), groupGuards(), jobGuards(), keyGuards(),
 	healthGuards(), diskGuards(), totalGuards(), verdictGuards(), replacementGuards(),
 	nestedGuards(), putGuards(), roundTripGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(), unrecoverableGuards(),
-	forgottenTopicGuards(),
+	forgottenTopicGuards(), failedLogGuards(),
 	rereadGuards(), oldRecordGuards(), storageGuards(), telemetryGuards(), expiryGuards(), positionGuards(), trackingGuards(),
 	gatewayGuards(), duckDBGuards(), coldGuards(), bucketGuards(), lakeGuards(), nullGuards())
 
