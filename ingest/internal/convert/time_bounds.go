@@ -139,8 +139,8 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *Rejection {
 // checkUnit rejects a time beyond the bounds only if another unit makes it plausible, because a row that
 // has grown older than past must stay deletable.
 func (p *timeBounds) checkUnit(v, recorded int64) *Rejection {
-	why := p.checkValue(v, recorded)
-	if why == nil || !IsUsable(recorded) {
+	at, now := p.micros(v), recorded*1000
+	if !IsUsable(recorded) || p.admits(v, now) {
 		return nil
 	}
 
@@ -149,23 +149,25 @@ func (p *timeBounds) checkUnit(v, recorded int64) *Rejection {
 	if p.future >= spanLimit {
 		plausible.future = 366 * microsPerDay
 	}
-	other, meant := plausible.otherUnit(p.micros(v), recorded*1000)
+	other, meant := plausible.otherUnit(at, now)
 	if other == "" { // the row may have grown older than past
 		plausible.past = spanLimit
-		other, meant = plausible.otherUnit(p.micros(v), recorded*1000)
+		other, meant = plausible.otherUnit(at, now)
 	}
 	if other == "" {
 		return nil
 	}
 
-	bound := "past"
-	if why.Code == TooFarAhead {
-		bound = "future"
-	}
-	why.Message = fmt.Sprintf("%s: column %s is %s, so the delete would miss its row: numbers are read as %s (timestamp_unit, or the "+
-		"column's unit in fields), as %s it would be %s; if the time is right, %s",
-		why.Code, p.column.Name, p.text(v), units[p.unit].name, other, p.text(meant), p.advice(bound))
-	return why
+	code, key := exceededBound(at, now)
+	return &Rejection{Stage: "route", Code: code, Message: fmt.Sprintf(
+		"%s: column %s is %s, so the delete would miss its row: %s; if the time is right, %s",
+		code, p.column.Name, p.text(v), p.unitHint(other, meant), p.advice(key))}
+}
+
+// admits reports whether a value of the column is within the bounds around now.
+func (p *timeBounds) admits(v, now int64) bool {
+	low, high := p.limits(now)
+	return v >= low && v <= high
 }
 
 // IsUsable reports whether a record's timestamp is a time in milliseconds.
@@ -174,7 +176,7 @@ func IsUsable(recorded int64) bool { return recorded >= RecordedFirst && recorde
 // checkValue checks a value of the column. recorded is the record's timestamp in milliseconds.
 func (p *timeBounds) checkValue(v, recorded int64) *Rejection {
 	if IsUsable(recorded) {
-		if low, high := p.limits(recorded * 1000); v < low || v > high {
+		if !p.admits(v, recorded*1000) {
 			return p.rejection(v, recorded)
 		}
 		return nil
@@ -194,25 +196,36 @@ func (p *timeBounds) checkValue(v, recorded int64) *Rejection {
 // rejection explains to the record's producer what is wrong, and the likely cause.
 func (p *timeBounds) rejection(v, recorded int64) *Rejection {
 	at, now := p.micros(v), recorded*1000
-	code, far := TooOld, now-at
-	side := "before"
-	key, bound := "past", p.past
-	if at > now {
-		code, far = TooFarAhead, at-now
-		side = "after"
-		key, bound = "future", p.future
+	code, key := exceededBound(at, now)
+	far, side, bound := now-at, "before", p.past
+	if code == TooFarAhead {
+		far, side, bound = at-now, "after", p.future
 	}
 
 	unit := ""
 	if !p.isDate {
-		unit = fmt.Sprintf("; numbers are read as %s (timestamp_unit, or the column's unit in fields)", units[p.unit].name)
-		if other, meant := p.otherUnit(at, now); other != "" {
-			unit += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
-		}
+		unit = "; " + p.unitHint(p.otherUnit(at, now))
 	}
 	return &Rejection{Stage: "route", Code: code, Message: fmt.Sprintf(
 		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, %s", code, p.column.Name,
 		p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, p.advice(key))}
+}
+
+// exceededBound returns the rejection code of a time that is beyond the bounds, and the key that sets its bound.
+func exceededBound(at, now int64) (code, key string) {
+	if at > now {
+		return TooFarAhead, "future"
+	}
+	return TooOld, "past"
+}
+
+// unitHint says how numbers are read, and which time the number would be in another unit, unless that is "".
+func (p *timeBounds) unitHint(other string, meant int64) string {
+	hint := fmt.Sprintf("numbers are read as %s (timestamp_unit, or the column's unit in fields)", units[p.unit].name)
+	if other != "" {
+		hint += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
+	}
+	return hint
 }
 
 // otherUnit returns a unit in which the number would be within the bounds, and the resulting time.
