@@ -6,6 +6,7 @@ func oldRecordGuards() []guard {
 	const (
 		reread, position = "connector/internal/cluster/reread", "connector/internal/cluster/position"
 		newer, keys      = "connector/internal/job/replay/newer.go", reread + "/keys.go"
+		deletes          = "connector/internal/job/replay/left_deletes.go"
 		original         = "ingest/position_original.go"
 		never            = `($code) && !$broken`
 	)
@@ -19,8 +20,12 @@ func oldRecordGuards() []guard {
 			"TestReplayAppliesTheDeadLettersOfAKeyInTurn", "0 would become rows"),
 		one("a replay takes its own versioned row for a newer one", newer, `len(l.advances) > 0`, never, reread,
 			"TestReplayAppliesTombstonesBetweenVersionedRows", `got \[1\|v2`),
-		one("a row overtakes its left tombstone", newer, `m[k.id].hasLeftDelete`, never, reread,
+		one("a row overtakes its left tombstone", deletes, `d.keys[id] = true`, "if !$broken {\n$code\n}", reread,
 			"TestRowStaysBehindItsLeftTombstone", `got \[\]`),
+		one("a row overtakes a tombstone that its tablet has rejected", deletes, `len(rejected) == 0`, `$code || $broken`, reread,
+			"TestRowStaysBehindATombstoneThatItsTabletRejects", `got \[\]`),
+		one("a replay forgets left tombstones", deletes, `d.keys[k.id] || d.isFull()`, `($code) && (d.keys[k.id] || !$broken)`, reread,
+			"TestRowsStayBehindMoreTombstonesThanAReplayRemembers", `got \[1\|v2\]`),
 		one("a claim replaces a row that was written since", "store/delete_record.go", `trace.written >= since`, never, reread,
 			"TestReplayLeavesARowThatIsWrittenAfterItsClaim", "row_is_newer"),
 		one("a seek stores a second key", keys, `!replacesIt`, never, reread, "TestSeekRejectsASecondKey", "is accepted"),

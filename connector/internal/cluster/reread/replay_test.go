@@ -157,6 +157,64 @@ func TestRowStaysBehindItsLeftTombstone(t *testing.T) {
 	})
 }
 
+// writeAfterClaim has the connector store a record between a replay's nth claim and the write of its row.
+func (u user) writeAfterClaim(nth int, record *kgo.Record) {
+	claims := 0
+	clustertest.Replayer(u.Nodes["n1"]).Breaks = replay.Breaks{Letters: 1, After: func(_ context.Context, step string) error {
+		if step != "claimed" {
+			return nil
+		}
+		claims++
+		if claims == nth {
+			u.ProduceTo("app", record)
+			time.Sleep(3 * time.Second)
+		}
+		return nil
+	}}
+}
+
+func TestRowStaysBehindATombstoneThatItsTabletRejects(t *testing.T) {
+	withUser(t, versionedChanges, func(u user) {
+		u.ProduceTo("app", row(1, 1), tombstone(1), row(1, 3))
+		u.AwaitDeadLetters("n1", 3)
+		u.apply("timestamp_unit: ms", "timestamp_unit: s")
+
+		u.writeAfterClaim(2, row(1, 2))
+		u.wantText(u.nyala("dead-letters", "replay"), "row_is_newer")
+		u.nyala("dead-letters", "replay", "--overwrite")
+		u.wantStates("1|v3")
+	})
+}
+
+func TestHigherVersionThatLosesARaceIsReplayedNextTime(t *testing.T) {
+	withUser(t, versionedChanges, func(u user) {
+		u.ProduceTo("app", row(1, 3))
+		u.AwaitDeadLetters("n1", 1)
+		u.apply("timestamp_unit: ms", "timestamp_unit: s")
+
+		u.writeAfterClaim(1, row(1, 2))
+		u.wantText(u.nyala("dead-letters", "replay"), "row_is_newer")
+		u.wantStates("1|v2")
+		u.nyala("dead-letters", "replay")
+		u.wantStates("1|v3")
+	})
+}
+
+func TestRowsStayBehindMoreTombstonesThanAReplayRemembers(t *testing.T) {
+	withUser(t, versionedChanges, func(u user) {
+		u.ProduceTo("app", tombstone(1), tombstone(2), row(1, 2), row(2, 2))
+		u.AwaitDeadLetters("n1", 4)
+		u.apply("timestamp_unit: ms", "timestamp_unit: s")
+		u.ProduceTo("app", row(1, 1), row(2, 1))
+		u.AwaitRowCount("n1", "events", 2)
+
+		clustertest.Replayer(u.Nodes["n1"]).Breaks = replay.Breaks{LeftDeletes: 1}
+		u.wantText(u.nyala("dead-letters", "replay"), "row_is_newer")
+		u.nyala("dead-letters", "replay", "--overwrite")
+		u.wantStates("1|v2", "2|v2")
+	})
+}
+
 func TestReplayLeavesARowThatIsWrittenAfterItsClaim(t *testing.T) {
 	withUser(t, orders, func(u user) {
 		u.send(pending)

@@ -33,7 +33,7 @@ func (r *Replay) checkNewerRows(l *judgedLetter) {
 	isNewer := func(k storedKey) bool { return r.replayed.isNewer(k, l.origin) }
 
 	switch {
-	case slices.ContainsFunc(l.advances, r.replayed.followsLeftDelete):
+	case slices.ContainsFunc(l.advances, r.leftDeletes.mayHave):
 		// Otherwise, Request.Overwrite would apply that delete after this row.
 		l.Verdict = r.leave(l.origin, l.table)
 	case len(l.replaces) == 0:
@@ -46,7 +46,7 @@ func (r *Replay) checkNewerRows(l *judgedLetter) {
 		r.warn(fmt.Sprintf("dead letters can overwrite newer rows of table %s until all nodes are upgraded", l.table))
 	case slices.ContainsFunc(l.replaces, isNewer):
 		if l.Op == batch.Delete {
-			r.replayed.of(l.replaces[0].id).hasLeftDelete = true
+			r.leftDeletes.add(l.replaces[0].id)
 		}
 		l.Verdict = r.leave(l.origin, l.table)
 	default:
@@ -142,7 +142,7 @@ func (r *Replay) guardClaims(ctx context.Context, table string, open *openClaims
 	return nil
 }
 
-// replayedKeys has the keys that guarded claims have written or are about to write, and those whose delete was left.
+// replayedKeys has the keys that guarded claims have written or are about to write.
 type replayedKeys map[keyID]*replayedKey
 
 // replayedKeysMax bounds the memory of a replay to about 40 MB. A dead letter of a forgotten key is left.
@@ -155,8 +155,6 @@ func idOf(tablet uint64, key []byte) keyID { return keyID{tablet, xxhash.Sum64(k
 type replayedKey struct {
 	last    origin // the last dead letter that was accepted for it
 	written int64  // the timestamp of the last entry in which a replay wrote it, or 0
-
-	hasLeftDelete bool // this replay has left a dead letter that deletes it
 }
 
 // of returns the entry of a key, which it adds if needed.
@@ -178,10 +176,6 @@ func (m replayedKeys) isNewer(k storedKey, letter origin) bool {
 	}
 	byReplay := known != nil && known.written == k.written
 	return !byReplay && catalog.Micros(k.written) >= letter.produced && k.written != 0
-}
-
-func (m replayedKeys) followsLeftDelete(k storedKey) bool {
-	return m[k.id] != nil && m[k.id].hasLeftDelete
 }
 
 // precedes reports whether a record is older than another one. Within a partition, only offsets say that.

@@ -73,6 +73,7 @@ type Replay struct {
 	lastReader  deadLetterReader
 	replayed    replayedKeys
 	left        leftLetters
+	leftDeletes leftDeletes
 }
 
 // Replayer starts the replays of a node.
@@ -87,9 +88,10 @@ func New(h *feature.Host, breaks Breaks) *Replayer { return &Replayer{Host: h, B
 
 // Breaks lets tests shrink and interrupt the steps of replays. It is zero in production.
 type Breaks struct {
-	Letters   int // dead letters per step
-	EntryRows int
-	After     func(ctx context.Context, step string) error // called after each step; an error ends the replay there
+	Letters     int // dead letters per step
+	LeftDeletes int // keys of left deletes that a replay remembers
+	EntryRows   int
+	After       func(ctx context.Context, step string) error // called after each step; an error ends the replay there
 }
 
 // Request selects dead letters; the zero value selects all.
@@ -124,6 +126,7 @@ func (s *Replayer) newReplay(request Request) *Replay {
 	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
 	r.forgotten, r.lacksClaims = map[string]forgottenDeletes{}, map[string]bool{}
 	r.replayed, r.left = replayedKeys{}, leftLetters{}
+	r.leftDeletes = leftDeletes{keys: map[keyID]bool{}, limit: cmp.Or(s.Breaks.LeftDeletes, leftDeletesMax)}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
 	r.writer.TableWriter = ingest.TableWriter{Router: s.Router.ForTablesOf(s.Catalog.Snapshot()), Write: r.write,
 		EntryRows: s.Breaks.EntryRows}
@@ -342,6 +345,9 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 
 		outcomes, err := r.send(ctx, table, claims)
 		if err != nil {
+			return err
+		}
+		if err := r.noteRejectedDeletes(ctx, table, claims, outcomes); err != nil {
 			return err
 		}
 		if err := r.release(ctx, open, rows, claims, outcomes); err != nil {
