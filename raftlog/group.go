@@ -281,9 +281,9 @@ func (g *Group) spawn(f func()) bool {
 	return !g.mu.stopping
 }
 
-// halt is called on raft's goroutines when the group's log fails, where raft would crash the
-// process. It has the group stopped asynchronously, and returns once raft's messages can no longer
-// leave this node. raft runs on for a moment, so StoreLogs and ApplyBatch check Err (rule 18).
+// halt is called when the group's log fails, where raft would crash the process. It has the group stopped
+// asynchronously, and returns once raft's messages can no longer leave this node. raft runs on for a
+// moment, so StoreLogs and ApplyBatch check Err (rule 18).
 func (g *Group) halt(err error) {
 	g.mu.Lock()
 	if g.mu.err == nil {

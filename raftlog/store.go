@@ -207,9 +207,14 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// lastEntry identifies the last entry of the log. It returns false if the log is empty.
+// lastEntry identifies the last entry of the log. It returns false if the log is empty, or if that entry is
+// unreadable. The group then fails, because it would claim a shorter log in elections than raft knows it to have.
 func (s *logStore) lastEntry() (entryID, bool) {
-	r, err := s.wal.Get(s.wal.Last())
+	index := s.wal.Last()
+	r, err := s.wal.Get(index)
+	if err != nil && err != wal.ErrNotFound {
+		s.g.halt(fmt.Errorf("raftlog: group %d: entry %d: %w", s.g.id, index, err))
+	}
 	return entryID{index: r.Index, term: r.Term}, err == nil
 }
 
@@ -313,8 +318,8 @@ func (s *logStore) dropInstalled(d Durable) error {
 	}
 	last := s.wal.Last()
 	if last == d.Index {
-		if r, err := s.wal.Get(last); err == nil && r.Term != d.Term {
-			s.setStale(entryID{index: last, term: r.Term})
+		if e, ok := s.lastEntry(); ok && e.term != d.Term {
+			s.setStale(e)
 		}
 	}
 	var err error

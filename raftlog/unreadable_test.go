@@ -158,3 +158,24 @@ func TestRule18NothingIsTruncated(t *testing.T) {
 		w.finish()
 	})
 }
+
+// TestUnreadableLastEntry: elections compare the last entries. A replica that cannot read its own must fail, or it
+// would claim a shorter log than it has, and its group might never elect a leader.
+func TestUnreadableLastEntry(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.boot("n1", "n2", "n3")
+		n := w.waitLeader()
+		w.writes(5)
+		for _, n := range w.nodes {
+			n.stop()
+		}
+
+		n.up(nil)
+		n.faults.Add(vfs.Rule{Op: vfs.OpRead, Path: "data/wal/*", Err: errors.New("unreadable")})
+		if !w.until(time.Minute, func() bool { return n.group().Err() != nil }) {
+			t.Errorf("group is still running: %s", w.describe())
+		}
+		w.finish()
+	})
+}
