@@ -13,5 +13,10 @@ func failedLogGuards() []guard {
 			"TestRule18UnappliedEntryHasNoResult", "want ErrUnknown"),
 		one("truncates its log at an unreadable entry", "store.go", `failed != nil`, `$code && !$broken`,
 			"TestRule18NothingIsTruncated", "the log ends at"),
+		one("claims a shorter log", "store.go", `err != nil && err != wal.ErrNotFound`, `$code && !$broken`,
+			"TestUnreadableLastEntry", "still running"),
+		{rule{"a failed group is not reported after its restart", []edit{{"connector/internal/cluster/replicas/replicas.go",
+			`running != nil && logErr != nil`, `$code && !$broken`}}},
+			"connector/internal/node", "TestUnreadableLogIsReportedUntilItIsReplayed", "does not name the error"},
 	}
 }

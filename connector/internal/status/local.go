@@ -110,16 +110,21 @@ func (n *Local) notReady() codes.Reason {
 	if !n.knowsCatalogLeader() {
 		return codes.Reasonf(codes.NoLeader, "waiting for the system group's leader")
 	}
+
+	// A replica's fault comes first, because it says why that replica lags.
 	view := n.catalog.Snapshot()
+	faults := n.Faults.All()
+	for what, reason := range faults {
+		if slices.ContainsFunc(view.Tablets, func(t *catalog.Tablet) bool { return replicas.Fault(t.ID) == what }) {
+			return codes.Reasonf(codes.Replica, "%s: %s", what, reason)
+		}
+	}
 	if !n.wasReady.Load() {
 		if reason := cmp.Or(codes.Reason{Text: n.missingTable(view)}, n.laggingTablet(view)); reason.Text != "" {
 			return reason
 		}
 	}
-	for what, reason := range n.Faults.All() {
-		if slices.ContainsFunc(view.Tablets, func(t *catalog.Tablet) bool { return replicas.Fault(t.ID) == what }) {
-			return codes.Reasonf(codes.Replica, "%s: %s", what, reason)
-		}
+	for what, reason := range faults {
 		if what != control.ConfigurationFault && !strings.HasPrefix(what, ConnectorFault) { // the node still serves
 			return codes.Reason{Text: what + ": " + reason}
 		}

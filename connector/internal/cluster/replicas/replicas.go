@@ -35,6 +35,8 @@ type Replica struct {
 	began    time.Time
 	sleepy   time.Time // when the tablet was first seen asleep in the catalog; owned by the Run goroutine
 	notified time.Time // when this leader announced that all is committed; owned by the Run goroutine
+
+	hasLogFault bool // Faults still has the error of its log from before this start; owned by the Run goroutine
 }
 
 // Options are the dependencies of a Set.
@@ -279,10 +281,12 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		r.held[t.ID] = true
 		rests := !runs(view, t)
 		staysBehind := rests && t.IsBehind(r.self)
+		var logErr, tabletErr error
 		if running := r.Get(t.ID); running != nil {
-			logErr, tabletErr := running.Group.Err(), running.Tablet.Err()
+			logErr, tabletErr = running.Group.Err(), running.Tablet.Err()
 			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil && !staysBehind {
 				r.forgetRepair(running)
+				r.forgetLogFault(running)
 				if rests {
 					sleepy = append(sleepy, running)
 				} else {
@@ -312,7 +316,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		if r.Log.Next(raftlog.GroupID(t.ID)) == 0 || r.slept[t.ID] {
 			fresh = append(fresh, t)
 		} else {
-			r.started(view, t, r.start(view, t))
+			r.resume(view, t, logErr)
 		}
 	}
 	r.startFresh(ctx, view, fresh)
@@ -321,6 +325,25 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		if r.Get(running.ID) == nil {
 			r.markAsleep(running.ID)
 		}
+	}
+}
+
+// resume starts a replica that has a log. logErr is why it has just been stopped, or nil. That fault stays
+// until the log is replayed, because the same entry may be unreadable each time.
+func (r *Set) resume(view *catalog.Snapshot, t *catalog.Tablet, logErr error) {
+	err := r.start(view, t)
+	if running := r.Get(t.ID); running != nil && logErr != nil {
+		running.hasLogFault = true
+		return
+	}
+	r.started(view, t, err)
+}
+
+// forgetLogFault clears that fault once the replay has ended.
+func (r *Set) forgetLogFault(running *Replica) {
+	if running.hasLogFault && !running.Group.Replaying() {
+		running.hasLogFault = false
+		r.Faults.Set(Fault(running.ID), nil)
 	}
 }
 
