@@ -43,8 +43,9 @@ Each dead letter is replayed only once, even if the command is interrupted or re
 replay finishes an interrupted one.
 
 A dead letter is left if its row was written after its record was produced, because it could undo
-a later update. --overwrite applies it anyway. That check is not needed, and not made, if a
-version_column decides, if the record only feeds counters, or with write: insert.
+a later update. --overwrite applies it anyway. That check is not needed if a version_column
+decides, if the record only feeds counters, or with write: insert. But if a tombstone is left, so
+are the later records of its key.
 
 A dead letter that is older than a delete which its table has forgotten can bring the row back. The
 command warns of such dead letters, and on a terminal asks first. --keep-deleted leaves them out.`,
