@@ -24,6 +24,8 @@ func oldRecordGuards() []guard {
 			"TestRowStaysBehindItsLeftTombstone", `got \[\]`),
 		one("a row overtakes a tombstone that its tablet has rejected", deletes, `len(rejected) == 0`, `$code || $broken`, reread,
 			"TestRowStaysBehindATombstoneThatItsTabletRejects", `got \[\]`),
+		one("a row overtakes a tombstone before the selected offsets", deletes, `r.request.earlier == nil`, `$code || $broken`, reread,
+			"TestRowStaysBehindATombstoneBeforeTheSelectedOffsets", `got \[2\|v1\]`),
 		one("a replay forgets left tombstones", deletes, `d.keys[k.id] || d.isFull()`, `($code) && (d.keys[k.id] || !$broken)`, reread,
 			"TestRowsStayBehindMoreTombstonesThanAReplayRemembers", `got \[1\|v2\]`),
 		one("a claim replaces a row that was written since", "store/delete_record.go", `trace.written >= since`, never, reread,

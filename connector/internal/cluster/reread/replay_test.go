@@ -200,6 +200,19 @@ func TestHigherVersionThatLosesARaceIsReplayedNextTime(t *testing.T) {
 	})
 }
 
+func TestRowStaysBehindATombstoneBeforeTheSelectedOffsets(t *testing.T) {
+	withUser(t, versionedChanges, func(u user) {
+		u.ProduceTo("app", tombstone(1), row(1, 2), row(2, 1))
+		u.AwaitDeadLetters("n1", 3)
+		u.apply("timestamp_unit: ms", "timestamp_unit: s")
+
+		printed := u.nyala("dead-letters", "replay", "--topic", "app", "--partition", "0", "--from", "1")
+		u.nyala("dead-letters", "replay", "--overwrite")
+		u.wantStates("1|v2", "2|v1")
+		u.wantText(printed, "Replayed 1 ", "row_is_newer")
+	})
+}
+
 func TestRowsStayBehindMoreTombstonesThanAReplayRemembers(t *testing.T) {
 	withUser(t, versionedChanges, func(u user) {
 		u.ProduceTo("app", tombstone(1), tombstone(2), row(1, 2), row(2, 2))

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"nyala/connector/api"
@@ -93,6 +94,9 @@ func requestOf(q *params.Query) Request {
 		}
 	}
 	where("partition", "partition =")
+	if q.Count("from") > 0 {
+		r.earlier = append(slices.Clone(r.Where), fmt.Sprint("offset < ", q.Count("from")))
+	}
 	where("from", "offset >=")
 	where("to", "offset <")
 	return r

@@ -96,10 +96,11 @@ type Breaks struct {
 
 // Request selects dead letters; the zero value selects all.
 type Request struct {
-	Where []string // conditions on nyala.dead_letters
-	ours  []string // conditions on nyala.replays that select the earlier claims to apply
-	Limit int64    // maximum number of dead letters to examine; 0 means all
-	Dry   bool
+	Where   []string // conditions on nyala.dead_letters
+	earlier []string // the same for those before the selected offsets, or nil if there can be none
+	ours    []string // conditions on nyala.replays that select the earlier claims to apply
+	Limit   int64    // maximum number of dead letters to examine; 0 means all
+	Dry     bool
 
 	KeepDeleted bool // reject the dead letters that could undo a delete
 	Overwrite   bool // apply a dead letter even if its row was written after its record
@@ -140,6 +141,9 @@ func (r *Replay) all(ctx context.Context) error {
 	}
 	r.writer.Router = r.Router.ForTablesOf(r.Catalog.Snapshot())
 	if err := r.apply(ctx, r.request.ours...); err != nil {
+		return err
+	}
+	if err := r.noteEarlierDeletes(ctx); err != nil {
 		return err
 	}
 	letters, err := r.letters(ctx)
