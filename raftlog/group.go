@@ -282,7 +282,7 @@ func (g *Group) spawn(f func()) bool {
 }
 
 // halt is called when the group's log fails, where raft would crash the process. It has the group stopped
-// asynchronously, and returns once raft's messages can no longer leave this node. raft runs on for a
+// asynchronously, and returns once raft's messages can no longer leave this node. raft continues for a
 // moment, so StoreLogs and ApplyBatch check Err (rule 18).
 func (g *Group) halt(err error) {
 	g.mu.Lock()

@@ -24,7 +24,7 @@ type machine struct {
 // log order. raft omits no-ops and barriers, and includes membership changes because this is a
 // batching FSM (rule 8). Each result is the state machine's, or the error of a failed group.
 func (m *machine) ApplyBatch(logs []*raft.Log) []any {
-	// Rule 18. raft goes on until it is shut down, and may have got a no-op in place of an unreadable entry.
+	// Rule 18. raft continues until it is shut down, and may have read a no-op in place of an unreadable entry.
 	// The state machine could make a state durable that lacks this entry.
 	if failed := m.g.Err(); failed != nil {
 		return slices.Repeat([]any{failed}, len(logs))

@@ -12,10 +12,10 @@ import (
 	"nyala/store/batch"
 )
 
-// leftDeletesMax bounds the memory of leftDeletes to about 10 MB.
+// leftDeletesMax is the number of keys that a replay remembers, which bounds its memory.
 const leftDeletesMax = 1 << 18
 
-// leftDeletes has the keys of those deletes. It never forgets one: beyond its limit, it takes every key for one.
+// leftDeletes has the keys of the deletes that a replay leaves. Once it is full, every key counts as one of them.
 type leftDeletes struct {
 	keys  map[keyID]bool
 	limit int
