@@ -33,9 +33,10 @@ BENCHTIME ?= 0.3s
 COUNT     ?= 5
 # Of make race. The tests run with -short, because the detector makes them ten times slower.
 RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
-TAGS      = invariants,kafka,login,debezium,overload,nemesis,network,foreign,mistakes,scale
+TAGS      = kafka,login,debezium,overload,nemesis,network,foreign,mistakes,scale
 # make lint runs vet once, with all tags.
 GOTEST    = $(GO) test -vet=off
+INVARIANTS = -ldflags=-X=nyala/offsets/assert.invariants=on
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 BIN       = $(CURDIR)/bin
 
@@ -124,7 +125,7 @@ demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS=
 
 .PHONY: docs
 docs: ## rewrites the generated pages of docs/reference: commands, routes, errors and metrics
-	$(GOTEST) -tags invariants -count 1 -run '^Test(Help|RoutesPage|ErrorsPage|MetricsPage)$$' ./connector/command \
+	$(GOTEST) $(INVARIANTS) -count 1 -run '^Test(Help|RoutesPage|ErrorsPage|MetricsPage)$$' ./connector/command \
 		./connector/internal/http/routes -update
 
 gate: ## what each commit must pass: .ci/run
@@ -132,11 +133,11 @@ gate: ## what each commit must pass: .ci/run
 
 # go list compiles the tests without linking them.
 compile: ## downloads the libraries, and compiles the packages and their tests
-	$(GO) list -export -test -tags invariants ./... >/dev/null
+	$(GO) list -export -test $(INVARIANTS) ./... >/dev/null
 
 # GOGC: the tests trade memory for less CPU time in the garbage collector. -cpu 1: a cluster in virtual
 # time is mostly sequential, and a second thread mostly spins. The packages still run in parallel.
-SHORT = GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m
+SHORT = GOGC=300 $(GOTEST) $(INVARIANTS) -short -cpu 1 -count 1 -timeout 10m
 # The Go client is a module of its own.
 GO_CLIENT = cd clients/go && $(GOTEST) -count 1 -timeout 2m .
 test: ## the style rules and the quick tests, which need only Go; with PACKAGES=./store/... or ARGS, also the slow tests
@@ -155,10 +156,10 @@ test-long: ## in full, the long tests, which -short skips or shortens
 	GOGC=300 .ci/go-test long invariants '$(PACKAGES)' -vet=off -cpu 1 -count 1 -timeout 10m $(ARGS)
 
 test-seeds: ## the simulation with fixed seeds that cover every feature
-	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 9m -run '^Test(Healing|Lasting|LostObject)?Simulation$$' $(SIMULATION) $(ARGS)
+	GOGC=300 $(GOTEST) $(INVARIANTS) -count 1 -timeout 9m -run '^Test(Healing|Lasting|LostObject)?Simulation$$' $(SIMULATION) $(ARGS)
 
 test-full: ## the tests of the three targets above in one run, each on all cores
-	GOGC=300 $(GOTEST) -tags invariants -count 1 -timeout 30m $(PACKAGES) $(ARGS)
+	GOGC=300 $(GOTEST) $(INVARIANTS) -count 1 -timeout 30m $(PACKAGES) $(ARGS)
 
 test-real: ## kills and the last upgrade with Apache Kafka, and DuckDB on a live table; needs a JDK, mvn and python3 with venv
 	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' invariants,kafka ./test/acceptance \
@@ -170,7 +171,7 @@ test-changed: ## the suites that the changes touch; BASE=main DRY_RUN=1 SUITES="
 
 test-benchmarks: ## runs each benchmark once, so that none fails unnoticed
 	@mkdir -p $(BIN)
-	$(GOTEST) -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
+	$(GOTEST) $(INVARIANTS) -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
 
 TIER_FLAGS = $(if $(DRY_RUN),--dry-run) $(if $(filter-out file,$(origin FROM)),--from $(FROM)) $(PART)
 release-check: ## upgrades, packages and the suites with real programs; PART=3; DRY_RUN=1 lists the parts
@@ -180,8 +181,8 @@ nightly: ## fresh seeds, mutations, long race runs and large tables; PART=3 FROM
 	@.ci/suites nightly $(TIER_FLAGS)
 
 test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn; SEED=17
-	$(GOTEST) -tags invariants,kafka -timeout 10m -count 1 ./test/kafka $(ARGS)
-	$(GOTEST) -tags invariants,kafka -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 10m -count 1 ./test/kafka $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
 
 .PHONY: test-failover
 test-failover: ## a failover and a failback with MirrorMaker 2, and unclean leader elections; needs a JDK and mvn
@@ -189,20 +190,20 @@ test-failover: ## a failover and a failback with MirrorMaker 2, and unclean lead
 
 .PHONY: test-login
 test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK, mvn, npm, openssl, krb5-kdc and krb5-admin-server
-	$(GOTEST) -tags invariants,login -timeout 15m -count 1 -run RealKafka ./test/interop/kafkalogin $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags login -timeout 15m -count 1 -run RealKafka ./test/interop/kafkalogin $(ARGS)
 
 test-debezium: ## Debezium with three databases; needs postgresql, a JDK, mvn, micromamba, python3 with venv; CHANGES=100000 SEED=17
-	$(GOTEST) -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/interop/debezium -changes $(CHANGES) -seed $(SEED)
+	$(GOTEST) $(INVARIANTS) -tags debezium -timeout 40m -count 1 -v -run RealPrograms ./test/interop/debezium -changes $(CHANGES) -seed $(SEED)
 
 .PHONY: test-envelopes
 test-envelopes: ## Maxwell on MariaDB, and MongoDB's connector; needs mariadbd, a JDK, mvn, micromamba, python3 with venv; SEED=17
-	$(GOTEST) -tags invariants,debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/interop/debezium -seed $(SEED)
+	$(GOTEST) $(INVARIANTS) -tags debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/interop/debezium -seed $(SEED)
 
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
 	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/faults/overload
 
 chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 ROUNDS=1
-	$(GOTEST) -tags invariants,kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
+	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
 		-chaos -chaos.seed $(SEED) -chaos.events $(EVENTS) -chaos.rounds $(ROUNDS)
 
 # Without the tag invariants: its checks grow with the rows in memory, and the nodes are to work as they do for users.
@@ -230,7 +231,7 @@ test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs
 
 .PHONY: test-hdfs
 test-hdfs: ## exports and backups in a real HDFS, with a failover, Kerberos and TLS; needs a JDK and mvn
-	$(GOTEST) -tags invariants,foreign -count 1 -timeout 20m -v ./test/interop/hdfs $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags foreign -count 1 -timeout 20m -v ./test/interop/hdfs $(ARGS)
 
 .PHONY: test-old-readers
 test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
@@ -267,7 +268,7 @@ test-connect: ## the Kafka Connect interface beside a real worker, and with thre
 
 .PHONY: test-etl
 test-etl: ## Parquet folders in HDFS and MinIO, with Apache Kafka, kills and Spark 3.3; needs python3 with venv, micromamba, a JDK and mvn
-	$(GOTEST) -tags invariants,foreign -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags foreign -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
 
 .PHONY: test-hbase
 test-hbase: ## docs/sources/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
@@ -283,7 +284,7 @@ test-clients: ## the conformance suite, and the clients' pages through restarts;
 
 .PHONY: test-application
 test-application: ## the worked application, the tutorial and the recipes, with DuckDB and Apache Kafka; needs curl, psql, python3 with venv, a JDK and mvn
-	$(GOTEST) -tags invariants,kafka -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags kafka -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
@@ -374,7 +375,7 @@ kafka: ## a real Kafka with the topic app-events at 127.0.0.1:9092, until Ctrl-C
 	@$(BIN)/kafka -topic app-events -port $(PORT)
 
 # The test binary runs directly, so that it prints its progress.
-SOAK = $(GOTEST) -c -tags invariants -o $(BIN)/simulation.test $(SIMULATION) && cd $(SIMULATION) && $(BIN)/simulation.test -test.timeout 0
+SOAK = $(GOTEST) -c $(INVARIANTS) -o $(BIN)/simulation.test $(SIMULATION) && cd $(SIMULATION) && $(BIN)/simulation.test -test.timeout 0
 soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a failed seed again
 	$(SOAK) -test.run '^TestSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
 
@@ -404,7 +405,7 @@ pairs: ## each pair of features in both orders; make test-long runs one
 .PHONY: sequences
 SEQUENCES ?= 1000
 sequences: ## random settings and operations against a model; prints a shrunk failure; SEQUENCES=1000 FROM=1
-	GOGC=300 $(GOTEST) -tags invariants -cpu 1 -count 1 -timeout 0 -v -run '^Test(Sequences|Lifetimes|Tracking|Repairs)$$' \
+	GOGC=300 $(GOTEST) $(INVARIANTS) -cpu 1 -count 1 -timeout 0 -v -run '^Test(Sequences|Lifetimes|Tracking|Repairs)$$' \
 		./connector/internal/sequences -sequences $(SEQUENCES) -rapid.seed $(FROM) -rapid.shrinktime 3m -rapid.nofailfile $(ARGS)
 
 test-mistakes: ## the mutations that are detected quickly
@@ -422,7 +423,7 @@ mistakes: ## mutation testing: breaks each safety rule, and expects a test to fa
 RACEENV   = CGO_ENABLED=1 GOGC=300
 RACEFLAGS = -vet=off -race -cpu 1 -count 1 -timeout 45m
 race: ## short tests under the race detector; needs a C compiler; RACED=./store/...
-	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short $(RACED)
+	$(RACEENV) $(GO) test $(INVARIANTS) $(RACEFLAGS) -short $(RACED)
 
 race-long: ## the tests of make test-long under the race detector; RACED=./ingest
 	$(RACEENV) .ci/go-test long invariants '$(RACED)' $(RACEFLAGS) $(ARGS)
@@ -440,7 +441,7 @@ GATE_CLUSTER = TestClusterOfThree|TestRemoteReadsAndWrites|TestTransformsChange|
 	TestLiveFilesOutliveTheirNode|TestApplyStartsAndStopsConnectors|TestRebuildWhileFed|TestRestoreContinuesAtTheCheckpoints
 # The build comes first, so that the parallel jobs do not each compile the same packages.
 test-race: ## the gate's cluster tests under the race detector; needs a C compiler
-	$(RACEENV) $(GO) build -race -tags invariants ./connector/internal/clustertest
+	$(RACEENV) $(GO) build -race $(INVARIANTS) ./connector/internal/clustertest
 	$(MAKE) -j 2 race-seed race-cluster CLUSTER='$(GATE_CLUSTER)'
 
 bench: ## benchmarks, compared with docs/internals/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
@@ -467,7 +468,7 @@ fmt: ## formats the code, wraps long comments, and lists what is left of the sty
 style: ## gofmt, and the rules of docs/internals/style.md that need no types; takes seconds
 	@unformatted="$$($(GOFMT) -l .)" || exit 1; \
 	if [ -n "$$unformatted" ]; then echo "make fmt is needed for:"; echo "$$unformatted"; exit 1; fi
-	$(GOTEST) -tags invariants -count 1 -run '^TestStyle' ./test/repo
+	$(GOTEST) $(INVARIANTS) -count 1 -run '^TestStyle' ./test/repo
 
 lint: style lint-go ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 

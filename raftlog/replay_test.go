@@ -14,7 +14,7 @@ import (
 // meanwhile.
 func TestReplayLeadersFirst(t *testing.T) {
 	if !assert.Invariants {
-		t.Skip("logs of tests are long with the build tag invariants only")
+		t.Skip("logs of tests are long only with assert.Invariants")
 	}
 	for _, ends := range []bool{true, false} {
 		sim(t, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestReplayShortened(t *testing.T) {
 // stops meanwhile.
 func TestReplaySteps(t *testing.T) {
 	if !assert.Invariants {
-		t.Skip("logs of tests are long, and steps short, with the build tag invariants only")
+		t.Skip("logs of tests are long, and steps short, only with assert.Invariants")
 	}
 	for _, kill := range []bool{false, true} {
 		sim(t, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestReplaySteps(t *testing.T) {
 // error immediately.
 func TestReplayTransfer(t *testing.T) {
 	if !assert.Invariants {
-		t.Skip("logs of tests are long with the build tag invariants only")
+		t.Skip("logs of tests are long only with assert.Invariants")
 	}
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
@@ -186,7 +186,7 @@ func TestReplayTransfer(t *testing.T) {
 // TestReplayTurns: groups whose leader falls silent during the replay release their turns.
 func TestReplayTurns(t *testing.T) {
 	if !assert.Invariants {
-		t.Skip("logs of tests are long with the build tag invariants only")
+		t.Skip("logs of tests are long only with assert.Invariants")
 	}
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -110,7 +110,7 @@ func (t *Tablet) spill(rows *batch.Batch) (_ *batch.Batch, err error) {
 	return out, nil
 }
 
-// isWorthSpilling ignores the sizes under the invariants build tag, so that tests with small rows spill too.
+// isWorthSpilling ignores the sizes with assert.Invariants, so that tests with small rows spill too.
 func (s *state) isWorthSpilling(c batch.Column) bool {
 	table := s.schema
 	isLarge := len(c.Stored().Values) >= max(spillColumnMin, spillValueMin*c.Rows) || (assert.Invariants && c.Nulls < c.Rows)

@@ -227,7 +227,7 @@ func (x *scratch) sort(keys *batch.Keys) {
 }
 
 // checkSkipped asserts that d has no live row for the keys whose lookup is skipped. It runs under the
-// invariants build tag.
+// setting assert.Invariants.
 func (t *Tablet) checkSkipped(d *disk.RowSet, keys *batch.Keys) {
 	x := &t.scratch
 	x.skip = append(x.skip[:0], x.found...)

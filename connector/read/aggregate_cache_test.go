@@ -17,7 +17,7 @@ import (
 // withReadings runs a test on a table that has a file for each tablet.
 func withReadings(t *testing.T, l readingsLayout, test func(*readings)) {
 	if !assert.Invariants {
-		t.Skip("only the build tag invariants makes pieces small")
+		t.Skip("only assert.Invariants makes pieces small")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		r := newReadings(t, l)

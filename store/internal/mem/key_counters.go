@@ -66,7 +66,7 @@ func (m *RowSet) ProveNew(b *batch.Batch) bool { return m.counters.add(b, int(m.
 func (m *RowSet) ExcludeAbsent(b *batch.Batch, skip []bool) { m.counters.exclude(b, skip) }
 
 // CheckAbsent asserts that no row of m before end has a key whose lookup is skipped. It runs under
-// the invariants build tag, and examines only the first stored keys. BuildIndex checks the others.
+// assert.Invariants, and examines only the first stored keys. BuildIndex checks the others.
 func (m *RowSet) CheckAbsent(key []byte, end uint32) {
 	for row := range min(int(end), m.Keys.Len(), 32) {
 		assert.That(!bytes.Equal(m.Keys.At(row), key), "store: the lookup of a key was skipped, but row %d has it", row)
