@@ -151,6 +151,9 @@ const FeatureNewestFilesFirst Feature = "live manifests with the newest files fi
 // FeatureLargeDictionaries: a compaction may write files in the format rowset.LargeDictionaries.
 const FeatureLargeDictionaries Feature = "large dictionaries of floats in compacted files"
 
+// FeatureOneDecoder: no node decodes by edition 1, and a connector may have nulls and bytes.
+const FeatureOneDecoder Feature = "one decoder, and the settings nulls and bytes"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -249,6 +252,8 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureNewestFilesFirst:  10,
 	FeatureLargeDictionaries: 10,
+
+	FeatureOneDecoder: 11,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -21,7 +21,7 @@ import (
 // same state. A later feature must also be checked by whatever proposes or writes something of it.
 const (
 	FirstFormat  = 1
-	NewestFormat = 10
+	NewestFormat = 11
 
 	// RollingFormat is the oldest format from which a rolling upgrade starts. The handshake rejects a
 	// node that does not support it, so every peer understands the messages of that format.
