@@ -15,7 +15,8 @@ import (
 	"nyala/store/schema"
 )
 
-// RescueLayout says in which column, and under which paths, a connector rescues values.
+// RescueLayout says in which column, and under which paths, a connector rescues values. It does not
+// depend on Options.NullIsDefault or Options.Base64. Edition only decides whether paths ignore case.
 type RescueLayout struct {
 	Column  string            `json:"column"`
 	Format  string            `json:"format,omitempty"`

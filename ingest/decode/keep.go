@@ -55,7 +55,7 @@ func (row *Row) adviseMissing(column int) {
 }
 
 // SeesNulls reports whether an explicit null differs from an absent field.
-func (o *Options) SeesNulls() bool { return o.Edition2() || o.Op == batch.Merge }
+func (o *Options) SeesNulls() bool { return (o.Edition2() && !o.NullIsDefault) || o.Op == batch.Merge }
 
 // Null records that the record has an explicit null for these columns. In edition 2, a nullable
 // column then stays null instead of taking its default. A merge also clears the stored value.

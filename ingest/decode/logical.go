@@ -144,7 +144,7 @@ func (row *Row) bits(column int, b []byte) Reason {
 // LogicalString appends text, interpreted as l. In edition 2 it is promoted to bytes, as Avro
 // specifies, instead of being decoded as base64.
 func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
-	if row.Columns[column].Type.Kind == schema.Binary && row.Options.Edition2() {
+	if row.Columns[column].Type.Kind == schema.Binary && row.Options.Edition2() && !row.Options.Base64 {
 		return row.Bytes(column, text)
 	}
 	if l.Kind == AsJSON && row.Columns[column].Type.Kind == schema.JSON {

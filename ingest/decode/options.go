@@ -33,6 +33,12 @@ type Options struct {
 	Op                  batch.Op // for every row: Upsert, Insert or Merge
 	// rows are upserts, and a tombstone deletes the row with its key
 	Changes bool
+	// NullIsDefault gives a column its default for an explicit null, as for an absent field. A merge
+	// still clears the stored value.
+	NullIsDefault bool
+	// Base64 encodes a field of bytes for a string column, and decodes a field of text for a binary
+	// column. Otherwise both take the bytes as they are. It concerns only fields that have a schema.
+	Base64 bool
 	// Rescue is the json column for the values that no other column takes. Empty: there is none.
 	Rescue string
 	// OtherRescues are those of the table's other connectors. A write of a column clears its values there too.

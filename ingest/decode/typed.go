@@ -139,7 +139,7 @@ func (row *Row) Bytes(column int, b []byte) Reason {
 		k.AppendBytes(b)
 	case k.Type.Kind == schema.UUID && len(b) == 16:
 		k.AppendFixed16([16]byte(b))
-	case k.Type.Kind != schema.JSON && row.Options.Edition2():
+	case k.Type.Kind != schema.JSON && row.Options.Edition2() && !row.Options.Base64:
 		if !utf8.Valid(b) {
 			return row.Refuse(BadUTF8, "bytes that are valid UTF-8; a column of type binary takes any bytes")
 		}
