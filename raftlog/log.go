@@ -99,9 +99,6 @@ func Open(o Options) (*Log, error) {
 		return nil, err
 	}
 	o.Timings = o.Timings.withDefaults()
-	if o.AwaitMemory == nil {
-		o.AwaitMemory = o.Room
-	}
 	o.SlowWrite = cmp.Or(o.SlowWrite, time.Second)
 	if o.Yield == nil {
 		o.Yield = runtime.Gosched

@@ -65,10 +65,6 @@ type Options struct {
 	Format    int
 	FormatMin func() int
 
-	// Deprecated: releases that present no credentials are always rejected, so RejectOlder is never
-	// called.
-	RejectOlder func() bool
-
 	// VotesFrom returns, for a joining local replica, the index of a committed membership in which
 	// it is not a voter, and otherwise 0. The index must not precede the replica's last removal.
 	// nil means that a dropped replica never rejoins.
@@ -89,8 +85,6 @@ type Options struct {
 	// other nodes wait for it, but only for a bounded time, because the entry that frees memory may
 	// be queued after them. nil means no limit.
 	AwaitMemory func(ctx context.Context) error
-	// Deprecated: use AwaitMemory, which takes precedence.
-	Room func(ctx context.Context) error
 
 	SegmentBytes int64 // size of a WAL segment; 0 means the WAL's default
 	CacheBytes   int64 // size of the entry cache; 0 means the WAL's default

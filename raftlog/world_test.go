@@ -71,7 +71,6 @@ type node struct {
 	gone        bool         // permanently removed
 	test        switches
 	awaitMemory func(ctx context.Context) error // nil means no memory limit
-	room        func(ctx context.Context) error // the same, as the deprecated option
 	appendMax   int
 	recovery    *Recovery // nil: its groups start with all of their members
 	ignores     func(node, incarnation string) bool
@@ -194,7 +193,7 @@ func (n *node) tryUp(bootstrap []Member) error {
 			}
 			return []byte(fmt.Sprintf("%s %d %s", from, method, body)), nil
 		},
-		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, Room: n.room, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
+		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
 		test: n.test, Yield: func() { time.Sleep(time.Duration(n.w.cpuWait.Load())) },
 	}
 	l, err := Open(options)

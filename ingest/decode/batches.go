@@ -29,7 +29,8 @@ const (
 
 // ArraySplitter is a Format that can read batches.
 type ArraySplitter interface {
-	Splitter
+	Format
+	FieldLister
 	// SplitArrays passes the elements of the arrays at Batches.Arrays to Batches.Add, each after those
 	// inside it. It stops at the first reason. A null array has no elements.
 	SplitArrays(value []byte, to *Batches) Reason
@@ -53,8 +54,7 @@ type Element struct {
 // the rows. The first call splits the record. An enclosing element is read once, when its first row
 // is. So each level costs one pass over the record.
 type Batches struct {
-	Splitter
-	splitter ArraySplitter // the same format
+	ArraySplitter // the format of the rows
 	// Arrays has the path of each level's array, relative to an element of that level.
 	Arrays [][]string
 	splits bool    // false: a probe whose columns are the same for all elements
@@ -109,14 +109,11 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 		return nil, err
 	}
 
-	// A format that can split only one array is enough unless the arrays are nested.
-	b.Splitter, _ = rowFormat.(Splitter)
-	b.splitter, _ = rowFormat.(ArraySplitter)
-	if b.splitter == nil && b.Splitter != nil && rows == 1 {
-		b.splitter = oneArray{b.Splitter}
-	} else if b.splitter == nil {
+	splitter, ok := rowFormat.(ArraySplitter)
+	if !ok {
 		return nil, errors.New("decode: rows: the format " + o.Format + " has no batches")
 	}
+	b.ArraySplitter = splitter
 	return b, nil
 }
 
@@ -228,7 +225,7 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		element := &b.levels[len(b.Arrays)].elements[row.Record.Element]
 		blank = element.blank
 		if reason = b.enter(len(b.Arrays)-1, element.parent, value); reason == "" {
-			if op, reason = b.splitter.ReadElement(element); reason != "" {
+			if op, reason = b.ReadElement(element); reason != "" {
 				row.Fault.At += element.At
 			}
 		}
@@ -257,7 +254,7 @@ func (b *Batches) open(value []byte) Reason {
 	if !b.splits {
 		return ""
 	}
-	switch reason := b.splitter.SplitArrays(value, b); {
+	switch reason := b.SplitArrays(value, b); {
 	case reason != "":
 		b.levels[len(b.Arrays)].elements = nil
 		return reason

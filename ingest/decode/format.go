@@ -71,8 +71,6 @@ type Row struct {
 
 	deferred []int // columns that get a placeholder; written by Batches.Defer, reset by Release
 
-	elementType any // Element.Type of the value that SplitOneArray split last
-
 	rescue  *rescuer // nil: nothing is rescued
 	derived *derived // nil: the table has no such column
 

@@ -50,17 +50,6 @@ var leaves = map[string][]string{
 	"tools/child": {"connector"},
 }
 
-// moved maps the former import paths of packages to their current ones. A former path forwards to
-// its current one, even upwards, and nothing here imports it.
-var moved = map[string]string{
-	"connector/child": "tools/child",
-	"connector/demo":  "tools/demo",
-	"connector/perf":  "tools/perf",
-	"connector/query": "connector/read/query",
-	"connector/wait":  "internal/wait",
-	"ingest/broker":   "tools/broker",
-}
-
 // outside says which rooms may import a package from elsewhere. The longest prefix of its path that
 // stands here decides; what does not stand here may not be imported at all: a new one is a
 // decision, and has its reason in docs/internals/dependencies.md.
@@ -135,7 +124,7 @@ func (f sourceFile) dir() string {
 // internal/ROOM belongs to ROOM. Unlike one below ROOM/internal, the rooms above may import it.
 func topFolder(dir string) string {
 	if dir == "internal/launch" {
-		return "tools" // it starts processes with tools/child; a released type embeds its Node, so its path stays
+		return "tools" // it starts processes with tools/child
 	}
 	first, rest, _ := strings.Cut(dir, "/")
 	second, _, _ := strings.Cut(rest, "/")
@@ -270,12 +259,6 @@ func threadsAJob(f sourceFile, imported string) bool {
 }
 
 func ownImportFault(from, to string) string {
-	if current, ok := moved[to]; ok {
-		return "the package has moved to " + current
-	}
-	if current, ok := moved[from]; ok && current == to {
-		return ""
-	}
 	if from == foundation {
 		return "the package imports nothing of ours"
 	}
@@ -407,9 +390,6 @@ func TestImportRules(t *testing.T) {
 		{"ingest/run.go", "nyala/configs", false},
 		{"ingest/run.go", "nyala/store/batch", true},
 		{"ingest/run.go", "nyala/connector", false},
-		{"ingest/broker/deprecated.go", "nyala/tools/broker", true},
-		{"ingest/broker/deprecated.go", "nyala/tools/demo", false},
-		{"ingest/run.go", "nyala/ingest/broker", false},
 		{"store/tablet.go", "nyala/raftlog", false},
 		{"raftlog/wal/wal.go", "nyala/store/vfs", true},
 		{"raftlog/wal/wal.go", "nyala/store", false},

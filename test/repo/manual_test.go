@@ -63,9 +63,6 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			targets = linksOf(name, text)
 		}
 		for line := range strings.Lines(text) {
-			if name == "configs/deprecated.go" && !strings.HasPrefix(line, "//") {
-				continue // a released constant keeps its value, which has a page's former path
-			}
 			if strings.Contains(line, "docs/") { // the pattern alone takes seconds
 				targets = append(targets, namedPage.FindAllString(line, -1)...)
 			}

@@ -229,12 +229,3 @@ fails:
 	s.expect(start+"waits fails", 1, "both: FAILED")
 	s.expect(start+"fails hangs", 1, "both: FAILED")
 }
-
-func TestAPICheckExcusesNoNewBreak(t *testing.T) {
-	s := sandbox{t, t.TempDir()}
-	s.write("tools/api/check", readFile(t, "tools/api/check"))
-	s.write("tools/api/breaks.txt", "73880af0 ./store/where.Parse: removed\n")
-	if out, status := run(t, s.dir, "bash", "tools/api/check", "true", s.dir); status != 1 || !strings.Contains(out, "cannot excuse") {
-		t.Errorf("got exit status %d, want 1 and the reason:\n%s", status, out)
-	}
-}

@@ -7,16 +7,6 @@ import (
 	"nyala/store/batch"
 )
 
-// Split implements decode.Splitter.
-//
-// Deprecated: use [Decoder.SplitArrays] and [Decoder.ReadElement].
-func (d *Decoder) Split(value []byte, add func([]byte, int) decode.Reason) decode.Reason {
-	return decode.SplitOneArray(d, value, add)
-}
-
-// Element implements decode.Splitter.
-func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.ReadOneElement(d, b) }
-
 // SplitArrays implements decode.ArraySplitter.
 func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
 	d.last = nil
