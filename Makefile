@@ -33,7 +33,7 @@ BENCHTIME ?= 0.3s
 COUNT     ?= 5
 # Of make race. The tests run with -short, because the detector makes them ten times slower.
 RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
-TAGS      = kafka,login,debezium,overload,nemesis,network,foreign,mistakes,scale
+TAGS      = external
 # make lint runs vet once, with all tags.
 GOTEST    = $(GO) test -vet=off
 INVARIANTS = -ldflags=-X=nyala/offsets/assert.invariants=on
@@ -115,10 +115,10 @@ image-sql: image-context ## the SQL gateway's image, with DuckDB; needs python3 
 		$(if $(SQL_BASE),--build-arg BASE=$(SQL_BASE)) --file $(BIN)/image/Containerfile-sql --tag $(IMAGE_SQL) $(BIN)/image
 
 test-containers: ## the images, Compose file and Helm chart; needs root on Linux, buildah, umoci, runc, openssl, python3 with venv and micromamba
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/manual/containers $(ARGS)
+	$(GOTEST) -tags external -count 1 -timeout 20m ./test/manual/containers $(ARGS)
 
 test-monitoring: ## the alert rules and the dashboard; needs prometheus, promtool and python3 with venv
-	$(GOTEST) -tags foreign -count 1 ./test/interop/prometheus
+	$(GOTEST) -tags external -count 1 ./test/interop/prometheus
 
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"
 	./nyala demo $(ARGS)
@@ -143,8 +143,7 @@ GO_CLIENT = cd clients/go && $(GOTEST) -count 1 -timeout 2m .
 test: ## the style rules and the quick tests, which need only Go; with PACKAGES=./store/... or ARGS, also the slow tests
 ifeq ($(origin PACKAGES)$(ARGS),file)
 	@$(MAKE) --no-print-directory style
-	@mkdir -p bin && sh .ci/quick --overlay >bin/quick.json
-	$(SHORT) -overlay bin/quick.json -exec 'sh "$(CURDIR)/.ci/quick"' $(PACKAGES)
+	$(SHORT) $(PACKAGES)
 	$(GO_CLIENT)
 	@echo 'These were the quick tests. To run the slow ones too, name the packages: make test PACKAGES=./store/...'
 else
@@ -162,9 +161,9 @@ test-full: ## the tests of the three targets above in one run, each on all cores
 	GOGC=300 $(GOTEST) $(INVARIANTS) -count 1 -timeout 30m $(PACKAGES) $(ARGS)
 
 test-real: ## kills and the last upgrade with Apache Kafka, and DuckDB on a live table; needs a JDK, mvn and python3 with venv
-	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' invariants,kafka ./test/acceptance \
+	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' external ./test/acceptance \
 		-vet=off -count 1 -timeout 15m -chaos.events 500000 $(ARGS)
-	.ci/go-test TestDuckDBReadsLiveTables invariants,foreign ./test/interop/engines -vet=off -count 1 -timeout 8m $(ARGS)
+	.ci/go-test TestDuckDBReadsLiveTables external ./test/interop/engines -vet=off -count 1 -timeout 8m $(ARGS)
 
 test-changed: ## the suites that the changes touch; BASE=main DRY_RUN=1 SUITES="test-login test-console"
 	@.ci/suites changed $(if $(DRY_RUN),--dry-run) $(if $(BASE),--base '$(BASE)') $(SUITES)
@@ -181,153 +180,153 @@ nightly: ## fresh seeds, mutations, long race runs and large tables; PART=3 FROM
 	@.ci/suites nightly $(TIER_FLAGS)
 
 test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn; SEED=17
-	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 10m -count 1 ./test/kafka $(ARGS)
-	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 10m -count 1 ./test/kafka $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
 
 .PHONY: test-failover
 test-failover: ## a failover and a failback with MirrorMaker 2, and unclean leader elections; needs a JDK and mvn
-	$(GOTEST) -tags kafka -timeout 30m -count 1 ./test/faults/failover $(ARGS)
+	$(GOTEST) -tags external -timeout 30m -count 1 ./test/faults/failover $(ARGS)
 
 .PHONY: test-login
 test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK, mvn, npm, openssl, krb5-kdc and krb5-admin-server
-	$(GOTEST) $(INVARIANTS) -tags login -timeout 15m -count 1 -run RealKafka ./test/interop/kafkalogin $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 15m -count 1 -run RealKafka ./test/interop/kafkalogin $(ARGS)
 
 test-debezium: ## Debezium with three databases; needs postgresql, a JDK, mvn, micromamba, python3 with venv; CHANGES=100000 SEED=17
-	$(GOTEST) $(INVARIANTS) -tags debezium -timeout 40m -count 1 -v -run RealPrograms ./test/interop/debezium -changes $(CHANGES) -seed $(SEED)
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 40m -count 1 -v -run RealPrograms ./test/interop/debezium -changes $(CHANGES) -seed $(SEED)
 
 .PHONY: test-envelopes
 test-envelopes: ## Maxwell on MariaDB, and MongoDB's connector; needs mariadbd, a JDK, mvn, micromamba, python3 with venv; SEED=17
-	$(GOTEST) $(INVARIANTS) -tags debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/interop/debezium -seed $(SEED)
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 20m -count 1 -v -run RealEnvelopes ./test/interop/debezium -seed $(SEED)
 
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
-	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/faults/overload
+	$(GOTEST) -tags external -timeout 20m -count 1 -v ./test/faults/overload
 
 chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 ROUNDS=1
-	$(GOTEST) $(INVARIANTS) -tags kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
+	$(GOTEST) $(INVARIANTS) -tags external -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
 		-chaos -chaos.seed $(SEED) -chaos.events $(EVENTS) -chaos.rounds $(ROUNDS)
 
 # Without the tag invariants: its checks grow with the rows in memory, and the nodes are to work as they do for users.
 nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17 ARGS="-nemesis.faults ring,clocks"
-	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/faults/nemesis \
+	$(GOTEST) -tags external -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/faults/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
 .PHONY: scale
 scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a JDK and mvn; PART=1 or SHAPE=zipf; ARGS=-scale.size=0.1
-	$(GOTEST) -tags scale -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' -scale.shape='$(SHAPE)' $(ARGS)
+	$(GOTEST) -tags external -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' -scale.shape='$(SHAPE)' $(ARGS)
 
 test-nemesis: ## a short nemesis, and the procedures of docs/operate
-	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/faults/nemesis -nemesis.short -nemesis.seed 1
+	$(GOTEST) -tags external -timeout 20m -count 1 -parallel 3 ./test/faults/nemesis -nemesis.short -nemesis.seed 1
 
 .PHONY: test-network
 test-network: ## faults of networks, zones, disks and brokers; needs root on Linux, ip, mkfs.ext4, a JDK and mvn; ARGS='-run /flapping'
-	$(GOTEST) -tags network -timeout 40m -count 1 -parallel 4 -v ./test/faults/network $(ARGS)
+	$(GOTEST) -tags external -timeout 40m -count 1 -parallel 4 -v ./test/faults/network $(ARGS)
 
 test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs python3 with venv, micromamba, npm, postgresql, mariadbd
-	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/interop/parquet
-	$(GOTEST) -tags foreign -count 1 ./test/serializers
-	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
-	$(GOTEST) -tags foreign -run 'BackupAndRestore|ExportsThrough|MinIOConforms' -count 1 -timeout 15m ./test/interop/s3
+	$(GOTEST) -tags external -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/interop/parquet
+	$(GOTEST) -tags external -count 1 ./test/serializers
+	$(GOTEST) -tags external -run ForeignClocks -count 1 -v ./ingest/decode/json
+	$(GOTEST) -tags external -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
+	$(GOTEST) -tags external -run 'BackupAndRestore|ExportsThrough|MinIOConforms' -count 1 -timeout 15m ./test/interop/s3
 
 .PHONY: test-hdfs
 test-hdfs: ## exports and backups in a real HDFS, with a failover, Kerberos and TLS; needs a JDK and mvn
-	$(GOTEST) $(INVARIANTS) -tags foreign -count 1 -timeout 20m -v ./test/interop/hdfs $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -count 1 -timeout 20m -v ./test/interop/hdfs $(ARGS)
 
 .PHONY: test-old-readers
 test-old-readers: ## Spark 3.3, Hive 2.3's reader and Iceberg 1.10 read exports and live tables; needs a JDK and mvn
-	$(GOTEST) -tags foreign -run OldSpark -count 1 -timeout 20m ./test/interop/parquet
+	$(GOTEST) -tags external -run OldSpark -count 1 -timeout 20m ./test/interop/parquet
 
 .PHONY: test-catalogs test-lake-readers bench-lake
 test-catalogs: ## exports in Iceberg's REST catalog, on SQLite and on a Hive Metastore, and in moto's Glue; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -p 1 -count 1 -timeout 20m ./test/interop/catalogs ./test/interop/glue $(ARGS)
+	$(GOTEST) -tags external -p 1 -count 1 -timeout 20m ./test/interop/catalogs ./test/interop/glue $(ARGS)
 
 test-lake-readers: ## seven engines read Iceberg exports that 0.6.0 has begun; needs python3 with venv, micromamba, a JDK and mvn
-	$(GOTEST) -tags foreign -run AllReadersFollow -count 1 -timeout 20m ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run AllReadersFollow -count 1 -timeout 20m ./test/interop/engines $(ARGS)
 
 bench-lake: ## files, bytes and DuckDB's CPU time after 200 Iceberg exports, and an export of one row; needs python3 with venv; ARGS=-exports.release=7014cd67
-	$(GOTEST) -tags foreign -run '^$$' -bench 'AgedExport|ExportOfOneRow' -benchtime 1x -timeout 1h ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench 'AgedExport|ExportOfOneRow' -benchtime 1x -timeout 1h ./test/interop/engines $(ARGS)
 
 .PHONY: test-cold bench-cold
 test-cold: ## cold ranges with MinIO, SeaweedFS and DuckDB, through outages and purges; needs git, python3 with venv, micromamba and unshare; ARGS='-run /lost'
-	$(GOTEST) -tags foreign -run ColdRanges -count 1 -parallel 20 -timeout 30m -v ./test/interop/s3 $(ARGS)
+	$(GOTEST) -tags external -run ColdRanges -count 1 -parallel 20 -timeout 30m -v ./test/interop/s3 $(ARGS)
 
 bench-cold: ## scans of a cold range with 30 ms of latency, against a local range; needs python3 with venv and micromamba
-	$(GOTEST) -tags foreign -run '^$$' -bench ColdScan -benchtime 1x -timeout 30m ./test/interop/s3 $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench ColdScan -benchtime 1x -timeout 30m ./test/interop/s3 $(ARGS)
 
 .PHONY: bench-folders
 bench-folders: ## publishing 10 million rows beside a one-time export, and a quiet year of folders; needs Linux, python3 with venv and micromamba
-	$(GOTEST) -tags foreign -run '^$$' -bench 'PublishPeriod|QuietYear' -benchtime 1x -timeout 2h ./test/interop/s3 $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench 'PublishPeriod|QuietYear' -benchtime 1x -timeout 2h ./test/interop/s3 $(ARGS)
 
 .PHONY: test-online test-spark test-trino tpch bench-live bench-engines
 test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/faults/tablechanges $(ARGS)
+	$(GOTEST) -tags external -count 1 -timeout 20m ./test/faults/tablechanges $(ARGS)
 
 .PHONY: test-connect
 test-connect: ## the Kafka Connect interface beside a real worker, and with three clients; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/interop/kafkaconnect
+	$(GOTEST) -tags external -count 1 -timeout 15m ./test/interop/kafkaconnect
 
 .PHONY: test-etl
 test-etl: ## Parquet folders in HDFS and MinIO, with Apache Kafka, kills and Spark 3.3; needs python3 with venv, micromamba, a JDK and mvn
-	$(GOTEST) $(INVARIANTS) -tags foreign -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -count 1 -timeout 25m -v ./test/interop/etl $(ARGS)
 
 .PHONY: test-hbase
 test-hbase: ## docs/sources/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
-	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/hbase $(ARGS)
+	$(GOTEST) -tags external -count 1 -timeout 20m -v ./test/interop/hbase $(ARGS)
 
 .PHONY: test-telemetry
 test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/interop/opentelemetry
+	$(GOTEST) -tags external -count 1 -timeout 15m -v ./test/interop/opentelemetry
 
 .PHONY: test-clients
 test-clients: ## the conformance suite, and the clients' pages through restarts; needs curl, nginx, python3 with venv, a JDK and mvn; ARGS=-languages=go
-	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
+	$(GOTEST) -tags external -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
 .PHONY: test-application
 test-application: ## the worked application, the tutorial and the recipes, with DuckDB and Apache Kafka; needs curl, psql, python3 with venv, a JDK and mvn
-	$(GOTEST) $(INVARIANTS) -tags kafka -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
+	$(GOTEST) $(INVARIANTS) -tags external -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
-	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/openapi $(ARGS)
+	$(GOTEST) -tags external -count 1 -timeout 20m -v ./test/interop/openapi $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
 test-dashboards: ## conditions, aggregates and time macros against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2, -condition.seed=2 or -utc.seed=2
-	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|TimeMacros|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run 'AggregatesEqual|ConditionsEqual|JSONLookups|TimeMacros|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
 .PHONY: test-sql
 test-sql: ## the SQL gateway with real clients, beside PostgreSQL; needs Linux, postgresql, odbc-postgresql, unixodbc, python3 with venv, a JDK, mvn, npm and cargo
-	$(GOTEST) -tags foreign -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
+	$(GOTEST) -tags external -skip Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
 .PHONY: test-sql-generated test-sql-paths bench-sql
 test-sql-paths: ## 20,000 generated statements on the SQL gateway's fast path and in DuckDB, and every time zone; needs python3 with venv; SEED=2
-	$(GOTEST) -tags foreign -run 'BothPathsReturn|EveryZone' -count 1 -timeout 90m -v ./test/interop/postgres \
+	$(GOTEST) -tags external -run 'BothPathsReturn|EveryZone' -count 1 -timeout 90m -v ./test/interop/postgres \
 		-paths.statements 20000 -paths.zones 1 -paths.seed $(SEED) $(ARGS)
 
 test-sql-generated: ## 20,000 generated statements in the SQL gateway and in PostgreSQL; needs postgresql and python3 with venv; SEED=2
-	$(GOTEST) -tags foreign -run GeneratedStatements -count 1 -timeout 90m -v ./test/interop/postgres \
+	$(GOTEST) -tags external -run GeneratedStatements -count 1 -timeout 90m -v ./test/interop/postgres \
 		-generated.statements 20000 -generated.seed $(SEED) $(ARGS)
 
 bench-sql: ## the CPU time of the SQL gateway's adaptations, beside DuckDB's own spellings; needs Linux and python3 with venv
-	$(GOTEST) -tags foreign -run '^$$' -bench Adaptations -benchtime 1x -timeout 0 ./test/interop/postgres $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench Adaptations -benchtime 1x -timeout 0 ./test/interop/postgres $(ARGS)
 
 .PHONY: test-superset
 test-superset: ## Apache Superset draws the demo's events through the SQL gateway; needs python3 with venv and chromium; ARGS="-superset.shot /tmp/chart.png"
-	$(GOTEST) -tags foreign -run Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
+	$(GOTEST) -tags external -run Superset -count 1 -timeout 30m ./test/interop/postgres $(ARGS)
 
 .PHONY: test-dbt
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
-	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
 
 .PHONY: bench-copy
 bench-copy: ## Polars reads 5 million rows from the SQL gateway and from PostgreSQL; needs Linux, postgresql and python3 with venv
-	$(GOTEST) -tags foreign -run SpeedOfCopy -count 1 -timeout 30m -v ./test/interop/postgres -copy.rows 5000000 $(ARGS)
+	$(GOTEST) -tags external -run SpeedOfCopy -count 1 -timeout 30m -v ./test/interop/postgres -copy.rows 5000000 $(ARGS)
 
 .PHONY: bench-time
 bench-time: ## grouping by time in nyala sql, beside DuckDB's built-in functions
-	$(GOTEST) -tags foreign -run '^$$' -bench GroupByTime -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench GroupByTime -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
-	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: test-console lint-console
 CONSOLE = $(BIN)/console/node_modules
@@ -338,7 +337,7 @@ $(CONSOLE)/.package-lock.json: test/interop/console/package-lock.json
 
 test-console: $(CONSOLE)/.package-lock.json ## the console in Chromium; needs npm and chromium; ARGS="-console.shots /tmp/shots"
 	node --test-reporter=spec test/interop/console/units.test.js
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/interop/console $(ARGS)
+	$(GOTEST) -tags external -count 1 -timeout 20m ./test/interop/console $(ARGS)
 
 lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and whether its uPlot is the pinned one; needs npm
 	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/interop/console test/interop/postgres/drivers
@@ -348,20 +347,20 @@ lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and
 	done
 
 test-spark: ## Spark reads live tables while nodes are killed, and writes a DataFrame; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -run 'SparkReads|SparkWrites' -count 1 -timeout 20m ./test/interop/engines
+	$(GOTEST) -tags external -run 'SparkReads|SparkWrites' -count 1 -timeout 20m ./test/interop/engines
 
 test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba
-	$(GOTEST) -tags foreign -run TrinoReads -count 1 -timeout 20m ./test/interop/engines
+	$(GOTEST) -tags external -run TrinoReads -count 1 -timeout 20m ./test/interop/engines
 
 SCALE ?= 1
 tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SCALE=1
-	$(GOTEST) -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/interop/engines -tpch.scale $(SCALE)
+	$(GOTEST) -tags external -run TPCH -count 1 -timeout 0 -v ./test/interop/engines -tpch.scale $(SCALE)
 
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
-	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/interop/engines -live.events $(EVENTS)
+	$(GOTEST) -tags external -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/interop/engines -live.events $(EVENTS)
 
 bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of updated tables; 25 minutes; ARGS="-ranges.other BINARY"
-	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates|Changes' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags external -run '^$$' -bench 'Ranges|Updates|Changes' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: compare
 compare: build ## benchmarks beside HBase, Kudu, ClickHouse and QuestDB; needs a JDK, mvn and python3 with venv; ARGS="-only dashboard"
@@ -459,7 +458,6 @@ bench-store: bench ## the same, and writes docs/internals/bench.txt anew
 GOFMT = "$$($(GO) env GOROOT)/bin/gofmt" -s
 # ruff and Biome run if make lint-python and make lint-console have installed them.
 fmt: ## formats the code, wraps long comments, and lists what is left of the style rules
-	@find . -path ./bin -prune -o -name '*.go' -exec $(GO) run ./tools/internal/wrap -- {} +
 	@$(GOFMT) -l -w .
 	@[ ! -x $(BIN)/ruff/bin/ruff ] || $(BIN)/ruff/bin/ruff format --quiet --no-cache $(PYTHON_CLIENT)
 	@[ ! -x $(CONSOLE)/.bin/biome ] || $(CONSOLE)/.bin/biome format --write connector/internal/http/console test/interop/console

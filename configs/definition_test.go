@@ -31,8 +31,10 @@ func mustParse(t *testing.T, text string) *Config {
 
 func acceptAll(*Config) []Rejection { return nil }
 
-//nyala:slow
 func TestStoredDefinitionReadsBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	long := mustParse(t, nodeSections+shop+"  - {name: z, topics: [z], table: shop_b, format: avro, schema: '{}'}")
 	k := &long.Connectors[1]
 	for i := range 3000 {

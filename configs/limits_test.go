@@ -6,8 +6,10 @@ import (
 	"testing"
 )
 
-//nyala:slow
 func TestSmallDefinitionsCauseBoundedWork(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	lines := func(n int, format string) string {
 		var b strings.Builder
 		for i := range n {

@@ -24,9 +24,10 @@ import (
 // stalls and the network fails. Owners wait for memory and ranges, and sessions end meanwhile.
 // Every record must be stored exactly once. NYALA_SEED replays one seed, and NYALA_SEEDS runs more
 // seeds.
-//
-//nyala:slow
 func TestChaos(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	seeds := 10
 	if testing.Short() {
 		seeds = 3

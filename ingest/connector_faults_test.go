@@ -261,9 +261,10 @@ func TestRecreatedMeanwhile(t *testing.T) {
 
 // TestPartitionAddedWhileAway adds a partition while all static members are briefly down. They
 // regain their old assignments when they return, and the new partition is still read.
-//
-//nyala:slow
 func TestPartitionAddedWhileAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 3})
 		var nodes []*node

@@ -22,9 +22,10 @@ func (w *world) moveLeader() {
 // TestEpochAfterGap changes the leader just before a batch that is too large. The earlier records
 // do not reveal the epoch after it: committing theirs would look like a rewritten log at the next
 // start.
-//
-//nyala:slow
 func TestEpochAfterGap(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		w := largeTopics(t, 1)
 		w.produce("app", 0, 0, 3)

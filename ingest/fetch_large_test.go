@@ -127,9 +127,10 @@ var codecs = map[string]kgo.CompressionCodec{
 
 // TestDecompressionBomb sends a batch that expands too much. Depending on the policy, it becomes a
 // gap or the partition stops. No more than the limit is ever decompressed.
-//
-//nyala:slow
 func TestDecompressionBomb(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, codec := range codecs {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -162,9 +163,10 @@ func TestDecompressionBomb(t *testing.T) {
 
 // TestManyBombs sends batches that each expand to just below the limit, and that one fetch could
 // return together.
-//
-//nyala:slow
 func TestManyBombs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		const each, rounds, partitions = 8 << 20, 4, 6
 		w := largeTopics(t, partitions)

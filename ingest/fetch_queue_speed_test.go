@@ -9,9 +9,10 @@ import (
 // TestBacklogBesideQuietPartitions reads one partition's backlog, alone and next to many idle
 // partitions, some of them on its broker. If it were paused repeatedly, it would miss a fetch each
 // time and wait for that to end.
-//
-//nyala:slow
 func TestBacklogBesideQuietPartitions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const batches, records = 200, 50
 	for _, wait := range []time.Duration{fetchWait, remoteWait} {
 		read := func(partitions int32) (took time.Duration) {

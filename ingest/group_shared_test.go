@@ -59,9 +59,10 @@ func TestSecondClusterStaysOutOfGroup(t *testing.T) {
 
 // TestTwoClustersAtOnce starts two clusters at about the same time, so that each may find an empty
 // group. Soon one of them reads everything, and the other reports why it does not.
-//
-//nyala:slow
 func TestTwoClustersAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for i, apart := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond,
 		time.Second} {
 		for _, pair := range [][2]Cluster{{clusters[i%2], clusters[(i+1)%2]}, {clusters[1], clusters[2]}} {
@@ -124,9 +125,10 @@ func (w *world) loseState() {
 
 // TestLostState starts a new cluster in a group with an old cluster's commits, which refer to rows
 // that do not exist.
-//
-//nyala:slow
 func TestLostState(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, c := range map[string]struct {
 		before Cluster
 		start  Start

@@ -31,9 +31,10 @@ func TestMissingSASLIsNamedAtOnce(t *testing.T) {
 
 // TestFailedLoginLeavesNoReason breaks one kind of connection while no login is possible. The topic
 // is idle, so no record clears a reason.
-//
-//nyala:slow
 func TestFailedLoginLeavesNoReason(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.Metadata, kmsg.Heartbeat} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorldWithSASL(t)

@@ -19,9 +19,10 @@ import (
 
 // TestBlocks builds the entries of many tablets, and compares them with the chunks' rows before
 // they were copied into blocks. Some rows have nulls, some are deletes, and some are rejected.
-//
-//nyala:slow
 func TestBlocks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := benchSchema()
 	for _, c := range []int{7, 10} {
 		s.Columns[c].Nullable = true

@@ -14,9 +14,10 @@ import (
 
 // TestMissedDeletes lets a consumer of a compacted topic lag by more than half of the tombstone
 // retention.
-//
-//nyala:slow
 func TestMissedDeletes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, c := range map[string]struct {
 		policy  string
 		changes bool

@@ -246,9 +246,10 @@ func (r *changeRules) explore() (states int, fault string) {
 
 // TestSettingsChange visits every state for all routings of two records before and after the
 // change, and for some routings of three.
-//
-//nyala:slow
 func TestSettingsChange(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	var worlds [][changeVersions][]int
 	for n := range 81 {
 		worlds = append(worlds, [changeVersions][]int{{n % 3, n / 3 % 3}, {n / 9 % 3, n / 27}})
@@ -269,9 +270,10 @@ func TestSettingsChange(t *testing.T) {
 }
 
 // Every rule is necessary: removing it causes a violation in some state.
-//
-//nyala:slow
 func TestSettingsChangeNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, change := range map[string]func(*changeRules){
 		"tablets get no floor":                        func(r *changeRules) { r.noFloor = true },
 		"ledgers are read before they have the floor": func(r *changeRules) { r.readFirst = true },

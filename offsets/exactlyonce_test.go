@@ -336,8 +336,10 @@ func routings(n int, visit func([]int)) {
 	extend(nil, 0)
 }
 
-//nyala:slow
 func TestExactlyOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	total, worlds := 0, 0
 	routings(4, func(route []int) {
 		for _, first := range []bool{false, true} {
@@ -371,9 +373,10 @@ func (r *rules) checkWith(check func(*Ledger, Segment) error) {
 }
 
 // Every rule is necessary: removing it causes a violation.
-//
-//nyala:slow
 func TestExactlyOnceNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for name, change := range map[string]func(*rules){
 		"segments are never rejected": func(r *rules) {
 			r.checkWith(func(*Ledger, Segment) error { return nil })

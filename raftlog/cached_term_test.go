@@ -8,9 +8,10 @@ import (
 
 // TestRule13InstallAtLastIndex: a manifest replaces a follower's log at exactly the log's last
 // index.
-//
-//nyala:slow
 func TestRule13InstallAtLastIndex(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	both(t, 13, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		old, l := w.makeTail(8)

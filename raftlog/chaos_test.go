@@ -28,9 +28,10 @@ type chaos struct {
 
 // TestChaos: under any faults, replicas agree, acknowledged writes are applied once, and the group
 // recovers.
-//
-//nyala:slow
 func TestChaos(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	first, count := 0, *chaosSeeds
 	if testing.Short() {
 		count = min(count, 3)

@@ -43,9 +43,10 @@ func failover(t *testing.T, seed uint64, fault func(w *world, victim, other *nod
 }
 
 // TestFailoverTimes bounds the median in virtual time, with the default timings.
-//
-//nyala:slow
 func TestFailoverTimes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range []struct {
 		name  string
 		limit time.Duration

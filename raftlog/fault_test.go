@@ -157,9 +157,10 @@ func TestProposeAgain(t *testing.T) {
 }
 
 // TestBigEntries: large entries arrive intact over a slow link, and do not cause an election.
-//
-//nyala:slow
 func TestBigEntries(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.net.SetBandwidth(12 << 20) // an entry takes 0.7 s, more than three heartbeat timeouts

@@ -34,8 +34,10 @@ func wireOf(m *message, urgent ...*message) []byte {
 	return out
 }
 
-//nyala:slow
 func TestFrames(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 1))
 	sizes := []int{0, 0, 1, 7, 8, 100, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3*chunkBytes + 5}
 	for range 300 {

@@ -27,9 +27,10 @@ func (s *shortage) await(ctx context.Context) error {
 // TestFollowerWithoutMemory: a follower under memory pressure accepts large entries slowly, and
 // small ones immediately. It neither campaigns nor delays the others, and catches up soon after the
 // pressure ends.
-//
-//nyala:slow
 func TestFollowerWithoutMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const appendMax = 4
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -14,9 +14,10 @@ import (
 // TestRule12PipelineSurvivesErrors reproduces the hang of hashicorp/raft's own transports: a
 // follower's log fails for 30 ms under load, and replication to it must continue. With those
 // transports one run in a few hung, so this test injects fifty faults.
-//
-//nyala:slow
 func TestRule12PipelineSurvivesErrors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.timings.Watchdog = time.Hour // the watchdog must not mask the bug

@@ -76,8 +76,10 @@ func (w *world) makeTail(entries int) (old, leader *node) {
 	return old, leader
 }
 
-//nyala:slow
 func TestRule01InstallDropsStaleEntries(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	both(t, 1, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		old, l := w.makeTail(40)
@@ -131,8 +133,10 @@ func TestRule01CrashDuringInstall(t *testing.T) {
 	})
 }
 
-//nyala:slow
 func TestRule02AppendIsShifted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	both(t, 2, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
 		l := w.waitLeader()
@@ -406,9 +410,10 @@ func TestRule08MembersAsOfDurableIndex(t *testing.T) {
 }
 
 // TestRule09SlowInstall: an install, and the fetch before it, may outlast every other timeout.
-//
-//nyala:slow
 func TestRule09SlowInstall(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, limit := range []time.Duration{time.Minute, 10 * time.Second} {
 		sim(t, func(t *testing.T) {
 			w := newWorld(t, 1)

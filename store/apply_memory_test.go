@@ -121,9 +121,10 @@ func (f heapWatchedFile) WriteAt(p []byte, off int64) (int, error) {
 }
 
 // An entry of 4 KB updates 64 MiB of rows, first in a file and then in the MemRowSet.
-//
-//nyala:slow
 func TestSmallEntryOfLargeRowsStaysWithinMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, rule := range []schema.MergeRule{"", schema.MergeFirst} {
 		t.Chdir(t.TempDir())
 		heap := &heapWatcher{FS: vfs.OS()}
@@ -256,9 +257,10 @@ func TestDamagedSpillFileIsNoDivergence(t *testing.T) {
 }
 
 // A row has 200 large values, one of them JSON. A page of each is far more than the Budget.
-//
-//nyala:slow
 func TestUpdateOfWideLargeRowsStaysWithinMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	t.Chdir(t.TempDir())
 	table, heap, keys := pairSchema(), &heapWatcher{FS: vfs.OS()}, []int64{}
 	for id := range schema.ColumnID(200) {
@@ -298,9 +300,10 @@ func TestUpdateOfWideLargeRowsStaysWithinMemory(t *testing.T) {
 
 // Each row has one large value, and the next row has it in another column. One value of each column, which Apply
 // reads ahead, is 20 MB. If each column also kept the memory of a batch, the heap would grow by over 100 MiB.
-//
-//nyala:slow
 func TestUpdateOfRowsOfManyKindsStaysWithinMemory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const kinds = 199
 	t.Chdir(t.TempDir())
 	table, heap, keys := pairSchema(), &heapWatcher{FS: vfs.OS()}, []int64{}

@@ -17,9 +17,10 @@ import (
 
 // Repeated flushes are compacted into few files, identically on all replicas, while rows are
 // overwritten. The leader writes the files, and the followers copy most of them.
-//
-//nyala:slow
 func TestCompaction(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
 		defer g.close()
@@ -60,9 +61,10 @@ func TestCompaction(t *testing.T) {
 
 // Rows that were overwritten 20 times take little more space than at first, once the old versions
 // have left the history. TestCompactionPolicy pins the write amplification.
-//
-//nyala:slow
 func TestOverwrittenRowsAreReclaimed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const rows, times, flushes = 4000, 20, 60
 	for name, key := range map[string]func(rng *rand.Rand, n int64) int64{
 		"in turn":   func(_ *rand.Rand, n int64) int64 { return n % rows },

@@ -18,9 +18,10 @@ import (
 
 // Every entry sets all keys to the same new value. A scan must therefore find each key once, all
 // with one value, regardless of concurrent freezes, encodes and commits.
-//
-//nyala:slow
 func TestScansWhileApplying(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const keys, writes, flushes = 100, 200, 4
 	var tablet *Tablet
 	var index uint64

@@ -141,9 +141,10 @@ var namedOffset = regexp.MustCompile(` at \d+|(missing|not exist|bytes of hash)`
 // must report the damage that matters. Open must reject the file by name, or scans must fail rather
 // than return wrong rows. With a peer, scans must return the right rows immediately, and a repair
 // must produce identical files.
-//
-//nyala:slow
 func TestDamage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w := newDamageFixture(t)
 	if got := w.good.rows(ScanOptions{Ordered: true}); got != wornRows {
 		t.Fatal(got)

@@ -66,7 +66,7 @@
 //
 // # Invariants
 //
-// Mutation tests break each of these rules (tools/mistakes). The models in test/models show why the
+// Mutation tests break each of these rules (test/mutations). The models in test/models show why the
 // rules for compactions and sleeping tablets are necessary.
 //
 //   - A manifest describes the tablet as of its durable index: the ledger, timestamp, membership,

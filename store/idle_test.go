@@ -17,9 +17,10 @@ import (
 
 // A tablet without rows in memory becomes durable up to the end of its log on each replica, without
 // adding log entries.
-//
-//nyala:slow
 func TestIdleTabletBecomesDurable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{Merges: func() bool { return true }})
 		defer g.close()

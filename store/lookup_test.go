@@ -12,9 +12,10 @@ import (
 
 // A key has dead versions in two chunks of a file. A write reads the deletions of only the last, and the
 // next write does not search the file.
-//
-//nyala:slow
 func TestWriteIgnoresOldVersionsOfItsKey(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewFaulty(vfs.NewMem())
 	s := newSingle(t, fsys)
 	for i := range int64(rowsOfChunk + 10) {

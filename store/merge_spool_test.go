@@ -62,9 +62,10 @@ func scanSome(t *testing.T, s *single, o ScanOptions, rows int) *Scanner {
 }
 
 // Each file is a single page, which is read again whenever the read-ahead grows.
-//
-//nyala:slow
 func TestMergeReadsTheSameForARowOfManyFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, files := range []int64{10, 100} {
 		fsys := &spoolCounter{readCounter{FS: vfs.NewMem()}}
 		s := interleavedFiles(t, fsys, files, 2000)
@@ -84,8 +85,10 @@ func TestMergeReadsTheSameForARowOfManyFiles(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestMergeContinuesWithoutItsTemporaryFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewFaulty(vfs.NewMem())
 	s, o := interleavedFiles(t, fsys, 64, 200), orderedPairs(64<<10)
 	for _, o.Descending = range []bool{false, true} {

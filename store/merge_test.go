@@ -15,9 +15,10 @@ import (
 )
 
 // An ordered scan stays within its memory limit, regardless of how many files overlap.
-//
-//nyala:slow
 func TestMergeRespectsMemoryLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const files, rows = 120, 400
 	s, rng := newSingle(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 1))
 	for range files {
@@ -72,9 +73,10 @@ func randomPairs(rng *rand.Rand, n int, most int64) (out []int64) {
 }
 
 // With any memory and row limit, a merge returns the same as sorting all rows.
-//
-//nyala:slow
 func TestMergeIsASort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(48) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { mergeIsASort(t, rand.New(rand.NewPCG(seed, 5))) })
 	}

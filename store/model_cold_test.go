@@ -11,9 +11,10 @@ import (
 )
 
 // TestModelWithColdRowSets is the model test with Offloads, and with requests that fail during Apply.
-//
-//nyala:slow
 func TestModelWithColdRowSets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	n, offloaded := *seeds/6, 0
 	if testing.Short() {
 		n = min(n, 4)

@@ -493,8 +493,10 @@ func runModel(t testing.TB, seed uint64, steps int) error {
 
 var seeds = flag.Int("seeds", 150, "how many seeds the model test plays")
 
-//nyala:slow
 func TestModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	n := *seeds
 	if testing.Short() {
 		n = min(n, 20)

@@ -11,9 +11,10 @@ import (
 )
 
 // TestModelWithVersions is TestModel with the column value as the version column.
-//
-//nyala:slow
 func TestModelWithVersions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	n := *seeds / 2
 	if testing.Short() {
 		n = min(n, 10)

@@ -36,9 +36,10 @@ func liveHeap() int64 {
 
 // The budget accounts for what a tablet retains per source: with a thousand partitions, that is more
 // than the rows.
-//
-//nyala:slow
 func TestBudgetCoversManySources(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const partitions, minutes = 1000, 120
 	s := newSingle(t, vfs.NewMem())
 	heap, used := liveHeap(), s.manager.budget.Used()

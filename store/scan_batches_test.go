@@ -11,8 +11,10 @@ import (
 	"nyala/store/vfs"
 )
 
-//nyala:slow
 func TestScanBatchesAreBoundedInBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	text := schema.Column{Type: schema.Type{Kind: schema.String}}
 	repeated := func(row int) []byte { return bytes.Repeat([]byte{'a' + byte(row%5)}, 3500) }
 	t.Run("repeated text", func(t *testing.T) { checkBatchSizes(t, text, repeated) })

@@ -86,8 +86,10 @@ func (w *widening) read(o ScanOptions) (rows []string) {
 	return rows
 }
 
-//nyala:slow
 func TestColumnsWidened(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	mem, wide := vfs.NewMem(), pairSchema()
 	wide.Version = 3
 	wide.Columns = append(wide.Columns,

@@ -9,8 +9,6 @@ import (
 )
 
 // deleteWriter is the Writer that counts the rows of deletes by condition.
-//
-//nyala:noremedy it is a name
 const deleteWriter = "nyala delete"
 
 // NoteDeletes announces that rows of a table, or dead letters, are about to be deleted.

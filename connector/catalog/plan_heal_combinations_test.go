@@ -23,9 +23,10 @@ var nodeCases = []nodeCase{
 
 // TestEveryCombination gives Heal every combination of nodeCases for three to five nodes, with and
 // without racks. Some tablets sleep.
-//
-//nyala:slow
 func TestEveryCombination(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for nodes := 3; nodes <= 5; nodes++ {
 		for _, racks := range []int{0, 3} {
 			h := newHealed(t, nodes, racks, 2, 3)

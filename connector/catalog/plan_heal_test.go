@@ -151,9 +151,10 @@ func (h *healed) doubledRacks() (n int) {
 
 // TestLeastMovement: a dead node moves only its own replicas, a new one gets its share and no more,
 // and then nothing else moves.
-//
-//nyala:slow
 func TestLeastMovement(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 17))
 		nodes, racks, buckets := 4+rng.IntN(4), rng.IntN(4), 1+rng.IntN(9)

@@ -84,9 +84,10 @@ func (h *healed) wantSpread(replicas int) {
 
 // TestRackRule plays random histories. No placement or move gives a rack a quorum that could be
 // avoided, and healing always ends, with the best spread that an exhaustive search finds.
-//
-//nyala:slow
 func TestRackRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 62))

@@ -73,9 +73,10 @@ func bytesOf(t rapid.TB, c *Catalog) []byte {
 }
 
 // TestCrashes fails each call of a second save in turn, cuts the power there, and restarts.
-//
-//nyala:slow
 func TestCrashes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	errPowerLoss := errors.New("cut")
 	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpClose, vfs.OpRename, vfs.OpSyncDir, ""} {
 		for seed := range uint64(40) {

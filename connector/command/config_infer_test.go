@@ -13,9 +13,10 @@ import (
 
 // TestConfigInfer checks that the last thousand records are sampled, however they are spread over
 // partitions, and that the output completes a file without tables.
-//
-//nyala:slow
 func TestConfigInfer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(3, "shop.orders", "empty"))
 	if err != nil {
 		t.Fatal(err)

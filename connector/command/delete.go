@@ -65,7 +65,6 @@ json columns, as in nyala scan. A value that is also the name of a column needs 
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	//nyala:noremedy it is the help of a flag
 	f.addTo(c, "with --purge: also purge the table's dead letters and rescued values that contain this `text`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(f.Where) == 0 {
@@ -90,7 +89,6 @@ nyala.dead_letters. To delete old dead letters regularly, set dead_letters.retai
 		Args: arguments(),
 	}
 	t := p.target(c)
-	//nyala:noremedy it is the help of a flag
 	f.addTo(c, "delete those that contain this `text` in their key, value or headers; if repeated, any")
 	c.Flags().String("connector", "", "delete only dead letters from this `connector`")
 	c.Flags().String("topic", "", "delete only dead letters from this `topic`")

@@ -17,8 +17,10 @@ import (
 	"nyala/ingest"
 )
 
-//nyala:slow
 func TestRunSaysThatAPortDoesNotRespondLikeKafka(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

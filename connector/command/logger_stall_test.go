@@ -5,8 +5,10 @@ import (
 	"testing"
 )
 
-//nyala:slow
 func TestRunExitsWhileStderrBlocks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	r, stalled := io.Pipe()
 	defer r.Close()
 	if got := Main([]string{"run"}, nil, stalled, stalled, func(string) (string, bool) { return "", false }, Tools{}); got != exitUsage {

@@ -117,9 +117,10 @@ func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 }
 
 // For any distribution of times, the newest rows are the last ones in time order.
-//
-//nyala:slow
 func TestNewest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		w, table := newWritten(t)
@@ -151,9 +152,10 @@ func TestNewest(t *testing.T) {
 }
 
 // After the newest existing rows, each new row is printed once, until the command is interrupted.
-//
-//nyala:slow
 func TestFollow(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w, table := newWritten(t)
 	for i := range int64(5) {
 		w.write(at - 10 + i)

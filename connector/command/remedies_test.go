@@ -69,8 +69,10 @@ func unknownIn(c *cobra.Command, before string, words []string) string {
 	return ""
 }
 
-//nyala:slow
 func TestRemediesNameRealCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	root, mentions := newRoot(&program{}, tools), 0
 	for text, want := range map[string]string{
 		"connector seek a --to b": "", "connector skip a": "skip", "connector seek a --offset 3": "--offset", "repair": "repair",
@@ -92,8 +94,10 @@ func TestRemediesNameRealCommands(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestRemediesNameRealSections(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	anchor := regexp.MustCompile(`docs/([a-z/-]+\.md)#([a-z-]+)`)
 	title := regexp.MustCompile(`"([^"\\]+)\\?" in (?:docs/)?([a-z/-]+\.md)`)
 	slug := func(s string) string {

@@ -34,9 +34,10 @@ func freeAddresses(t *testing.T, n int) (out []string) {
 
 // The test starts a node, reloads it, stops it and checks its data directory, using the commands
 // that a user would.
-//
-//nyala:slow
 func TestRunUntilSIGTERM(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
 	addresses := freeAddresses(t, 2)

@@ -111,8 +111,10 @@ func stopTrials(t *testing.T, trials ...*trial) {
 	}
 }
 
-//nyala:slow
 func TestRunReadsATopicWithoutAFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
 	k := newOrdersTopic(t)
@@ -184,8 +186,10 @@ func freePort(t *testing.T) string {
 	return port
 }
 
-//nyala:slow
 func TestRunListensOnThePeerPort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
 	port := freePort(t)
@@ -208,8 +212,10 @@ func TestRunListensOnThePeerPort(t *testing.T) {
 	nyala(nil, append([]string{"run"}, command...)...).want(t, exitFailed, "", "--port and --peer-port choose them only at the first start")
 }
 
-//nyala:slow
 func TestWelcomeNamesATableThatTheClusterFills(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	procs, limit := runtime.GOMAXPROCS(0), debug.SetMemoryLimit(-1)
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs); debug.SetMemoryLimit(limit) })
 	dir := t.TempDir()

@@ -218,7 +218,6 @@ func (p *program) printVerified(v verified) error {
 		{v.LostRows, "rows were given up with a lost object: see nyala gaps"},
 		{v.LostTablets, "tablets were lost, so the table may lack rows that Kafka does not have: see nyala gaps"},
 		{v.ReorderedTablets, "tablets were refilled from several partitions, so a row may have older values than before: see nyala gaps"},
-		//nyala:noremedy it names a cause
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
 		{v.NotCheckable - v.uncheckedTotals(), "rows or dead letters could not be checked: Kafka has deleted their records" +

@@ -287,8 +287,10 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 	return warnings, "", outcome
 }
 
-//nyala:slow
 func TestEverySettingTakesEffectOrIsNamedInEveryFormat(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	without := map[string][2]string{} // most rows start from the same settings
 	for key, values := range effectSettings {
 		effective := false

@@ -54,8 +54,10 @@ func byKey(t *testing.T, o export.Options, files []api.ExportFile, columns []sch
 	return out
 }
 
-//nyala:slow
 func TestIncrementalExportsReproduceTheTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, text := range []bool{false, true} {
 		m, rng, copied, since := exported.NewModel(), rand.New(rand.NewPCG(1, 1)), map[string]string{}, ""
 		o := export.Options{FS: vfs.NewMem(), TextUUID: text, FileBytes: 20_000}

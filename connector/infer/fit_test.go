@@ -30,8 +30,10 @@ func wantTable(t *testing.T, s *ingest.Sample, schemas *registry.Client, setting
 	}
 }
 
-//nyala:slow
 func TestTableFitsTheGivenConnector(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const debezium, evolve, position = "format: debezium-json", ", on_unknown_field: evolve", "add: {p: partition, o: offset}"
 	const hashed = debezium + ", hash_secret: 0123456789abcdefg, hash_columns: "
 	change := func(row string) *ingest.Sample { return sampleOf(`{"id":1} => ` + eventOf("c", "after", "a", row)) }

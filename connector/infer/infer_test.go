@@ -98,8 +98,10 @@ func TestTypesFromValues(t *testing.T) {
 	wantWords(t, sampleOf("{}"), nil, "have no field")
 }
 
-//nyala:slow
 func TestFormsThatTheDecoderAccepts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for want, values := range map[string][]string{
 		"timestamp": {`"Mon, 21 Sep 2026 10:00:00 GMT"`, `"21/Sep/2026:10:00:00 +0200"`, `"/Date(1790000001000)/"`, `"20260921T100000Z"`,
 			`{"$date":{"$numberLong":"1"}}`, `{"seconds":1790000001,"nanos":5000}`},
@@ -125,8 +127,10 @@ func TestEachFieldIsJudgedAlone(t *testing.T) {
 		"cpu_iowait, type: float64", `"n", type: float64`, "core_id, type: int64", "count, type: int64", "cycles, type: float64")
 }
 
-//nyala:slow
 func TestWideRecordsNeedFewTrials(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	allocations := func(groups int) float64 {
 		s := wideSample(3, groups)
 		return testing.AllocsPerRun(1, func() { wantWords(t, s, nil, "group_a_part_a_bytes, type: float64") })
@@ -212,9 +216,10 @@ func TestFromSchemas(t *testing.T) {
 }
 
 // TestDebezium uses events that Debezium captured from PostgreSQL, in each of its formats.
-//
-//nyala:slow
 func TestDebezium(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	file, err := os.Open("../../ingest/decode/debezium/testdata/captured.json.gz")
 	if err != nil {
 		t.Fatal(err)

@@ -124,9 +124,10 @@ var streams = flag.Uint64("streams", 50, "how many streams TestNoLeafIsLost draw
 
 // TestNoLeafIsLost infers from a prefix of a stream, and converts all its records as a connector
 // does, with schema evolution.
-//
-//nyala:slow
 func TestNoLeafIsLost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const records = 12
 	for seed := range *streams {
 		s := &stream{Rand: rand.New(rand.NewPCG(seed, 0)), drift: []float64{0.03, 0.3}[seed%2], usual: map[string]int{}}

@@ -52,8 +52,10 @@ func TestTimeWithAFewWrongClocksIsNamed(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const uuid = `"6f1c2d3e-0000-4000-8000-0123456789ab"`
 	for _, source := range []struct {
 		settings, record string

@@ -25,7 +25,6 @@ const (
 	systemPrefix    = "nyala."
 )
 
-//nyala:noremedy it lists the ways to write, and no row is wrong or missing
 const readOnly = "the tables are read-only for Iceberg engines: write to Kafka, or use nyala load"
 
 // endpoints lists no POST route, so engines do not send scan reports.

@@ -26,8 +26,10 @@ func (c *stalledClient) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-//nyala:slow
 func TestLongReadHoldsOnlyItsTableUntilItEnds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.StartWithSlowHeartbeats(t, 1, clustertest.Config)
 		defer c.StopAll()

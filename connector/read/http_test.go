@@ -60,9 +60,10 @@ func serveFailing(t *testing.T, batches int, err error) string {
 }
 
 // A client that ignores trailers must see that rows are missing, in each HTTP version.
-//
-//nyala:slow
 func TestRowsThatFailBreakTheConnection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for format, batches := range map[string]int{"csv": 50, "ndjson": 50, "json": 50, "arrow": 50, "parquet": 500} {
 		server := serveFailing(t, batches, errors.New("tablet 7 went away"))
 		res, err := http.Get("http://" + server + "/?format=" + format)

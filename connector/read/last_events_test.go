@@ -12,8 +12,10 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-//nyala:slow
 func TestLastEventsScanOnlyTheRangesThatHaveThem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clustertest.RangedConfig, "[at, id]", "[id, at]", 1)
 		c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

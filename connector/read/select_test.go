@@ -42,7 +42,6 @@ type readerStream struct{ *query.StreamReader }
 
 func (readerStream) Close() error { return nil }
 
-//nyala:quick
 func TestSelectReadsTheLastFullSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReadings(t, readingsLayout{nodes: 2, key: byTime})

@@ -36,9 +36,10 @@ func draw(rng *rand.Rand, keys, digests int) []digest {
 
 // TestBucketsSpillAndLoad spills nearly everything. A key that occurs in every second digest must
 // not fill the memory.
-//
-//nyala:slow
 func TestBucketsSpillAndLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 1))
 	for _, folds := range []bool{false, true} {
 		mem := vfs.NewMem()

@@ -49,9 +49,10 @@ func outcomes(s keyState, sources [][]digest, expiry bool, visit func(keyState))
 
 // TestVersionsAgainstAllOrders checks that no possible row is reported. Where the table does not
 // depend on the order, except between equal versions, every other row must be reported.
-//
-//nyala:slow
 func TestVersionsAgainstAllOrders(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 60_000 {
 		kept, tombstones, expiry := rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(4) == 0

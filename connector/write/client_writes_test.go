@@ -69,7 +69,6 @@ func TestBadRowsAreListed(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestContiguousSourceHasNoGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startWithTable(t, `columns: [{name: id, type: int64}], primary_key: [id]`)

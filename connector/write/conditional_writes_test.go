@@ -103,7 +103,6 @@ func TestConditionalWriteWithoutCellsFailsAfterADrop(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestOneOfConcurrentConditionalWritesWins(t *testing.T) {
 	clustertest.OnOneNode(t, accountsDefinition, func(t *testing.T, c clustertest.OneNode) {
 		c.LoseAnswers()

@@ -114,7 +114,6 @@ func loseAnswer(c *clustertest.Cluster, meanwhile func()) entryWriter {
 	}
 }
 
-//nyala:quick
 func TestResentPutIsAppliedOnce(t *testing.T) {
 	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		p := &ingest.Putter{Context: t.Context()}

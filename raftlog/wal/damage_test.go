@@ -135,9 +135,10 @@ func vital(t testing.TB, s snapshot) map[string][]region {
 
 // TestFlippedBits flips a bit at many positions of a log. If the log depends on the bit, Open
 // reports the position, and otherwise nothing changes. Open never returns different contents.
-//
-//nyala:slow
 func TestFlippedBits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s, have, opts := recycledLog(t)
 	regions := vital(t, s)
 	if len(regions) < 4 || len(s) < 6 {

@@ -61,9 +61,10 @@ func fsysOf(fsys vfs.FS, rec *vfs.Recorder) vfs.FS {
 
 // TestReadsDuringDirectWrites reads from a real disk through the page cache, while segments are
 // recycled and written with direct I/O. Every read returns the latest data.
-//
-//nyala:slow
 func TestReadsDuringDirectWrites(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const groups, rounds, keep = 3, 150, 12
 	dir := t.TempDir()
 	opts := Options{SegmentBytes: 64 * pageSize, CacheBytes: -1, WriteTimeout: time.Minute}

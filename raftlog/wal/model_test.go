@@ -298,8 +298,10 @@ func (s *simulation) resolve(id uint64, m *modelGroup, states []*modelGroup, cra
 	s.fail("group %d after the crash, %d states: %v", id, len(states), first)
 }
 
-//nyala:slow
 func TestAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	count := *seeds
 	if testing.Short() {
 		count = min(count, 20)

@@ -13,9 +13,10 @@ import (
 // TestPageCache cuts the power of a log that does not sync. It reopens in the state after one of
 // the operations: a suffix may be lost, but never something in the middle. Everything that a Close
 // or an Open saw survives.
-//
-//nyala:slow
 func TestPageCache(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	lost, kept := 0, 0
 	for i := range uint64(*seeds) {
 		seed := *seed0 + i

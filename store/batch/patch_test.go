@@ -7,8 +7,10 @@ import (
 	"nyala/store/schema"
 )
 
-//nyala:slow
 func TestPatched(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	long := `"` + strings.Repeat("x", patchedBytesMax) + `"`
 	for _, c := range []struct{ stored, patches, want string }{
 		{``, `"a":null}`, ``},

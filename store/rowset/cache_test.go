@@ -8,9 +8,10 @@ import (
 )
 
 // Scattered rows of every type must read the same, whatever the cache holds or evicts meanwhile.
-//
-//nyala:slow
 func TestCachedScansOfScatteredRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const n = 5000
 	for seed := range uint64(2) {
 		r, fsys, s := seeded(seed), vfs.NewMem(), everyType()

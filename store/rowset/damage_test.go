@@ -68,9 +68,10 @@ func checkWrongBounds(t *testing.T, fsys vfs.FS, base string) {
 }
 
 // TestFlippedBits flips a bit of every byte of both files: Verify must find each.
-//
-//nyala:slow
 func TestFlippedBits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	for _, suffix := range []string{ParquetSuffix, KeysSuffix} {

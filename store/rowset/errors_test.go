@@ -82,9 +82,10 @@ func TestDamageErrorTexts(t *testing.T) {
 }
 
 // TestExportErrorTexts flips bits of an exported file, whose footer has no checksum.
-//
-//nyala:slow
 func TestExportErrorTexts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	data, err := vfs.ReadFile(fsys, "1"+ParquetSuffix)
@@ -106,9 +107,10 @@ func TestExportErrorTexts(t *testing.T) {
 
 // TestErrorTextsWithValidChecksums flips bits and recomputes the checksums, as if the writer had
 // produced the damage.
-//
-//nyala:slow
 func TestErrorTextsWithValidChecksums(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
 	r, err := Open(fsys, "1")

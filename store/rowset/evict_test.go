@@ -34,9 +34,10 @@ func loadKeys(r *RowSet) error {
 }
 
 // Results are the same in every eviction state, and MemoryBytes reflects the state.
-//
-//nyala:slow
 func TestEvictionPreservesResults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for i, types := range [][]schema.Kind{{schema.Int64}, {schema.Int32, schema.Int8}, {schema.String}, {schema.UUID, schema.Timestamp}} {
 		for _, n := range []int{1, 257, 5000} {
 			t.Run(fmt.Sprint(types, n), func(t *testing.T) {
@@ -101,9 +102,10 @@ func insertedUntil(t *testing.T, r *RowSet, at int64) (rows int) {
 
 // TestEvictedDamaged corrupts each byte of an evicted key file. The damage is either detected or
 // never read, so a result is never wrong. With another copy available, the result is correct.
-//
-//nyala:slow
 func TestEvictedDamaged(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s, rows := keyedRows(t, 7, 700, 1400, 0, schema.Int64)
 	fsys := vfs.NewMem()
 	write(t, fsys, "1", s, rows, Options{})

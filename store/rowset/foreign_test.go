@@ -1,4 +1,4 @@
-//go:build foreign
+//go:build external
 
 package rowset
 
@@ -23,7 +23,7 @@ import (
 )
 
 // TestForeignReaders reads files of every type with pyarrow and DuckDB, and compares each value
-// with the model. It needs python3, and the network on its first run: go test -tags foreign -run
+// with the model. It needs python3, and the network on its first run: go test -tags external -run
 // ForeignReaders ./store/rowset
 func TestForeignReaders(t *testing.T) {
 	dir := t.TempDir()

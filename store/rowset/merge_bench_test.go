@@ -35,9 +35,10 @@ func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (input
 }
 
 // TestMergeBytes measures the peak memory of a merge.
-//
-//nyala:slow
 func TestMergeBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	inputs, _ := eventInputs(t, vfs.NewMem(), 8, 20_000, true)
 	before, most := liveBytes(), int64(0)
 	steps := 0

@@ -136,9 +136,10 @@ func drawVersions(t *rapid.T, r *rand.Rand) []*schema.Schema {
 
 // TestMerge merges inputs of random schemas, and compares the output with writing the same rows
 // from memory.
-//
-//nyala:slow
 func TestMerge(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rapid.Check(t, func(rt *rapid.T) {
 		r := seeded(rapid.Uint64().Draw(rt, "seed"))
 		versions := drawVersions(rt, r)
@@ -168,9 +169,10 @@ func TestMerge(t *testing.T) {
 }
 
 // TestMergePages merges columns of every type and of many pages.
-//
-//nyala:slow
 func TestMergePages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	s := everyType()
 	c := newMergeCase(t, seeded(2), fsys, []*schema.Schema{s, s, s}, []int{18_000, 1, 9000}, 20)
@@ -255,9 +257,10 @@ func (f *countedFile) Close() error {
 }
 
 // TestMergeFaults fails each file system call in turn.
-//
-//nyala:slow
 func TestMergeFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	mem := vfs.NewMem()
 	s := eventSchema()
 	c := newMergeCase(t, seeded(5), mem, []*schema.Schema{s, s}, []int{300, 700}, 20)
@@ -304,9 +307,10 @@ func TestMergeFaults(t *testing.T) {
 }
 
 // TestMergeCancelled cancels a merge at each page.
-//
-//nyala:slow
 func TestMergeCancelled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	s := everyType()
 	c := newMergeCase(t, seeded(6), fsys, []*schema.Schema{s, s}, []int{500, 300}, 0)

@@ -91,8 +91,10 @@ func only(c schema.Column, id schema.ColumnID) schema.Column {
 	return c
 }
 
-//nyala:slow
 func TestNestedColumnsKeepTheirCells(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(40) {
 		r, fsys := seeded(seed), vfs.NewMem()
 		s, n := randomNestedTable(r), []int{1, 30, 300}[seed%3]
@@ -122,9 +124,10 @@ func TestNestedColumnsKeepTheirCells(t *testing.T) {
 
 // A merge reads one leaf at a time, also where an input lacks it. It must write what a flush of the
 // same rows writes, which has no dropped field.
-//
-//nyala:slow
 func TestNestedColumnsMergeAcrossVersions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(40) {
 		r, fsys := seeded(seed), vfs.NewMem()
 		versions := []*schema.Schema{randomNestedTable(r)}
@@ -176,9 +179,10 @@ func allocated(f func()) uint64 {
 }
 
 // Each empty struct is one byte of a cell, and a level in each leaf.
-//
-//nyala:slow
 func TestLongListOfEmptyStructs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const elements, leaves = 1_000_000, 8
 	s, fsys := tableOf(schema.ListOf(wideStruct(leaves))), vfs.NewMem()
 	long := bytes.Repeat(schema.AppendItem(nil, nil), elements)

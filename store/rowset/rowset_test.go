@@ -261,9 +261,10 @@ func modelCell(c *batch.Column, i int) string {
 
 // TestFilesAreDeterministic checks that files depend only on their rows, not on the batching or on what the
 // Writer wrote before.
-//
-//nyala:slow
 func TestFilesAreDeterministic(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := everyType()
 	rows := modelRows(t, seeded(3), s, 12_000)
 	fsys := vfs.NewMem()
@@ -324,9 +325,10 @@ func TestFilesAreDeterministic(t *testing.T) {
 // TestGolden pins the bytes of both files, which must not depend on the processor, build tags
 // (purego, noasm) or date. They are specific to one version of klauspost/compress. If an upgrade
 // changes its output, only this test fails, and it passes with the previous version.
-//
-//nyala:slow
 func TestGolden(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := everyType()
 	out := write(t, vfs.NewMem(), "a", s, modelRows(t, seeded(4), s, 6000), Options{})
 	events := write(t, vfs.NewMem(), "a", eventSchema(), eventRows(t, 30_000, 1000), Options{})

@@ -8,9 +8,10 @@ import (
 
 // TestSameRows compares files with the same rows but different compression and layout, and files
 // with different rows.
-//
-//nyala:slow
 func TestSameRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys, s := vfs.NewMem(), everyType()
 	write(t, fsys, "a", s, modelRows(t, seeded(4), s, 6000), Options{})
 	write(t, fsys, "b", s, modelRows(t, seeded(4), s, 6000), Options{Level: levelNone})

@@ -51,8 +51,10 @@ var borrowMasks = []func(row int) bool{
 	func(int) bool { return true }, func(row int) bool { return row%7 != 0 }, func(row int) bool { return row%4999 == 70 },
 }
 
-//nyala:slow
 func TestBorrowedBatchesHaveTheStoredValues(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, name := range []string{"bool", "int8", "int32", "int64", "float32", "float64", "decimal(9,2)", "uuid", "string", "binary"} {
 		for _, few := range []int{0, 9} {

@@ -51,9 +51,10 @@ func randomPredicate(r *rand.Rand, s *schema.Schema, rows *Rows) Predicate {
 }
 
 // TestScanWhere compares scans with random predicates, ranges, times and masks with the model.
-//
-//nyala:slow
 func TestScanWhere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys := vfs.NewMem()
 	s := everyType()
 	rows := modelRows(t, seeded(5), s, 30_000)
@@ -125,9 +126,10 @@ func checkWhere(t *testing.T, name string, r *RowSet, s *schema.Schema, rows *Ro
 }
 
 // TestFilter applies predicates to the batches themselves, as scans of a MemRowSet do.
-//
-//nyala:slow
 func TestFilter(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := everyType()
 	rng := seeded(7)
 	rows := modelRows(t, rng, s, 4000)
@@ -154,9 +156,10 @@ func TestFilter(t *testing.T) {
 }
 
 // TestIndexesPrunePages checks that the indexes prune pages: a scan for one key reads a small part of the file.
-//
-//nyala:slow
 func TestIndexesPrunePages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s, rows := eventSchema(), eventRows(t, 60_000, 2000)
 	fsys := vfs.NewMem()
 	out := write(t, fsys, "1", s, rows, Options{})
@@ -241,9 +244,10 @@ func TestAddedColumn(t *testing.T) {
 }
 
 // TestStream writes the same rows from other batches, with row groups limited by rows and by bytes.
-//
-//nyala:slow
 func TestStream(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := everyType()
 	rows := modelRows(t, seeded(8), s, 9000)
 	options := []Options{{}, {GroupRows: 2500, SHA256: true},
@@ -325,9 +329,10 @@ func TestEmptyStream(t *testing.T) {
 }
 
 // TestLongValues mixes 1 MiB values with short ones. Pages and batches must then hold few rows.
-//
-//nyala:slow
 func TestLongValues(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Columns: []schema.Column{
 		{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}},
 		{ID: 2, Name: "text", Type: schema.Type{Kind: schema.String}},

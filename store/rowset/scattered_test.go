@@ -10,9 +10,10 @@ import (
 )
 
 // A flush, a merge, and a flush that cannot scatter write the same bytes for columns that are mostly null.
-//
-//nyala:slow
 func TestScatteredColumns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	fsys, s := vfs.NewMem(), everyType()
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.Nullable {

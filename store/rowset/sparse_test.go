@@ -10,9 +10,10 @@ import (
 )
 
 // A file depends only on its rows, whichever of its batches are sparse. The long text ends pages early.
-//
-//nyala:slow
 func TestSparseBatchesGiveTheSameFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	s, r := everyType(), seeded(1)
 	long := schema.Column{ID: 999, Name: "long", Type: schema.Type{Kind: schema.Binary}, Nullable: true}
 	s.Columns = append(slices.Clone(s.Columns), long)

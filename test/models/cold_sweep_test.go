@@ -311,11 +311,17 @@ func (r sweepRules) sweepAll(s *sweepState) bool {
 	return s.deleted.has(1)
 }
 
-//nyala:slow
-func TestColdSweep(t *testing.T) { mustHold(t, sweepRules{}) }
+func TestColdSweep(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	mustHold(t, sweepRules{})
+}
 
-//nyala:slow
 func TestColdSweepNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range []struct {
 		without, fault string
 		rules          sweepRules

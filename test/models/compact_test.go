@@ -474,11 +474,17 @@ func (x *compactReplica) shows(truth *compactRows) bool {
 	return true
 }
 
-//nyala:slow
-func TestCompact(t *testing.T) { mustHold(t, compactRules{}) }
+func TestCompact(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	mustHold(t, compactRules{})
+}
 
-//nyala:slow
 func TestCompactNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range []struct {
 		rule, fault string
 		without     compactRules

@@ -114,9 +114,10 @@ func (r rebuildRules) fault(s rebuildState) string {
 }
 
 // TestRebuild visits every topic of three records.
-//
-//nyala:slow
 func TestRebuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for n := range 6 * 6 * 6 {
 		var r rebuildRules
 		for i := range r.topic {

@@ -169,11 +169,17 @@ func (r seekRules) fault(s seekState) string {
 	return ""
 }
 
-//nyala:slow
-func TestSeek(t *testing.T) { mustHold(t, seekRules{}) }
+func TestSeek(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	mustHold(t, seekRules{})
+}
 
-//nyala:slow
 func TestSeekNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range []struct {
 		rule, fault string
 		without     seekRules

@@ -357,11 +357,17 @@ func (r sleepRules) catchesUp(s sleepState) bool {
 	return r.send(&s) && r.sleep(&s) && !s.asleep.behind
 }
 
-//nyala:slow
-func TestSleep(t *testing.T) { mustHold(t, sleepRules{}) }
+func TestSleep(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
+	mustHold(t, sleepRules{})
+}
 
-//nyala:slow
 func TestSleepNeedsEveryRule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range []struct {
 		without, fault string
 		rules          sleepRules

@@ -9,9 +9,10 @@ import (
 )
 
 // docs/internals/dependencies.md has a line for every module that the code imports, at the version of go.mod.
-//
-//nyala:slow
 func TestDependenciesAreExplained(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	required := requirements(t, "go.mod")
 	for _, file := range []string{"tools/lint/go.mod", "packaging/go.mod"} {
 		for name, version := range requirements(t, file) {

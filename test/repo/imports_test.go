@@ -33,7 +33,7 @@ var below = map[string][]string{
 }
 
 // foundation is the package that all others may import, leaves too: it checks programmers' mistakes
-// and knows the build tag invariants, and would else stand in each room again.
+// and has the switch for invariants, and would else stand in each room again.
 const foundation = "offsets/assert"
 
 // harnesses may import what tests may, and only tests may import them.
@@ -181,8 +181,10 @@ func isModule(dir string) bool {
 	return len(found) > 0
 }
 
-//nyala:slow
 func TestImportsOnlyGoDown(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	files, set := sourceFiles(t)
 	for _, f := range files {
 		if _, known := below[topFolder(f.dir())]; !known {
@@ -282,8 +284,10 @@ func within(imported, prefix string) bool {
 	return imported == prefix || strings.HasPrefix(imported, prefix+"/")
 }
 
-//nyala:slow
 func TestExportedAPIsHideWhatTheyAreBuiltOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	files, set := sourceFiles(t)
 	for _, f := range files {
 		prefixes := hidden[topFolder(f.dir())]

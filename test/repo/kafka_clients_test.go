@@ -48,8 +48,10 @@ func strayKafkaClients(f sourceFile) (found []token.Pos) {
 	return found
 }
 
-//nyala:slow
 func TestOnePackageCreatesKafkaClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	files, set := sourceFiles(t)
 	for _, f := range files {
 		for _, at := range strayKafkaClients(f) {

@@ -53,9 +53,10 @@ func linksOf(name, text string) (targets []string) {
 
 // The links of the pages lead to files and headings that exist. So do the paths of pages in all
 // other files, such as messages, comments, scripts and charts.
-//
-//nyala:slow
 func TestLinksLeadSomewhere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	checked := 0
 	eachText(t, func(name, text string) {
 		var targets []string

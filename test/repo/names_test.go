@@ -15,8 +15,10 @@ import (
 var foreign = regexp.MustCompile(`(?m)(^|[^\w.-])/wor[k]\b(/|\W|$)|\.\./share[d]\b|\bprototype[s]/` +
 	`|\b(proxy|sum)\.golan[g]\.org|\brepo1?\.maven\.(org|apach[e]\.org)|\bregistry\.npmj[s]\.|\bpyp[i]\.org|\bfiles\.pythonhoste[d]\.org`)
 
-//nyala:slow
 func TestNoFileNamesForeignPlaces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	text := []string{".go", ".md", ".mod", ".yaml", ".yml", ".json", ".sh", ".py", ".xml", ".toml", ".txt", ".properties", ".golden"}
 	plain := []string{"Makefile", ".ci/run", ".ci/go-test", ".ci/quick", ".ci/suites", ".gitignore", "LICENSE"}
 	walk(t, true, func(name string) {

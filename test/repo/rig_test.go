@@ -83,7 +83,8 @@ func mentions(code ast.Node, text string) bool {
 // skipsMissingProgram reports whether a function of a tagged test both looks for a program and
 // skips.
 func skipsMissingProgram(f sourceFile) bool {
-	if !f.test || buildConstraint(f) == nil {
+	isTagged := len(f.Comments) > 0 && strings.HasPrefix(f.Comments[0].List[0].Text, "//go:build external")
+	if !f.test || !isTagged {
 		return false
 	}
 	for _, decl := range f.Decls {
@@ -94,21 +95,23 @@ func skipsMissingProgram(f sourceFile) bool {
 	return false
 }
 
-//nyala:slow
 func TestSuitesUseTheRigAndRequireTheirPrograms(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	files, _ := sourceFiles(t)
 	for _, f := range files {
 		for _, used := range rigBypasses(f) {
 			t.Errorf("%s: uses %s: use %s of %s", f.name, used, replacedByRig[used], rigPackage)
 		}
 		if skipsMissingProgram(f) {
-			t.Errorf("%s: skips a missing program: fail with its name, and add it to the suite in .ci/suites.txt", f.name)
+			t.Errorf("%s: skips a missing program: fail with its name, and add it to the suite's doc.go", f.name)
 		}
 	}
 }
 
 func TestBypassesOfTheRigAndSkipsAreFound(t *testing.T) {
-	const source = `//go:build foreign
+	const source = `//go:build external
 
 package p
 import (l "nyala/internal/launch"; "nyala/test/kafka")

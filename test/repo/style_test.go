@@ -39,9 +39,10 @@ func longLines(name string, source []byte) (problems []string) {
 }
 
 // make style runs the tests whose names start with TestStyle.
-//
-//nyala:slow
 func TestStyle(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	walk(t, true, func(name string) {
 		if !strings.HasSuffix(name, ".go") {
 			return

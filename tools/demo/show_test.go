@@ -2,6 +2,7 @@ package demo_test
 
 import (
 	"bytes"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,13 +15,14 @@ import (
 )
 
 // TestMain also acts as nyala, for the demo's nodes and the commands that it suggests.
-//
-//nyala:slow
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{Demo: demo.Command}))
 	}
-	os.Exit(m.Run())
+	flag.Parse()
+	if !testing.Short() {
+		m.Run()
+	}
 }
 
 // eagerUser is the demo's output. It runs each suggested command before the demo can continue, and

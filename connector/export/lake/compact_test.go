@@ -264,9 +264,10 @@ func TestUnchangedSleepingTabletIsNotOpened(t *testing.T) {
 
 // Each seed mixes inserts, updates and quiet hours with changes of the settings. Every snapshot must have
 // the table's rows, and an incremental reader must never get a row of the same write twice.
-//
-//nyala:slow
 func TestRandomExports(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range 2 + *days {
 		f, rng := &follower{world: newWorld(t)}, rand.New(rand.NewPCG(seed, 2))
 		f.UseDays()

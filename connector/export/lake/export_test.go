@@ -102,8 +102,10 @@ func (w *world) check() (newest int64, used []string) {
 	return newest, used
 }
 
-//nyala:slow
 func TestOnlyChangesAreWritten(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	w := newWorld(t)
 	w.fileBytes = 4000
 	for _, step := range []struct {
@@ -133,8 +135,10 @@ func TestOnlyChangesAreWritten(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestExportsSurvivePowerFailures(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range *days {
 		w, rng := newWorld(t), rand.New(rand.NewPCG(seed, 1))
 		w.fileBytes = 4000 << ((seed + 1) % 3 * 3)
@@ -191,9 +195,10 @@ func (h *hanging) Sweep(ctx context.Context, dir string, garbage func(string) bo
 
 // A writer stalls before each of its steps in turn, either for one export by another node or until
 // its own version has been created and deleted.
-//
-//nyala:slow
 func TestStalledWriterCausesNoDamage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, others := range []int64{1, 4} {
 		for step, hung := 1, true; hung; step++ {
 			w := newWorld(t)

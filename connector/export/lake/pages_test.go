@@ -42,8 +42,10 @@ func (w *world) state() state {
 	return must(s, err)
 }
 
-//nyala:slow
 func TestCostOfAnExportDoesNotGrowWithItsFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	var written []int64
 	for _, files := range []int64{50, 5 * pageFilesMax} {
 		w := newWideWorld(t, files)

@@ -62,8 +62,10 @@ func (f *follower) follow() {
 	}
 }
 
-//nyala:slow
 func TestIncrementalReadersGetEachInsertOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := &follower{world: newWorld(t)}
 	next := int64(0)
 	insertAndExport := func(want string) {

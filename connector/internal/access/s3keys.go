@@ -56,7 +56,6 @@ func (g *Guard) bySignature(r *http.Request) (user, error) {
 	}
 	u, err := g.byGrant(forSessionToken, token)
 	if errors.Is(err, errExpired) { // Amazon responds with 400, on which DuckDB hangs instead of renewing its keys
-		//nyala:noremedy an Iceberg engine loads the metadata of a table
 		return u, web.Errorf(http.StatusForbidden, "ExpiredToken", "the keys have expired: load the table again")
 	} else if err != nil {
 		return u, forbidden("%v", err)

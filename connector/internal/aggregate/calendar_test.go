@@ -62,9 +62,10 @@ func TestCalendarBuckets(t *testing.T) {
 
 // The model steps through a year, and notes the first instant of each local date and month. Values in
 // order and at random must agree with it, because round remembers the last bucket.
-//
-//nyala:slow
 func TestBucketsStartWithTheirLocalDates(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for zone, year := range map[string]int{"Europe/Berlin": 2040, "America/Havana": 2026, "America/Sao_Paulo": 2018, "Pacific/Apia": 2011,
 		"Australia/Lord_Howe": 2024, "Africa/Casablanca": 2026, "America/Nuuk": 2023} {

@@ -160,7 +160,6 @@ func (g *Groups) assign(rows int) []int32 {
 // Check returns ErrTooManyGroups if the state has outgrown GroupsMax or its memory. Called after each
 // batch, it bounds the excess to one batch.
 func (g *Groups) Check() error {
-	//nyala:noremedy it is about a query
 	const remedy = "use larger buckets or fewer terms, select fewer rows with a condition, or use SQL"
 	if g.count > GroupsMax {
 		return fmt.Errorf("%w: the result has more than 100,000; %s", ErrTooManyGroups, remedy)

@@ -65,9 +65,10 @@ func liveHeap() int64 {
 }
 
 // GroupsMax groups fit the memory that their plan reserves, and the estimate covers the real heap.
-//
-//nyala:slow
 func TestMemoryIsEstimatedFromAbove(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, terms := range [][2]string{{"i64", "count"}, {"text", ""}, {"time,text,i32", "sum(i64),min(i64),last(text,time)"}} {
 		p, before := mustBind(t, terms[0], terms[1]), liveHeap()
 		g := p.NewGroups(p.Bytes())

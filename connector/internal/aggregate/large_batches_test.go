@@ -55,8 +55,10 @@ var (
 	countRows = modelTerm{text: "count", function: "rows"}
 )
 
-//nyala:slow
 func TestLargeBatchesWithoutNullsAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		keys, aggregates := randomTerms(rng)

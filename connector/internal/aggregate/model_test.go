@@ -317,9 +317,10 @@ func mergeOverWire(into, from *Groups) error {
 }
 
 // The result equals the model's, however the rows are divided into batches and partial states.
-//
-//nyala:slow
 func TestAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	overflows := 0
 	for seed := range uint64(1500) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -98,8 +98,12 @@ func New(t *testing.T, nodes, replicas int, seed uint64) *Cluster {
 }
 
 // NewOf creates a cluster from a configuration with placeholders for replicas, nodes and
-// brokers.
+// brokers. With -short, it skips the test.
 func NewOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka ...kfake.Opt) *Cluster {
+	if testing.Short() {
+		t.Skip("runs a cluster")
+	}
+
 	c := &Cluster{
 		T: t, Seed: seed, Rand: rand.New(rand.NewPCG(seed, 1)), Net: simnet.New(seed), Log: slog.DiscardHandler,
 		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Rules: map[string]decode.Rules{}, Formats: map[string]int{},

@@ -20,8 +20,6 @@ import (
 
 // The batches span tablets and repeat keys. The power fails before the checkpoint has passed them,
 // and the replay has entries of one row, which must not split a claim.
-//
-//nyala:quick
 func TestBatchesThroughACrashAReplayAndVerify(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := clustertest.RangedConfig + "    rows: data\n    write: changes\n    on_unknown_field: dead_letter\n"

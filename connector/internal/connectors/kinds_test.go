@@ -73,7 +73,6 @@ var kindSamples = []kindSample{
 
 func (s kindSample) text() string { return strings.Trim(s.json, `"`) }
 
-//nyala:quick
 func TestEveryKindHasASample(t *testing.T) {
 	for kind := range schema.Kind(math.MaxUint8) {
 		exists := schema.Type{Kind: kind}.Valid() || schema.Type{Kind: kind, Precision: 1}.Valid()
@@ -122,7 +121,6 @@ func (s kindSample) record(format *recordformat.Format) (f decode.Format, value 
 	return f, value, err
 }
 
-//nyala:quick
 func TestEveryKindFromEveryRecordFormat(t *testing.T) {
 	for _, name := range recordformat.Names[string]() {
 		if recordformat.Of(name).Translated { // the decoder of json fills their columns

@@ -33,7 +33,6 @@ func wantProfiles(c clustertest.OneNode, rows ...string) {
 	c.WantEvents("n1", rows, "id", "hits", "total", "low", "high", "origin", "page")
 }
 
-//nyala:quick
 func TestOnlyMergesCombine(t *testing.T) {
 	clustertest.OnOneNode(t, profilesDefinition, func(t *testing.T, c clustertest.OneNode) {
 		c.Send(0, `{"id":1,"at":5}`, `{"id":1,"total":3,"at":9,"page":"a"}`, `{"id":2}`)

@@ -39,7 +39,6 @@ func classify(s dialect.Statement) (isQuery bool, _ error) {
 
 func errReadOnly(what string) error {
 	return sqlstate.Errorf(sqlstate.ReadOnlyTransaction,
-		//nyala:noremedy it lists the ways to write, and no row is wrong or missing
 		"cannot execute %s, because the gateway is read-only: write through Kafka, a client or nyala load", what)
 }
 

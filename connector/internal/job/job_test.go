@@ -150,7 +150,6 @@ func TestJobOfALostNodeIsFenced(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestRestartEndsTheRecordsOfANode(t *testing.T) {
 	withWorld(t, 1, func(w *world) {
 		n := w.Nodes["n1"]

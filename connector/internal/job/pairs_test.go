@@ -193,7 +193,6 @@ func TestFeaturePairs(t *testing.T) {
 	}
 }
 
-//nyala:quick
 func TestEachJobIsInTheTableOfPairs(t *testing.T) {
 	for _, kind := range catalog.JobKinds() {
 		if !slices.ContainsFunc(slices.Concat(jobs(), conditions()), func(f feature) bool { return slices.Contains(f.kinds, kind) }) {

@@ -356,7 +356,6 @@ func TestSumsCountRepeatedInputOnce(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestSumsCountPutsOnceAcrossFences(t *testing.T) {
 	withSums(t, func(c *sums) {
 		const rows = `{"id":1,"n":1}` + "\n" + `{"id":2,"n":1}` + "\n" + `{"id":3,"n":1}`

@@ -8,7 +8,6 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-//nyala:quick
 func TestClusterOfThree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)
@@ -48,8 +47,6 @@ func TestClusterOfOne(t *testing.T) {
 
 // TestRemoteReadsAndWrites has single-replica tablets on three nodes. Every node writes to tablets
 // that it does not hold, and reads their rows and ledgers.
-//
-//nyala:quick
 func TestRemoteReadsAndWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 1, 1)

@@ -74,7 +74,6 @@ func (g *greeter) serve(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, answer)
 }
 
-//nyala:quick
 func TestFeatureNeedsOnlyItsConstructor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var broken atomic.Bool
@@ -113,8 +112,6 @@ func TestFeatureNeedsOnlyItsConstructor(t *testing.T) {
 }
 
 // During an upgrade, nodes of two releases call each other by these numbers.
-//
-//nyala:quick
 func TestPeerMethodsKeepTheirNumbers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)

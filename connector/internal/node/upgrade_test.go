@@ -170,8 +170,6 @@ func TestOlderNodeComesBack(t *testing.T) {
 }
 
 // TestUpgradeOfOneNode: a single node switches to the newest rules by itself, soon after it starts.
-//
-//nyala:quick
 func TestUpgradeOfOneNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUpgrade(t, 1)

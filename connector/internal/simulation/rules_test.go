@@ -16,7 +16,7 @@ import (
 	"nyala/store/vfs"
 )
 
-// Faults that target the rare moments in which a design rule matters: see tools/mistakes.
+// Faults that target the rare moments in which a design rule matters: see test/mutations.
 
 // flushTwice requests a flush on all nodes, and again a moment later, so that Freezes overlap with
 // installs.

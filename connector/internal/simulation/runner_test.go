@@ -112,8 +112,8 @@ func (r *runner) report(seed uint64, exit error, output string) {
 	if err != nil {
 		r.t.Errorf("seed %d: %v", seed, err)
 	}
-	fmt.Fprintf(os.Stderr, "seed %d failed; the same faults again: go test -tags invariants -run '^%s$' "+
-		"./connector/internal/simulation -sim.seed %d\n%.100000s\n", seed, r.t.Name(), seed, output)
+	fmt.Fprintf(os.Stderr, "seed %d failed; the same faults again: make test PACKAGES=./connector/internal/simulation "+
+		"ARGS='-run ^%s -sim.seed %d'\n%.100000s\n", seed, r.t.Name(), seed, output)
 	// The cause is repeated at the end of the run, because a log that is truncated keeps only that.
 	cause, _, _ := strings.Cut(output, fmt.Sprintf("seed %d:\n", seed))
 	r.t.Errorf("seed %d failed: %v; its full trace is %s\n%.2000s", seed, exit, trace, cause)

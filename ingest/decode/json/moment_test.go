@@ -18,9 +18,10 @@ import (
 
 // TestSameMoment writes random instants in every accepted format and in random zones. Each must
 // decode to the same microsecond, or to the same second if the format is coarser.
-//
-//nyala:slow
 func TestSameMoment(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	r := rand.New(rand.NewPCG(14, 3))
 	layouts := []struct {
 		layout string

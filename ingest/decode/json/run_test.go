@@ -14,9 +14,10 @@ import (
 
 // TestRunAgrees decodes reference events with and without run, varying corruption, spaces, order
 // and values. Rows, errors and the state after a bad record must be the same.
-//
-//nyala:slow
 func TestRunAgrees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(7, 8))
 	for _, kind := range []schema.Kind{schema.String, schema.UUID} {
 		s := eventSchema(kind)

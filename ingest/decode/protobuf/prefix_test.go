@@ -63,8 +63,10 @@ func randomFlow(random *rand.Rand, newer bool) []byte {
 	return b
 }
 
-//nyala:slow
 func TestLengthPrefixIsToldFromChance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	random, old, d := rand.New(rand.NewPCG(1, 2)), flows(decode.ThirdRules, false), flows(0, false)
 	outcome := func(d *Decoder, value []byte) string { return decodetest.Outcome(d, decode.Record{Value: value}) }
 	lookalikes, misreadBefore := 0, 0

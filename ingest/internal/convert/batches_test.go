@@ -205,8 +205,10 @@ func TestPathsLeadIntoAttributes(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	for _, c := range append(slices.Clip(batchCases), []struct{ settings, value, want string }{
 		{".", strings.Repeat("{}", decode.ElementsMax+1), "!too_large elements"},
 		{"nested", groups(slices.Repeat([]string{"{}"}, decode.ElementsMax+2)...), "!too_large elements"},
@@ -273,9 +275,10 @@ func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 }
 
 // OpenTelemetry's Collector sends 8,192 rows by default, each of which repeats the resource.
-//
-//nyala:slow
 func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	value := `{"db":"` + strings.Repeat("x", 6000) + `","in":{"data":[` + strings.Repeat(`{"id":1},`, 8191) + `{"id":1}]}}`
 	for rules, want := range map[decode.Rules]int{decode.FourthRules: 0, decode.FifthRules: 8192} {
 		settings, table := batchSettings(""), decodetest.Table(batchTable)

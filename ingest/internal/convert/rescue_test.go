@@ -223,8 +223,10 @@ func TestRescueTakesWhatEvolveCannotAdd(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestRescuedValuesAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	long := strings.Repeat("k", 500)
 	checkRescued(t, rescueSettings("age="+long+".age"), `{"id":1,"`+long+`":{"a":1`+strings.Repeat(`,"a":1`, 3000)+"}}",
 		"!too_large much larger than their record")

@@ -12,9 +12,10 @@ import (
 // TestDecompressionIsBounded checks, for every codec, that batches up to the limit are
 // decompressed, that larger ones are rejected without being allocated, and that batches beyond a
 // poll's limit are deferred.
-//
-//nyala:slow
 func TestDecompressionIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	f := NewDecompressor(1<<20, 1000)
 	for name, codec := range map[string]kgo.CompressionCodec{"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()} {

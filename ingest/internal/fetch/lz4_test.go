@@ -69,9 +69,10 @@ func lz4Frames(t testing.TB, content []byte) map[string][]byte {
 
 // TestDecompressLZ4 reads frames of every kind: highly compressible, slightly compressible,
 // incompressible, empty, and larger than the first buffer.
-//
-//nyala:slow
 func TestDecompressLZ4(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	noise := make([]byte, 300_000)
 	for i := range noise {
@@ -124,9 +125,10 @@ func TestDecompressLZ4Linked(t *testing.T) {
 
 // TestDecompressLZ4Damaged flips bits in frames, and truncates and extends them. The fast path must
 // agree with the library or defer to it.
-//
-//nyala:slow
 func TestDecompressLZ4Damaged(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	content := bytes.Repeat([]byte(`{"id":17,"url":"https://example.org"}`), 30)
 	for kind, frame := range lz4Frames(t, content) {
 		for i := range frame {

@@ -10,9 +10,10 @@ import (
 
 // TestPoolLendsNothingTwice takes and returns buffers from several goroutines. No two may hold the
 // same one.
-//
-//nyala:slow
 func TestPoolLendsNothingTwice(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const goroutines, rounds = 4, 50_000
 	p := newRecordPool(1 << 30)
 	var wg sync.WaitGroup

@@ -148,8 +148,10 @@ func engineRead(r *rowset.RowSet) {
 	}
 }
 
-//nyala:slow
 func TestReadsWaitForFewRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const mb = 1 << 20
 	all, one := testSchema.Columns, testSchema.Columns[2:3]
 	where := func(op rowset.Op, value int64) *rowset.Filter {

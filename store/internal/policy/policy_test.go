@@ -101,9 +101,10 @@ func (l *tabletHistory) settle() int {
 }
 
 // TestCompactionPolicy pins a tablet's file count, height, write amplification and space.
-//
-//nyala:slow
 func TestCompactionPolicy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	const flushRows = 32
 	var rng *rand.Rand
 	random := func(int64) int64 { return rng.Int64() }

@@ -1,5 +1,5 @@
 // Package conformance runs one suite against every client, through the programs in ../drivers, a
-// proxy that injects faults, and a real node. Its tests have the build tag foreign: make test-clients.
+// proxy that injects faults, and a real node. Its tests have the build tag external: make test-clients.
 //
 // The suite is the data in testdata:
 //
@@ -9,5 +9,5 @@
 //
 // What is stored is always judged by the node's own output. To run a part:
 //
-//	go test -tags foreign ./test/clients/conformance -languages java -run /java/faults/scan
+//	go test -tags external ./test/clients/conformance -languages java -run /java/faults/scan
 package conformance

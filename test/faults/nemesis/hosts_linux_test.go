@@ -1,4 +1,4 @@
-//go:build nemesis
+//go:build external
 
 package nemesis
 

@@ -1,4 +1,4 @@
-//go:build nemesis && !linux
+//go:build external && !linux
 
 package nemesis
 

@@ -1,5 +1,5 @@
 // Package network tests node processes and Apache Kafka on a network that fails. It requires the
-// build tag network, and root on Linux.
+// build tag external, and root on Linux.
 //
 // It does not modify the machine. The test runs itself again in new network and mount namespaces,
 // without a route to the outside (main_test.go). That is the hub, which has the brokers, the clients

@@ -1,4 +1,4 @@
-//go:build linux && overload
+//go:build external && linux
 
 package overload
 

@@ -26,6 +26,9 @@ const (
 	NewestRelease = "7014cd67"
 )
 
+// Invariants is the build flag that enables the expensive checks of package assert.
+const Invariants = "-ldflags=-X=nyala/offsets/assert.invariants=on"
+
 // Binary builds the working tree for a test, and returns the path of a program that is named nyala.
 func Binary(t testing.TB, buildFlags ...string) string {
 	t.Helper()

@@ -1,4 +1,4 @@
-//go:build foreign
+//go:build external
 
 package catalogs
 
@@ -27,7 +27,7 @@ func runCases(t *testing.T, c *catalog) {
 
 	// These tests otherwise use a mock, which thus cannot differ from the real catalog unnoticed.
 	t.Run("protocol", func(t *testing.T) {
-		rig.Exec(t, "../../..", "go", "test", "-vet=off", "-tags", "invariants", "-count", "1", "-run", "^TestREST",
+		rig.Exec(t, "../../..", "go", "test", "-vet=off", rig.Invariants, "-count", "1", "-run", "^TestREST",
 			"./connector/internal/job/icebergcatalog", "-rest", c.url())
 	})
 	t.Run("changes", func(t *testing.T) { tableChanges(newSite(t, c, reader, binary, "changes")) })

@@ -1,4 +1,4 @@
-//go:build debezium
+//go:build external
 
 package debezium
 
@@ -26,7 +26,7 @@ type cluster struct {
 // startCluster builds nyala and starts three nodes. settings are the file's tables and connectors.
 func startCluster(t *testing.T, broker string, registry *registry, settings string) *cluster {
 	t.Helper()
-	o := rig.Options{Binary: rig.Binary(t, "-tags", "invariants"), Nodes: 3, Memory: "1GiB", Kafka: broker, Definition: settings}
+	o := rig.Options{Binary: rig.Binary(t, rig.Invariants), Nodes: 3, Memory: "1GiB", Kafka: broker, Definition: settings}
 	c := &cluster{rig.NewCluster(t, o), broker}
 	if registry != nil {
 		rig.Check(t, c.Replace("\nkafka:\n", "\nkafka:\n  schema_registry: {url: '"+registry.confluent+"'}\n"))

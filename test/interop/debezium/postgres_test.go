@@ -1,4 +1,4 @@
-//go:build debezium
+//go:build external
 
 package debezium
 

@@ -1,4 +1,4 @@
-//go:build login
+//go:build external
 
 package kafkalogin
 

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -23,8 +24,12 @@ import (
 // secret is part of every password, key and token that must not be shown.
 const secret = "Hush4Hush"
 
-//nyala:slow
 func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() {
+		return
+	}
+
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			check(os.Unsetenv(name))

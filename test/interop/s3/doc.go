@@ -7,6 +7,6 @@
 // Run them with make test-cold, and their benchmark with make bench-cold. One of them
 // needs unshare, to give a node a small file system.
 //
-// The tests have the build tag foreign. They require python3 with venv, and minio or micromamba on
+// The tests have the build tag external. They require python3 with venv, and minio or micromamba on
 // the PATH. The test of backups also runs Apache Kafka, which requires a JDK and mvn.
 package s3

@@ -1,4 +1,4 @@
-//go:build foreign && linux
+//go:build external && linux
 
 package containers
 

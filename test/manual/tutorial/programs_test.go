@@ -25,8 +25,6 @@ var (
 )
 
 // TestMain also acts as nyala, and as a duckdb that prints its arguments.
-//
-//nyala:slow
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {
 	case "nyala":
@@ -34,7 +32,10 @@ func TestMain(m *testing.M) {
 	case "duckdb":
 		fmt.Println(strings.Join(os.Args[1:], "\n"))
 	default:
-		os.Exit(m.Run())
+		flag.Parse()
+		if !testing.Short() {
+			m.Run()
+		}
 	}
 }
 

@@ -54,7 +54,7 @@ type listed struct {
 }
 
 func list(root string, args ...string) (all []listed, err error) {
-	command := exec.Command("go", append([]string{"list", "-tags=invariants"}, args...)...)
+	command := exec.Command("go", append([]string{"list"}, args...)...)
 	command.Dir, command.Stderr = root, os.Stderr
 	out, err := command.Output()
 	for in := json.NewDecoder(bytes.NewReader(out)); err == nil && in.More(); {

@@ -64,7 +64,6 @@ func TestRevocationReachesANodeThatWasDown(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestRotationAndRevocationInOneFileReachAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, first := withOwnTokenFiles(t)

@@ -18,7 +18,6 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-//nyala:quick
 func TestQuietTopicIsCompleteWithoutChangingTheView(t *testing.T) {
 	run(t, 1, func(w *world) {
 		w.awaitComplete("events", now())

@@ -20,7 +20,6 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-//nyala:quick
 func TestApplyStartsAndStopsConnectors(t *testing.T) {
 	clustertest.WithRevisionOne(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.Produce(0, 100)
@@ -63,7 +62,6 @@ func TestApplyStartsAndStopsConnectors(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestNodeWithoutDefinitionRunsTheCatalogs(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.Kill("n1", 1)
@@ -92,7 +90,6 @@ func TestNewTopicWaitsForItsSettings(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestCorrectedSettingsRetryAStoppedPartition(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		strict := c.EditedFile("on_bad_record: dead_letter", "on_bad_record: fail").ShownDefinition()
@@ -287,7 +284,6 @@ func TestDroppedTableStaysDroppedDespiteTheFiles(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestReloadReportsWhatItCannotApply(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		other := *c.Config.WithoutTable("events")

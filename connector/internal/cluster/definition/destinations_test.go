@@ -78,7 +78,6 @@ func wantDryRun(c *clustertest.Cluster, text string, want ...string) {
 	}
 }
 
-//nyala:quick
 func TestApplyProbesNewDestinations(t *testing.T) {
 	const iceberg, folders = "exports: [{table: events, to: " + inBucket + "/events", ", format: parquet}]"
 	const backup = "backups: [{to: " + inBucket + "/vault}]"

@@ -331,7 +331,6 @@ func TestJoiningNodesCreateNoCluster(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestDefinitionMayUseAddedNodes(t *testing.T) {
 	withSite(t, plain, func(c site) {
 		c.join("n4", "n5")

@@ -240,7 +240,6 @@ func TestEstimateInACompactedCopyFollowsTheLastStoredRecord(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestMirrorThatStartsInsideTheLastRecords(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
 		home, away := c.home.OtherKafka, c.startAway("app")

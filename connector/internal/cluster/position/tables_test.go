@@ -34,8 +34,6 @@ func (c *counting) awaitValues(want ...string) {
 }
 
 // No rule for sums applies here, and the records differ, so only the cluster's id can stop the connector.
-//
-//nyala:quick
 func TestOrdinaryTableReadsNothingFromAnotherKafka(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
 		c.home.Send("app", 0, `{"id":1,"n":1}`)

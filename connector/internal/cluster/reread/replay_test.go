@@ -23,7 +23,6 @@ const (
 
 func (u user) widen() { u.apply("type: int8", "type: int32") }
 
-//nyala:quick
 func TestReplayLeavesADeadLetterWhoseRowIsNewer(t *testing.T) {
 	withUser(t, orders, func(u user) {
 		// The first dead letter is the newest record of its key, but its row was written at the same moment.

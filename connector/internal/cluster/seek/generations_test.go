@@ -137,7 +137,6 @@ func TestRecreatedTopicReplacesNoRow(t *testing.T) {
 	}
 }
 
-//nyala:quick
 func TestRecreatedTopicHasHigherVersions(t *testing.T) {
 	withLog(t, catalog.NewestFormat, versioned, func(c logCluster) {
 		c.recreate("app")

@@ -108,7 +108,6 @@ func TestSeekRecordsSkippedOffsets(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestSeekRejectsWrongRequests(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.SendIDs(0, 10)
@@ -215,8 +214,6 @@ func TestSeekWakesSleepingTablets(t *testing.T) {
 }
 
 // TestSeekRejectsEarlierOwners makes the requests of an owner that hung through a seek.
-//
-//nyala:quick
 func TestSeekRejectsEarlierOwners(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.SendIDs(0, 10)

@@ -347,8 +347,6 @@ func TestGetsPassASilentFollower(t *testing.T) {
 
 // A leader that is cut off cannot know whether it has a successor, so it must not confirm a read even
 // before it steps down. A history rarely shows this, because a get waits for two groups.
-//
-//nyala:quick
 func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, 3, 3, 1)

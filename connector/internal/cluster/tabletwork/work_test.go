@@ -15,8 +15,6 @@ import (
 
 // TestFlushAndCompactFromAnyNode: any node can make the leader flush and compact a tablet, and the
 // other replicas follow.
-//
-//nyala:quick
 func TestFlushAndCompactFromAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)

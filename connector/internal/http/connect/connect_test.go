@@ -58,7 +58,6 @@ func TestConnectRewindsAndReportsFailures(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestConnectTreatsAConnectorForManyTablesAsOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.StartSecured(t, 1)

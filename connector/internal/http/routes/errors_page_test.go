@@ -189,7 +189,6 @@ var errorSections = []struct {
 	}},
 }
 
-//nyala:quick
 func TestErrorsPage(t *testing.T) {
 	returned, page := returnedCodes(t), errorsIntroduction
 	for _, s := range errorSections {

@@ -14,8 +14,6 @@ import (
 
 // The document needs no token, has every route for users, and says which parameters a route accepts.
 // test/interop/openapi checks the responses against it.
-//
-//nyala:quick
 func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.StartSecured(t, 1)

@@ -86,7 +86,6 @@ func routeTable(t *testing.T) []feature.Route {
 	return declaredRoutes
 }
 
-//nyala:quick
 func TestRoutesPage(t *testing.T) {
 	sections := map[string]string{
 		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../sources/kafka-connect.md). A path may end in a slash.\n",
@@ -236,8 +235,6 @@ var description = regexp.MustCompile(`fqName: "(nyala_\w+)", help: ("(?:[^"\\]|\
 // TestMetricsPage takes the metrics from their descriptions, so it also has those without a series.
 // A metric that is read at scrape time has no type until then, so its name decides.
 // TestMetricsHaveTheirDocumentedTypes compares that with a real scrape.
-//
-//nyala:quick
 func TestMetricsPage(t *testing.T) {
 	m := status.NewMetrics(nil)
 	m.ObserveFreshness("connector")

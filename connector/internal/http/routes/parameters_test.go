@@ -53,7 +53,6 @@ func examplesOf(p openapi.Parameter) (valid, invalid []string) {
 	return []string{"text"}, nil
 }
 
-//nyala:quick
 func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
 	// None of these selects what a request changes.
 	mayBeEmpty := strings.Fields(
@@ -79,7 +78,6 @@ func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
 	}
 }
 
-//nyala:quick
 func TestNoChangeIgnoresDryRun(t *testing.T) {
 	for _, route := range routeTable(t) {
 		if route.Operation.ID == "" { // between nodes, or read-only for engines: see TestRoutesPage
@@ -93,7 +91,6 @@ func TestNoChangeIgnoresDryRun(t *testing.T) {
 	}
 }
 
-//nyala:quick
 func TestRequestsOfReleasedClientsAreAccepted(t *testing.T) {
 	for pattern, query := range map[string]string{
 		"POST /api/v1/tables/{table}/rows":                 "dry_run=true&ignore_unknown=false&null=&op=&time_zone=&timestamp_unit=",

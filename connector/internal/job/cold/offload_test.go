@@ -17,7 +17,6 @@ import (
 	"nyala/store/vfs"
 )
 
-//nyala:quick
 func TestOldRangesMoveAndStayWritable(t *testing.T) {
 	withColdRows(t, 1, func(w *world) {
 		if files := w.localFiles("n1", rowset.ParquetSuffix); len(files) > 1 || len(w.objects()) != 2*oldDays {

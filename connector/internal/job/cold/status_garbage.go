@@ -88,7 +88,6 @@ func (s *Service) checkGarbage(b *status.Builder, known *catalog.ColdStore) {
 			advice, runbook)
 	}
 	if b.View.ColdUser(known) == nil && len(known.Tombstones) > 0 {
-		//nyala:noremedy it is about objects that belong to no table
 		b.Warn("no table uses %s any more, but the cluster has to delete its objects there: keep it in node.destinations until this "+
 			"note is gone, or run nyala unsafe forget-cold %[1]s if the location does not exist", known.To)
 	}

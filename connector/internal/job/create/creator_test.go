@@ -173,7 +173,6 @@ func TestStatusNamesEachTopicWithoutTable(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestPositionIsTheKeyIfTheConnectorAddsIt(t *testing.T) {
 	logs := `connectors: [{name: all, topics_regex: '^log', table: "{topic}", create_tables: true%s}]`
 	play(t, 1, fmt.Sprintf(logs, ""), func(w world) {

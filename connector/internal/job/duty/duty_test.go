@@ -171,7 +171,6 @@ func TestDutiesCountFromTheUpgrade(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestScrubIsOverdueUntilItHasEnded(t *testing.T) {
 	run(t, 1, func(c cluster) {
 		c.WriteDirect("n1", 1)

@@ -30,10 +30,8 @@ var workKinds = map[string]status.WorkKind{
 	workClearDropped: {What: "deleting the dead letters of the dropped table", After: time.Minute, Expiry: 45 * time.Second,
 		Remedy: "check nyala.dead_letters"},
 	workPurge: {What: "purging", After: 30 * time.Minute, Expiry: 5 * time.Minute,
-		//nyala:noremedy it asks for no action
 		Remedy: "the node keeps trying, and has purged rows until then"},
 	workRenewLog: {What: "replacing the old files of the log on node", After: 24 * time.Hour, Expiry: 2 * time.Hour,
-		//nyala:noremedy it is about a disk
 		Remedy: "they may have deleted rows: " + status.CheckDisk},
 	workExpireLetters: {What: "expiring the rows of", After: 10 * time.Minute, Expiry: 5 * time.Minute,
 		Remedy: "check the nodes' files and nyala.dead_letters"},

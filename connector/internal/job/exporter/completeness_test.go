@@ -45,7 +45,6 @@ func polledThrough(c *clustertest.Cluster, node string) time.Time {
 
 func nextMultiple(every time.Duration) time.Time { return time.Now().Truncate(every).Add(every) }
 
-//nyala:quick
 func TestExportHasTheRecordsUpToItsScheduledTime(t *testing.T) {
 	onceExported(t, 1, 20*time.Second, func(c *clustertest.Cluster) {
 		due := nextMultiple(20 * time.Second)

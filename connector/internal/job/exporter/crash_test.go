@@ -14,8 +14,6 @@ import (
 
 // This is Nyala's main job in one test. A node loses power while it reads Kafka, and then all nodes do.
 // The exported Parquet files must have each record exactly once.
-//
-//nyala:quick
 func TestKafkaToParquetThroughACrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := clustertest.RetainConfig("every: 1d, ahead: 0") + "exports: [{table: events, to: /lake, every: 10s}]\n"

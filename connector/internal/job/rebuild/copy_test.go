@@ -223,9 +223,10 @@ func (m model) text(s *schema.Schema) (out []byte) {
 // TestCopyEqualsIngestion ingests, rebuilds and ingests more, and compares that with ingesting all
 // under the new definition. In half of the seeds Kafka has no record for the plan, whose proofs must
 // then hold by themselves.
-//
-//nyala:slow
 func TestCopyEqualsIngestion(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	counts := map[string]int{}
 	for seed := range uint64(900) {
 		r := rand.New(rand.NewPCG(seed, 44))

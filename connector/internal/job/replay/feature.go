@@ -19,7 +19,6 @@ const workResend = "resend replayed"
 
 var workKinds = map[string]status.WorkKind{
 	workResend: {What: "rewriting the replayed dead letters of", After: 10 * time.Second, Expiry: 2 * time.Hour,
-		//nyala:noremedy the node repairs the rows by itself, and this only says where to look
 		Remedy: "rows that a recovery lost are missing until then; check nyala.replays and the table"},
 }
 

@@ -27,7 +27,6 @@ func mixedEvent(at int) string {
 	return clustertest.GoodEvent(at)
 }
 
-//nyala:quick
 func TestReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)

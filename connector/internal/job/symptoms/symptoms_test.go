@@ -68,7 +68,6 @@ func rebuild(c clustertest.OneNode) {
 	remedytest.Nyala(c.Cluster, "apply", "--rebuild", remedytest.Edited(c.Cluster, "buckets: 1", "buckets: 2"))
 }
 
-//nyala:quick
 func TestNoteOnIgnoredRecordsEndsOnlyWhenRecordsAreApplied(t *testing.T) {
 	clustertest.OnOneNode(t, versioned, func(t *testing.T, c clustertest.OneNode) {
 		c.Send(0, append(each(100, `{"id":%d,"lsn":900}`), each(15, `{"id":%d,"lsn":800}`)...)...)

@@ -311,8 +311,10 @@ func TestInvalidElementDoesNotCostItsBatch(t *testing.T) {
 	}
 }
 
-//nyala:slow
 func TestExpansionIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow")
+	}
 	resource := in(in("k", 1)+in(strings.Repeat("x", 1<<18), 2, 1), 1, 1)
 	for _, c := range [][3]string{
 		{Logs, in(resource+in(strings.Repeat(in("", 2), 1<<20), 2), 1), "!too_large rows of more than"},
