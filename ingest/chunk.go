@@ -120,14 +120,10 @@ func (c *chunk) free() {
 // seal marks the chunk's rows as complete.
 func (c *chunk) seal() { c.sealAs(c.rows.View()) }
 
-// sealFor is seal for rows whose entries need not store their nulls, if the table's replicas support that.
-func (c *chunk) sealFor(l *Layout) {
-	c.omits = l.Omits
-	if l.Sparse {
-		c.sealAs(c.rows.SparseView())
-	} else {
-		c.seal()
-	}
+// sealSparse is seal for rows whose entries need not store their nulls, or the columns that they lack.
+func (c *chunk) sealSparse() {
+	c.omits = true
+	c.sealAs(c.rows.SparseView())
 }
 
 // encode builds an entry from rows that have the chunk's columns.

@@ -18,7 +18,6 @@ type memoryHost struct {
 	BaseHost
 	*world
 	recorded struct { // guarded by world.mu
-		noPositions bool // as before an upgrade
 		idle        bool
 		kafka       string
 		topics      []string
@@ -84,11 +83,6 @@ func (h *memoryHost) Idle() (idle bool) {
 }
 
 func (h *memoryHost) Positions() Positions { return h }
-
-func (h *memoryHost) Kept() (kept bool) {
-	h.locked(func() { kept = !h.recorded.noPositions })
-	return kept
-}
 
 func (h *memoryHost) Confirm(_ context.Context, kafkaID string, _ func() ([]offsets.TopicID, error)) (err error) {
 	h.locked(func() {

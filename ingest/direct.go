@@ -91,7 +91,7 @@ func (d *Direct) note(report *batch.Report, row uint32, offset int64) {
 // except for updates and deletes, which would find no row there. It fails only if ctx is done.
 func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *batch.Builder, op batch.Op) (*Direct, error) {
 	c := &chunk{decoded: &decoded{rows: rows, op: op}, schema: l.Schema}
-	c.sealFor(l)
+	c.sealSparse()
 	if l.Expiry != nil {
 		c.expireAt(l.Expiry, l.Expiry.directTime())
 	}

@@ -266,8 +266,8 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (consumed int,
 	w.finalizeExpansion(c)
 
 	// Counting and routing read the view of the rows that sealing creates.
-	c.packs = w.layout.Packs
-	c.sealFor(w.layout)
+	c.packs = true
+	c.sealSparse()
 	w.countChunk(c)
 	w.session.options.reached(Decoded)
 

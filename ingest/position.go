@@ -24,10 +24,6 @@ import (
 // Positions is the cluster's record of which Kafka cluster, and which log, a connector's checkpoints
 // belong to. All methods are idempotent and safe for concurrent use.
 type Positions interface {
-	// Kept reports whether the cluster keeps the record. It does not during an upgrade from an older data
-	// format, and the other methods are then not called.
-	Kept() bool
-
 	// Which Kafka cluster the checkpoints belong to (position_kafka.go).
 
 	// Confirm returns nil if the connector may read the Kafka cluster with an id. It calls topics for
@@ -103,7 +99,7 @@ func (r *logReader) Read(ctx context.Context, log Log, visit func([]*kgo.Record)
 
 func (o *Options) keepsPositions() bool {
 	positions := o.host().Positions()
-	return positions != nil && positions.Kept()
+	return positions != nil
 }
 
 // raise raises checkpoints, with their marks if the cluster keeps them.

@@ -210,13 +210,15 @@ func TestCheckpointFromBeforeAnUpgradeGetsItsTail(t *testing.T) {
 	for name, idle := range map[string]bool{"from its owner": false, "from the survey of an idle connector": true} {
 		t.Run(name, func(t *testing.T) {
 			withMemoryHost(t, func(t *testing.T, h *memoryHost) {
-				h.recorded.noPositions = true
 				h.readTen().stop()
-				if mark := h.mark(); mark != (offsets.Mark{}) {
-					t.Fatalf("got the mark %+v, although the cluster keeps none", mark)
-				}
+				source := h.source()
+				h.locked(func() { // data format 8 has no marks
+					h.mu.checkpoints.Forget(source.Connector)
+					h.mu.checkpoints.CreateIfAbsent(source, 0)
+					h.mu.checkpoints.Raise(source, 10)
+					h.recorded.idle = idle
+				})
 
-				h.recorded.noPositions, h.recorded.idle = false, idle
 				h.start()
 				h.await("the tail", func() bool { return h.mark().Tail.Last == 9 })
 			})

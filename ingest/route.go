@@ -23,13 +23,7 @@ type Layout struct {
 	// Closing is the span [Low, High) of ranges that retention is about to drop. Routing a row to
 	// one of them calls EnsureRange, which waits for the drop.
 	Closing struct{ Low, High int64 }
-	// Sparse is set if every replica can apply entries with sparse columns (batch.Sparse).
-	Sparse bool
-	// Packs is set if every replica can apply entries with packed text columns.
-	Packs bool
-	// Omits is set if every replica can apply entries that lack columns (batch.MayOmit).
-	Omits bool
-	// Expiry is nil unless the rows expire, and every replica can apply a batch.Expiry.
+	// Expiry is nil unless the rows expire.
 	Expiry *Expiry
 	// Inspect, unless it is nil, sees all rows that are routed, except for those of a plain delete. It is
 	// called concurrently, and must not keep them.

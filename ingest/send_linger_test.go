@@ -53,54 +53,46 @@ func TestBacklogLingers(t *testing.T) {
 	}
 }
 
-// Entries have sparse columns only if the layout says that every replica can apply them.
-func TestSparseEntriesFollowLayout(t *testing.T) {
-	for _, allowed := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, map[string]int32{"app": 1})
-			w.mu.layouts["events"].Sparse = allowed
-			records := []*kgo.Record{{Topic: "app", Value: event(0, 0)}}
-			for id := 1; id < 400; id++ {
-				records = append(records, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"tenant":0,"id":%d}`, id)})
+func TestEntriesHaveSparseColumns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		records := []*kgo.Record{{Topic: "app", Value: event(0, 0)}}
+		for id := 1; id < 400; id++ {
+			records = append(records, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"tenant":0,"id":%d}`, id)})
+		}
+		w.produceRecords(records...)
+		var sparse atomic.Bool
+		w.connector(w.countingSender(func(entry []byte) {
+			if p, err := batch.ParseSparse(entry); err == nil && p.Batch.Columns[2].Sparse != nil {
+				sparse.Store(true)
 			}
-			w.produceRecords(records...)
-			var sparse atomic.Bool
-			w.connector(w.countingSender(func(entry []byte) {
-				if p, err := batch.ParseSparse(entry); err == nil && p.Batch.Columns[2].Sparse != nil {
-					sparse.Store(true)
-				}
-			}))
-			w.awaitRows(len(records))
-			w.noProblems()
-			if sparse.Load() != allowed {
-				t.Errorf("allowed: %t, sparse: %t", allowed, sparse.Load())
-			}
-		})
-	}
+		}))
+		w.awaitRows(len(records))
+		w.noProblems()
+		if !sparse.Load() {
+			t.Error("no entry has a sparse column")
+		}
+	})
 }
 
-// Entries have packed columns only if the layout says that every replica can apply them.
-func TestPackedEntriesFollowLayout(t *testing.T) {
-	for _, allowed := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, map[string]int32{"app": 1})
-			w.mu.layouts["events"].Packs = allowed
-			var records []*kgo.Record
-			for id := range 400 {
-				records = append(records, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"tenant":0,"id":%d,"text":"same"}`, id)})
+func TestEntriesHavePackedColumns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, map[string]int32{"app": 1})
+		var records []*kgo.Record
+		for id := range 400 {
+			records = append(records, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"tenant":0,"id":%d,"text":"same"}`, id)})
+		}
+		w.produceRecords(records...)
+		var packed atomic.Bool
+		w.connector(w.countingSender(func(entry []byte) {
+			if p, err := batch.ParseSparse(entry); err == nil && p.Batch.Columns[2].Sparse.Packed() {
+				packed.Store(true)
 			}
-			w.produceRecords(records...)
-			var packed atomic.Bool
-			w.connector(w.countingSender(func(entry []byte) {
-				if p, err := batch.ParseSparse(entry); err == nil && p.Batch.Columns[2].Sparse.Packed() {
-					packed.Store(true)
-				}
-			}))
-			w.awaitRows(len(records))
-			w.noProblems()
-			if packed.Load() != allowed {
-				t.Errorf("allowed: %t, packed: %t", allowed, packed.Load())
-			}
-		})
-	}
+		}))
+		w.awaitRows(len(records))
+		w.noProblems()
+		if !packed.Load() {
+			t.Error("no entry has a packed column")
+		}
+	})
 }

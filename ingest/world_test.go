@@ -121,7 +121,7 @@ func newWorld(t *testing.T, topics map[string]int32, opts ...kfake.Opt) *world {
 }
 
 func (w *world) addTable(name string, s *schema.Schema, low, high int64) {
-	l := &Layout{Schema: s, Packs: true, Omits: true}
+	l := &Layout{Schema: s}
 	w.mu.layouts[name] = l
 	if high != 0 {
 		w.addRange(name, low, high)

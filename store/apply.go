@@ -51,7 +51,7 @@ type storedRow struct {
 	row    uint32
 }
 
-// Stamp sets the timestamp of an entry that this node is about to propose. The leader calls it in
+// Stamp sets the timestamp and the semantics of an entry that this node is about to propose. The leader calls it in
 // log order. Data that is not a tablet entry is left unchanged.
 func (t *Tablet) Stamp(data []byte) {
 	if len(data) < batch.HeaderSize {
@@ -61,8 +61,8 @@ func (t *Tablet) Stamp(data []byte) {
 	if batch.Kind(data[4]) == batch.KindAdvance {
 		now = 0 // advance only to the requested time, so all tablets of a read reach the same one
 	}
-	if semantics := t.manager.semanticsOf(batch.Kind(data[4])); semantics != batch.FirstSemantics {
-		batch.SetSemantics(data, semantics)
+	if kind := batch.Kind(data[4]); kind == batch.KindWrite || kind == batch.KindErase {
+		batch.SetSemantics(data, batch.FourthSemantics)
 	}
 	now = max(now, t.LastTimestamp()+1)
 	for {
@@ -72,21 +72,6 @@ func (t *Tablet) Stamp(data []byte) {
 			return
 		}
 	}
-}
-
-// semanticsOf returns the newest semantics that all nodes have for a kind of entry.
-func (m *Manager) semanticsOf(kind batch.Kind) batch.Semantics {
-	switch o := &m.options; {
-	case kind != batch.KindWrite && kind != batch.KindErase, !o.SecondSemantics():
-		return batch.FirstSemantics
-	case o.ThirdSemantics() && o.FourthSemantics():
-		return batch.FourthSemantics
-	case o.ThirdSemantics():
-		return batch.ThirdSemantics
-	case kind == batch.KindWrite:
-		return batch.SecondSemantics
-	}
-	return batch.FirstSemantics
 }
 
 // Apply applies committed entries in order and returns an encoded Result for each, or for a joined

@@ -83,16 +83,17 @@ func TestCellsAreAppliedInOneOrder(t *testing.T) {
 }
 
 // The version of a cell without a column keeps its row alive only in a log from before data format 8.
-func TestLeaderStampsTheSemanticsThatAllNodesHave(t *testing.T) {
-	for supported, want := range map[bool]int{false: 1, true: 0} {
+func TestLeaderStampsTheNewestSemantics(t *testing.T) {
+	for isStamped, want := range map[bool]int{false: 1, true: 0} {
 		s := newSingleOf(t, vfs.NewMem(), cellSchema())
-		s.manager.options.SecondSemantics = func() bool { return supported }
 		s.apply(cellEntry(`{"cells":{"a:x":5,"a:dropped":5}}`), 100)
 		entry := cellEntry(`{"deleted":{"a:x":5}}`)
-		s.Stamp(entry)
+		if isStamped {
+			s.Stamp(entry)
+		}
 		s.apply(entry, 200)
 		if got := int(s.mu.mem.Rows) - int(s.mu.mem.Deletions.Count()); got != want {
-			t.Errorf("supported %t: got %d rows, want %d", supported, got, want)
+			t.Errorf("stamped %t: got %d rows, want %d", isStamped, got, want)
 		}
 	}
 }

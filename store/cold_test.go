@@ -121,8 +121,7 @@ type coldSingle struct {
 
 func openColdSingle(tb testing.TB, fsys vfs.FS, s *schema.Schema, b *bucket) coldSingle {
 	tb.Helper()
-	always := func() bool { return true }
-	m, err := NewManager(ManagerOptions{FS: fsys, Dir: "d", FlushBytes: 1 << 40, DeletionFiles: always, Cold: b})
+	m, err := NewManager(ManagerOptions{FS: fsys, Dir: "d", FlushBytes: 1 << 40, Cold: b})
 	if err != nil {
 		tb.Fatal(err)
 	}

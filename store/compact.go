@@ -110,9 +110,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*disk.RowSet, w *compactor
 
 	// The command records where the outputs are split, so that any replica can write the same
 	// files.
-	if p := t.manager.policyAt(pending.horizon); p.Splits {
-		pending.fileRows = p.OutputRows(disks)
-	}
+	pending.fileRows = t.manager.policyAt(pending.horizon).OutputRows(disks)
 
 	// No command names the outputs yet, so each needs a user before it is created, or a sweep would
 	// delete it.

@@ -11,8 +11,7 @@ import (
 
 // policyAt returns the node's compaction policy for a horizon.
 func (m *Manager) policyAt(horizon Timestamp) policy.Policy {
-	o := &m.options
-	return policy.Policy{FileBytes: o.FileBytes, Horizon: horizon, Splits: o.SplitCompactions()}
+	return policy.Policy{FileBytes: m.options.FileBytes, Horizon: horizon}
 }
 
 // shapeOf returns the shape of a state. It is cached until the manifest or the policy changes.
@@ -60,7 +59,7 @@ func (m *Manager) reviewDebt() {
 // behind returns the reason why compaction is behind, or "" if it is not.
 func (t *Tablet) behind(s *state) string {
 	sh := t.shapeOf(s)
-	if sh.Debt() < 1 || !t.manager.options.Merges() {
+	if sh.Debt() < 1 {
 		return ""
 	}
 

@@ -123,7 +123,7 @@ func (s *state) awaitsCompact() bool {
 // dueCompaction returns the DiskRowSets to compact now. It returns none while files are damaged, or
 // disk space is short. Nor does it return cold ones during an outage, which would occupy the node's slot.
 func (t *Tablet) dueCompaction(s *state) []*disk.RowSet {
-	if s.failed != nil || len(s.damagedFiles) > 0 || len(s.givenUp) > 0 || !t.manager.options.Merges() {
+	if s.failed != nil || len(s.damagedFiles) > 0 || len(s.givenUp) > 0 || t.manager.options.ManualCompactions {
 		return nil
 	}
 	disks := t.pick(s, t.manager.isFinal(s))

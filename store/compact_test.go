@@ -22,7 +22,7 @@ func TestCompaction(t *testing.T) {
 		t.Skip("slow")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
+		g := newCompactingGroup(t, ManagerOptions{FlushAge: time.Hour})
 		defer g.close()
 		const flushes = 100
 		for i := range int64(flushes) {
@@ -72,7 +72,7 @@ func TestOverwrittenRowsAreReclaimed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
+				g := newCompactingGroup(t, ManagerOptions{FlushAge: time.Hour})
 				defer g.close()
 				rng, n := rand.New(rand.NewPCG(1, 2)), int64(0)
 				flush := func(count int, key func(*rand.Rand, int64) int64) {

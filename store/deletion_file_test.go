@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -262,30 +261,41 @@ func TestIdleManifestWaitsForDeletions(t *testing.T) {
 	}
 }
 
-// A tablet writes what release 0.4.0 reads until all nodes are upgraded, and then converts itself.
+// A tablet whose log has the Commits of release 0.4.0 writes that release's manifest, and then converts itself.
 func TestTabletConvertsItself(t *testing.T) {
 	const versionWithFiles = 7 // of the manifest
 	synctest.Test(t, func(t *testing.T) {
-		var upgraded atomic.Bool
-		g := newGroup(t, ManagerOptions{FlushAge: time.Second, FileBytes: 64, FlushBytes: 1 << 20, DeletionFiles: upgraded.Load,
-			SplitCompactions: upgraded.Load})
+		g := newGroup(t, ManagerOptions{FlushAge: time.Second, FileBytes: 64, FlushBytes: 1 << 20})
 		defer g.close()
+		s := &single{g.tablets[2], t}
+
+		// The first Commit is old, and the Freeze after it has to wait.
+		resume := make(chan struct{})
+		g.edit = func(entry []byte) []byte {
+			commit, err := parseCommit(entry[batch.HeaderSize:])
+			if batch.Kind(entry[4]) != batch.KindCommit || err != nil {
+				return entry
+			}
+			g.edit, g.hang = nil, resume
+			commit.deletionFiles = false
+			return commit.entry()
+		}
 
 		past := g.write(1, 1, 2, 1).Timestamp
 		g.write(1, 2)
 		for _, converted := range []bool{false, true} {
-			upgraded.Store(converted)
+			if converted {
+				close(resume)
+			}
 			time.Sleep(5 * time.Second)
 			g.equal(1)
 
-			// A converted tablet has the new manifest, a deletion file beside the rowset's two, and
-			// compactions with several outputs.
-			s := &single{g.tablets[2], t}
+			// A converted tablet has the new manifest, and a deletion file beside the rowset's two.
 			if _, body, _ := s.Manifest(); (body[0] == versionWithFiles) != converted || (len(s.durableFiles()) == 3) != converted {
-				t.Errorf("upgraded %t: got version %d with %v", converted, body[0], s.durableFiles())
+				t.Errorf("converted %t: got version %d with %v", converted, body[0], s.durableFiles())
 			}
-			if c, err := s.compact(t.Context(), s.diskRowSets(), &compactor{}); err != nil || (len(c.added) > 1) != converted {
-				t.Errorf("upgraded %t: got the compaction %v, %v", converted, c, err)
+			if c, err := s.compact(t.Context(), s.diskRowSets(), &compactor{}); err != nil || len(c.added) < 2 {
+				t.Errorf("converted %t: got the compaction %v, %v, want several outputs", converted, c, err)
 			}
 
 			s.want(past, "1=1 2=1 ")

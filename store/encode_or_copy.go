@@ -307,7 +307,7 @@ func frozenSum(f *frozenRowSet) uint64 {
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
 	s := f.checksums()
 	s.before = frozenSum(f)
-	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added, deletionFiles: t.manager.options.DeletionFiles()}
+	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added, deletionFiles: true}
 }
 
 // compare compares the checksums of a Commit with those of this replica.

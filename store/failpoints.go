@@ -56,11 +56,8 @@ func Points() []Point { return pointNames.All() }
 
 func (m *Manager) reached(p Point) { failpoint.Reach(m.options.Reached, p) }
 
-// manifestHooks lets the writer of a manifest reach its failpoints.
-func (m *Manager) manifestHooks() manifest.Hooks {
+// manifestReached lets the writer of a manifest reach its failpoints.
+func (m *Manager) manifestReached(step manifest.Step) {
 	points := [...]Point{manifest.Appending: ManifestAppending, manifest.Appended: ManifestAppended, manifest.Synced: ManifestSynced}
-	return manifest.Hooks{
-		Deltas:  func() bool { return m.options.Changes() },
-		Reached: func(step manifest.Step) { m.reached(points[step]) },
-	}
+	m.reached(points[step])
 }

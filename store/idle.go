@@ -69,7 +69,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 	}
 	isDue := t.idle.due(last, t.spec.quietFor(s), now)
 	isWanted := t.savesSoon.Swap(false)
-	if (!isDue && !isWanted) || !t.manager.options.Merges() {
+	if !isDue && !isWanted {
 		return nil
 	}
 	saved, err := t.saveIdle()

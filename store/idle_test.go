@@ -22,7 +22,7 @@ func TestIdleTabletBecomesDurable(t *testing.T) {
 		t.Skip("slow")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, ManagerOptions{Merges: func() bool { return true }})
+		g := newCompactingGroup(t, ManagerOptions{})
 		defer g.close()
 		want := func(what string, entries int) {
 			t.Helper()
@@ -76,22 +76,6 @@ func TestIdleTabletBecomesDurable(t *testing.T) {
 	})
 }
 
-// Nodes with data format 1 cannot read an idle manifest, so none is written.
-func TestIdleInAnOlderCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, ManagerOptions{Merges: func() bool { return false }})
-		defer g.close()
-		g.write(1, 1)
-		time.Sleep(5 * time.Minute)
-		for i, tb := range g.tablets {
-			if d := tb.Durable(); d.Index != 2 {
-				t.Errorf("replica %d is durable up to %d, want the Freeze at 2", i, d.Index)
-			}
-		}
-		g.equal(1)
-	})
-}
-
 // A log of data format 1 has Commits with a different kind of third checksum. These do not count as
 // divergence, but a wrong checksum of the current kind does.
 func TestCommitOfFirstFormat(t *testing.T) {
@@ -114,12 +98,10 @@ func TestCommitOfFirstFormat(t *testing.T) {
 	}
 }
 
-// A leader's catalog may lag behind its tablet, which may already have an idle manifest or a
-// pending Compact. This must not be reported as divergence.
-func TestLaggingCatalogIsNotDivergence(t *testing.T) {
+// An idle manifest or a pending Compact before a Commit must not be reported as divergence.
+func TestIdleManifestOrPendingCompactIsNotDivergence(t *testing.T) {
 	for _, idle := range []bool{true, false} {
 		a, b := newSingle(t, vfs.NewMem()), newSingle(t, vfs.NewMem())
-		a.manager.options.Merges = func() bool { return false }
 		both := func(data []byte) {
 			for _, s := range []*single{a, b} {
 				s.apply(bytes.Clone(data), 0)

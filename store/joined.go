@@ -18,7 +18,7 @@ const joinedWriteMax = 64 << 10
 
 // MayJoin reports whether the leader may replicate an entry together with others, by batch.Join.
 func (t *Tablet) MayJoin(entry []byte) bool {
-	return batch.IsWrite(entry) && len(entry) <= joinedWriteMax && t.manager.options.Joins()
+	return batch.IsWrite(entry) && len(entry) <= joinedWriteMax
 }
 
 // writesOf returns the Writes of a joined entry. It returns nil for any other entry, and for a joined one

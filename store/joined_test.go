@@ -91,8 +91,4 @@ func TestOnlySmallWritesAreJoined(t *testing.T) {
 	if !s.MayJoin(segment(0, 0, 3)) || s.MayJoin(segment(0, 0, 5000)) || s.MayJoin(AdvanceEntry(5)) {
 		t.Error("want only the small write to be joined")
 	}
-	s.manager.options.Joins = func() bool { return false }
-	if s.MayJoin(segment(0, 0, 3)) {
-		t.Error("a write is joined although a node cannot apply that")
-	}
 }

@@ -112,7 +112,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	}
 
 	// A purge, a conversion and the drop of a lost rowset need a flush even if no row has arrived.
-	if (s.purgeHorizon() != 0 || t.manager.needsConversion(&s)) && len(s.frozen) == 0 && t.startsWork() {
+	if (s.purgeHorizon() != 0 || s.needsConversion()) && len(s.frozen) == 0 && t.startsWork() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
 	if entry := t.nextDropStep(&s); entry != nil {
@@ -147,9 +147,7 @@ func (t *Tablet) freezeIfDue(ctx context.Context, s *state, now time.Time) error
 }
 
 // needsConversion reports whether a flush should give the tablet a manifest of data format 8.
-func (m *Manager) needsConversion(s *state) bool {
-	return !s.saved.DeletionFiles && len(s.disks) > 0 && m.options.DeletionFiles()
-}
+func (s *state) needsConversion() bool { return !s.saved.DeletionFiles && len(s.disks) > 0 }
 
 // isFull reports whether the MemRowSet is large or old enough to flush.
 func (m *Manager) isFull(s *state, age time.Duration) bool {

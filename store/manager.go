@@ -175,7 +175,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *disk.Directory) (*T
 
 	// A missing manifest means a new tablet only if the log is complete. Otherwise the tablet would
 	// start without the rows of the truncated entries.
-	records, from, err := manifest.Open(fsys, dir, m.manifestHooks())
+	records, from, err := manifest.Open(fsys, dir, m.manifestReached)
 	switch {
 	case err == nil:
 		if err := records.Stabilize(from, first); err != nil {
@@ -189,7 +189,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *disk.Directory) (*T
 			return nil, fmt.Errorf("store: %w", err)
 		}
 		from = emptyManifest(spec)
-		records = manifest.Create(fsys, dir, m.manifestHooks())
+		records = manifest.Create(fsys, dir, m.manifestReached)
 		if !spec.Bulk {
 			if err := records.Add(from); err != nil {
 				return nil, err

@@ -53,22 +53,14 @@ type ManagerOptions struct {
 	Durable func(id ID)              // called when a flush is committed, so the log may be truncated
 	Failed  func(id ID)              // called when a tablet stops applying entries; must not block
 	Merged  func(took time.Duration) // called when this node has written a compaction; must not block
-	Merges  func() bool              // reports whether all nodes support compaction and idle manifests; nil means true
-	Changes func() bool              // reports whether all nodes support manifest deltas; nil means true
 	Held    func() Timestamp         // returns the earliest time that a long read needs, or 0; may be nil
 	History func(Spec) time.Duration // returns a tablet's current history; nil means that of its Spec
 	Logger  *slog.Logger
 	Reached func(Point) // called at each failpoint; only tests set it
 
-	// DeletionFiles and SplitCompactions report whether all nodes support deletion files, and
-	// compactions with several outputs. Nil means true.
-	DeletionFiles, SplitCompactions func() bool
-	// SecondSemantics, ThirdSemantics and FourthSemantics are the same for those of package batch.
-	SecondSemantics, ThirdSemantics, FourthSemantics func() bool
-	// Joins is the same for joined entries.
-	Joins func() bool
-	// Format returns the format of a tablet's new files, which all nodes must support. A flush uses
-	// its Basic form. Nil means DefaultFormat.
+	// ManualCompactions leaves all compactions to CompactAll. Only tests set it, so that they can count files.
+	ManualCompactions bool
+	// Format returns the format of a tablet's new files. A flush uses its Basic form. Nil means DefaultFormat.
 	Format func(Spec) rowset.Format
 	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
 	// still waiting. Only the leader's bound has an effect. It may be nil.
@@ -116,14 +108,6 @@ func (o *ManagerOptions) fill() error {
 	dir := o.Dir
 	if o.Home == nil {
 		o.Home = func(ID) string { return dir }
-	}
-	for _, supported := range []*func() bool{
-		&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics, &o.ThirdSemantics, &o.FourthSemantics,
-		&o.Joins,
-	} {
-		if *supported == nil {
-			*supported = func() bool { return true }
-		}
 	}
 	if o.History == nil {
 		o.History = func(s Spec) time.Duration { return s.History }

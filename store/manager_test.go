@@ -23,18 +23,23 @@ type group struct {
 	tablets  [3]*Tablet
 	turn     chan struct{} // guards the following fields
 	leader   int
-	hang     chan struct{} // proposals wait for it, if not nil
+	hang     chan struct{}             // proposals wait for it, if not nil
+	edit     func(entry []byte) []byte // replaces each proposal, if not nil
 	log      []Entry
 	durable  [3]int // calls of Durable
 	points   [3][Restored + 1]atomic.Int32
 }
 
+// newGroup returns a group without background compactions, because a test of flushes counts files.
 func newGroup(tb testing.TB, o ManagerOptions) *group {
 	tb.Helper()
+	o.ManualCompactions = true
+	return newCompactingGroup(tb, o)
+}
+
+func newCompactingGroup(tb testing.TB, o ManagerOptions) *group {
+	tb.Helper()
 	g := &group{tb: tb, turn: make(chan struct{}, 1)}
-	if o.Merges == nil { // a test of flushes counts files
-		o.Merges = func() bool { return false }
-	}
 	for i := range g.managers {
 		o := o
 		o.FS, o.Dir, o.Replica = vfs.NewMem(), "d", fmt.Sprint("n", i)
@@ -101,6 +106,9 @@ func (g *group) propose(ctx context.Context, from int, entry []byte) (result []b
 	}
 	g.turn <- struct{}{}
 	defer func() { <-g.turn }()
+	if g.edit != nil {
+		entry = g.edit(entry)
+	}
 	g.tablets[g.leader].Stamp(entry)
 	e := Entry{Index: uint64(len(g.log) + 1), Term: 1, Data: entry}
 	g.log = append(g.log, e)

@@ -67,9 +67,6 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (change FileChange, err
 	if t == nil {
 		return change, fmt.Errorf("store: tablet %d is not open", id)
 	}
-	if !m.options.Merges() {
-		return change, errors.New("store: a node of the cluster runs a release that does not support compaction: upgrade it first")
-	}
 
 	// A tablet with nothing to rewrite is left alone, without even the entries of a flush.
 	s := t.stateNow()

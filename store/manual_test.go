@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,8 +14,7 @@ import (
 // second one has nothing to do.
 func TestManualCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var merges atomic.Bool
-		g := newGroup(t, ManagerOptions{FlushAge: 1000 * time.Hour, Merges: merges.Load})
+		g := newGroup(t, ManagerOptions{FlushAge: 1000 * time.Hour})
 		defer g.close()
 		leader := g.managers[0]
 		g.write(1, 1, 2, 2)
@@ -31,10 +29,6 @@ func TestManualCompaction(t *testing.T) {
 		want("flush", c, err, true, Files{}, Files{RowSets: 1})
 		c, err = leader.FlushAll(t.Context(), 3)
 		want("flush of nothing", c, err, false, Files{RowSets: 1}, Files{RowSets: 1})
-		if _, err := leader.CompactAll(t.Context(), 3); err == nil {
-			t.Error("files were merged though a node does not know it")
-		}
-		merges.Store(true)
 		g.write(1, 10, 3, 3)
 		c, err = leader.CompactAll(t.Context(), 3)
 		want("merge", c, err, true, Files{RowSets: 1, DeadRows: 1}, Files{RowSets: 1, DeadRows: 1})

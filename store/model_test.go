@@ -121,9 +121,8 @@ func (m *model) open(r *modelReplica) {
 		r.manager.cancel()
 		<-r.manager.done
 	}
-	upgraded := func() bool { return len(m.log) >= []int{0, 0, 0, 30, 1000}[m.seed%5] }
 	r.manager, err = NewManager(ManagerOptions{FS: r.fs, Dir: "tablets", Workers: 1, FlushBytes: 1 << 40,
-		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded, Format: m.format,
+		FileBytes: []int64{0, 1000, 4000}[m.seed%3], Format: m.format,
 		Cold: m.bucket})
 	if err != nil {
 		m.failf("manager: %w", err)
@@ -227,7 +226,9 @@ func (m *model) propose(r *modelReplica) {
 				m.rowsets[f.freeze] = true
 			}
 		}
-		m.append(r.tablet.commitOf(f).entry(), stamp, h)
+		commit := r.tablet.commitOf(f)
+		commit.deletionFiles = len(m.log) >= []int{0, 0, 0, 30, 1000}[m.seed%5] // some logs begin in an old release
+		m.append(commit.entry(), stamp, h)
 		return
 	}
 }

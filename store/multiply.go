@@ -19,7 +19,7 @@ import (
 // be compacted. It lists them with bounds above all real keys, so only real keys can be read
 // afterwards. The first key column must be an int64.
 func Multiply(dir string, size int64) error {
-	records, saved, err := manifest.Open(vfs.OS(), dir, manifest.Hooks{})
+	records, saved, err := manifest.Open(vfs.OS(), dir, func(manifest.Step) {})
 	if err != nil {
 		return err
 	}

@@ -192,7 +192,7 @@ func TestPositionsAreExactAtEachGrain(t *testing.T) {
 // TestReplacedFilesStay follows a run and a DiskRowSet through a compaction and a tablet's sleep.
 func TestReplacedFilesStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, ManagerOptions{Merges: func() bool { return true }})
+		g := newCompactingGroup(t, ManagerOptions{})
 		defer g.close()
 		do := func(err error) {
 			t.Helper()

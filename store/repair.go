@@ -36,7 +36,7 @@ func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
 	}
 	m.stopSweeps(spec.ID)
 	dir := m.dirOf(spec.ID)
-	file, own, err := manifest.Open(m.options.FS, dir, m.manifestHooks())
+	file, own, err := manifest.Open(m.options.FS, dir, m.manifestReached)
 	if err == nil {
 		if err = checkManifest(own, spec.ID, first); err == nil {
 			err = m.repairFiles(ctx, spec.ID, dir, own)

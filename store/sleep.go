@@ -119,7 +119,7 @@ func (t *Tablet) IsOnDisk() bool {
 // within the history do not count, because the catalog wakes the tablet later to drop them.
 func (t *Tablet) CompactionDue() bool {
 	s := t.stateNow()
-	return !s.onDisk() || t.manager.needsConversion(&s) || len(t.pick(&s, true)) > 0
+	return !s.onDisk() || s.needsConversion() || len(t.pick(&s, true)) > 0
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is

@@ -72,8 +72,6 @@ func TestCompactionBehind(t *testing.T) {
 	u.wantWrites("stalled", "writes are stalled")
 	u.setCompactFault(errors.New("broken disk"))
 	u.wantWrites("free", "broken disk")
-	u.manager.options.Merges = func() bool { return false } // the status already names the outdated node
-	u.wantWrites("free", "")
 }
 
 func TestInheritedDebtThrottlesOnlyItsGrowth(t *testing.T) {

@@ -45,7 +45,7 @@ const (
 	HoldKafka       = "kafka" // it is unreachable, denies a topic, or is another cluster
 	HoldTopic       = "topic" // it does not exist
 	HoldTransaction = "open_transaction"
-	HoldCluster     = "cluster" // it has no quorum, or an upgrade is unfinished
+	HoldCluster     = "cluster" // it is starting, or has no quorum
 )
 
 // String describes the cause and its remedy.

@@ -130,7 +130,7 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 	}
 	c.forgetAhead(list)
 	r := Result{Code: Unchanged, Values: make([]int64, len(list))}
-	if c.view().Supports(FeatureGenerations) {
+	if c.view().Supports(featureGenerations) {
 		r.Generation = c.view().Generation // an owner must not convert a record with an older view
 	}
 	for i, p := range list {

@@ -7,9 +7,6 @@ import (
 	"slices"
 )
 
-// FeatureAddedNodes: all nodes find their peers in the catalog, which also lists those yet to join.
-const FeatureAddedNodes Feature = "added nodes"
-
 // AddNode announces a node, so that the others accept it and can connect to it. For a known node, it
 // changes the addresses. The record stays until RemoveNode, and supplies the rack of a node whose file
 // has none.

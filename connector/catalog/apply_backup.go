@@ -67,7 +67,7 @@ func savedConnectors(view *Snapshot, checkpoints *offsets.Checkpoints) (connecto
 			saved.Marks = append(saved.Marks, checkpoints.Mark(source))
 		}
 
-		// A restore demands FeaturePositions for any list of marks, even if all of them are empty.
+		// A restore demands featurePositions for any list of marks, even if all of them are empty.
 		if !slices.ContainsFunc(saved.Marks, func(m offsets.Mark) bool { return m != offsets.Mark{} }) {
 			saved.Marks = nil
 		}

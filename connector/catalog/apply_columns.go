@@ -154,23 +154,6 @@ func (cmd ChangeTable) apply(c *change) Result {
 	return c.done()
 }
 
-// checkFeatures rejects a schema that needs a newer data format than the cluster has.
-func (cmd ChangeTable) checkFeatures(view *Snapshot) Result {
-	if s := cmd.Schema; !view.Supports(featureAlteredColumns) && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
-		return needsFeature("the schema of table "+cmd.Table, featureAlteredColumns)
-	}
-	if !view.Supports(FeatureMergeRules) && cmd.Schema.Combines() {
-		return needsFeature("a column with merge", FeatureMergeRules)
-	}
-	if !view.Supports(FeatureColumnRules) && cmd.Schema.HasColumnRules() {
-		return needsFeature(ruledColumns, FeatureColumnRules)
-	}
-	if !view.Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
-		return needsFeature(richColumns, featureRichColumns)
-	}
-	return Result{}
-}
-
 // checkConnectors rejects the command unless it has the next settings version of exactly the
 // connectors that write the table. They may have changed since it was planned.
 func (cmd ChangeTable) checkConnectors(connectors []*Connector) Result {

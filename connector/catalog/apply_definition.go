@@ -109,7 +109,7 @@ func (cmd Revise) apply(c *change) Result {
 // withDefinition completes a command that changed the definition.
 func (c *change) withDefinition(d Definition) Result {
 	s := c.edit()
-	if s.Supports(FeatureDefaultReplicas) {
+	if s.Supports(featureDefaultReplicas) {
 		d.Format = s.Format
 	}
 	s.Definition = d
@@ -134,7 +134,7 @@ func (cmd MatchFiles) apply(c *change) Result {
 	if cmd.Revision == 0 || cmd.Revision != d.Newest().Number {
 		return reject(Stale, "revision %d is not the newest", cmd.Revision)
 	}
-	if !d.Ahead && d.Files == cmd.Files && (d.Format != 0 || !c.view().Supports(FeatureDefaultReplicas)) {
+	if !d.Ahead && d.Files == cmd.Files && (d.Format != 0 || !c.view().Supports(featureDefaultReplicas)) {
 		return c.unchanged()
 	}
 	d.Files, d.Ahead = cmd.Files, false

@@ -28,11 +28,11 @@ type Export struct {
 	Awaited bool `json:"awaited,omitempty"`
 	// Replaced is set once an earlier copy at this location was abandoned. That may still exist.
 	Replaced bool `json:"replaced,omitempty"`
-	// TextUUID is the export's setting at its last commit. Like that setting, it needs FeatureExportFormats.
+	// TextUUID is the export's setting at its last commit.
 	TextUUID bool `json:"text_uuid,omitempty"`
 	// Started is the timestamp of the latest attempt of an Iceberg export, which is recorded before its
 	// commit. Ahead is that of a commit that was found to be later, and so belongs to a lost history. It stays,
-	// because the attempt that has found it may fail. Both need FeatureLastingExports.
+	// because the attempt that has found it may fail.
 	Started Micros `json:"started,omitempty"`
 	Ahead   Micros `json:"ahead,omitempty"`
 }

@@ -4,9 +4,6 @@ package catalog
 
 import "slices"
 
-// FeatureTableHolds: a long read holds only its own table, and releases it.
-const FeatureTableHolds Feature = "holds of one table"
-
 // HoldTable retains a table's history for reads as of At, until the time Until. A node proposes it for its
 // oldest read of that table, and renews it while that runs. It replaces the node's previous hold of the
 // table, so an Until of 0 releases that.
@@ -49,29 +46,6 @@ func (s *Snapshot) HoldOf(node string, table TableID) HoldTable {
 	return HoldTable{}
 }
 
-// HoldHistory is what nodes propose instead of HoldTable before FeatureTableHolds. It holds all tables, and
-// is not released, but soon expires.
-type HoldHistory struct {
-	Node  string `json:"node"`
-	At    Micros `json:"at"`
-	Until Micros `json:"until"`
-}
-
-// Kind implements Command.
-func (HoldHistory) Kind() Kind { return KindHoldHistory }
-
-func (cmd HoldHistory) apply(c *change) Result {
-	if _, known := c.view().Node(cmd.Node); !known || cmd.At <= 0 {
-		return reject(Malformed, "history as of %d is held by node %q", cmd.At, cmd.Node)
-	}
-	s := c.edit()
-	s.Holds = slices.DeleteFunc(slices.Clone(s.Holds), func(h HoldHistory) bool { return h.Node == cmd.Node || h.Until <= c.now })
-	if cmd.Until > c.now {
-		s.Holds = append(s.Holds, cmd)
-	}
-	return c.done()
-}
-
 // Held returns the earliest time that a long read or a rebuild still needs in any table, or 0.
 func (s *Snapshot) Held(now Micros) (at Micros) {
 	at = s.HeldIn(0, now)
@@ -101,18 +75,8 @@ func (s *Snapshot) HeldIn(table TableID, now Micros) (at Micros) {
 
 // HeldByRebuild returns the earliest time that a rebuild still needs in a table, or 0.
 func (s *Snapshot) HeldByRebuild(table TableID) (at Micros) {
-	if s.Rebuild != nil && (s.Rebuild.Old == table || !s.Supports(FeatureRebuildShares)) { // Apply depends on it
+	if s.Rebuild != nil && (s.Rebuild.Old == table || !s.Supports(featureRebuildShares)) { // Apply depends on it
 		at = s.Rebuild.held()
 	}
 	return at
-}
-
-// HeldBy returns when a node's HoldHistory of the time at expires, or 0 if it has none.
-func (s *Snapshot) HeldBy(node string, at Micros) (until Micros) {
-	for _, h := range s.Holds {
-		if h.Node == node && h.At <= at {
-			return h.Until
-		}
-	}
-	return 0
 }

@@ -23,9 +23,6 @@ func TestHeld(t *testing.T) {
 	held(9*time.Minute, now-90)
 	held(11*time.Minute, now-50)
 	held(2*time.Hour, 0)
-	if got := r.Snapshot().HeldBy("n1", now-60); got != 0 {
-		t.Errorf("n1 holds what is older than its read until %d", got)
-	}
 	r.want(Done, HoldHistory{"n1", now - 20, until(time.Hour)})
 	r.want(Done, HoldHistory{"n2", now - 90, 0})
 	held(0, now-20)

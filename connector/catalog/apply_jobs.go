@@ -92,8 +92,8 @@ func (cmd BeginJob) apply(c *change) Result {
 	switch old, _ := s.Job(j.ID); {
 	case j.ID == "" || j.Cancelled || !slices.Contains(JobKinds(), j.Kind):
 		return reject(Malformed, "job %q of kind %q", j.ID, j.Kind)
-	case (j.Kind == JobOffload || j.Kind == JobSweep) && !s.Supports(FeatureColdRanges):
-		return needsFeature("cold", FeatureColdRanges)
+	case (j.Kind == JobOffload || j.Kind == JobSweep) && !s.Supports(featureColdRanges):
+		return needsFeature("cold", featureColdRanges)
 	case old.JobRun == j.JobRun:
 		return c.unchanged()
 	case !s.runsJobs(j.Node):

@@ -122,7 +122,7 @@ func (k *Connector) WithLostOriginals(cmd Seek, checkpoint func(offsets.Source) 
 	return &next
 }
 
-// moves reports whether a seek uses anything of FeaturePositions.
+// moves reports whether a seek uses anything of featurePositions.
 func (cmd Seek) moves() bool {
 	lists := len(cmd.Left) + len(cmd.Copies) + len(cmd.Lagging) + len(cmd.Carried) + len(cmd.Continued)
 	return cmd.Kafka != "" || lists+len(cmd.Order.First)+len(cmd.Order.Then) > 0

@@ -79,7 +79,7 @@ type RecordPurge struct {
 	Table  TableID `json:"table"`
 	Forget bool    `json:"forget,omitempty"` // delete the dropped ranges now, because they cannot be rewritten
 
-	Scope *PurgeScope `json:"scope,omitempty"` // needs FeatureNarrowPurges
+	Scope *PurgeScope `json:"scope,omitempty"` // needs featureNarrowPurges
 }
 
 // FinishPurge records that a node has cleaned its disks.

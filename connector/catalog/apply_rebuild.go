@@ -157,12 +157,12 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	switch busy := view.Conflict(JobRebuild, cmd.Old); {
 	case cmd.Revision.Source != "" && !view.Supports(featureRevisionSource):
 		return needsFeature("the source of a revision", featureRevisionSource)
-	case cmd.Rescued != nil && !view.Supports(FeatureRescuedMoves):
-		return needsFeature("the rebuild of a table with rescued values", FeatureRescuedMoves)
-	case cmd.Spec.Expire.IsSet() && !view.Supports(FeatureExpiry):
-		return needsFeature("expire", FeatureExpiry)
-	case cmd.Spec.Cold != Cold{} && !view.Supports(FeatureColdRanges):
-		return needsFeature("cold", FeatureColdRanges)
+	case cmd.Rescued != nil && !view.Supports(featureRescuedMoves):
+		return needsFeature("the rebuild of a table with rescued values", featureRescuedMoves)
+	case cmd.Spec.Expire.IsSet() && !view.Supports(featureExpiry):
+		return needsFeature("expire", featureExpiry)
+	case cmd.Spec.Cold != Cold{} && !view.Supports(featureColdRanges):
+		return needsFeature("cold", featureColdRanges)
 	case view.Rebuild != nil && view.Rebuild.New == cmd.New && view.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -190,7 +190,7 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 
 	s := c.edit()
-	s.Rebuild = &Rebuild{BeginRebuild: cmd, Started: c.now, AcceptsWrites: s.Supports(FeatureRebuildWrites) && !old.Retired}
+	s.Rebuild = &Rebuild{BeginRebuild: cmd, Started: c.now, AcceptsWrites: s.Supports(featureRebuildWrites) && !old.Retired}
 	s.RebuildError = ""
 
 	// The swap stores the rebuild's revision, and would undo whatever edited configuration files
@@ -212,8 +212,8 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 			again.apply(c) // if it is rejected, RebuildError stays
 		}
 		return c.done()
-	case (cmd.Divide != nil || cmd.Share != nil) && !c.view().Supports(FeatureRebuildShares):
-		return needsFeature("a share of a rebuild", FeatureRebuildShares)
+	case (cmd.Divide != nil || cmd.Share != nil) && !c.view().Supports(featureRebuildShares):
+		return needsFeature("a share of a rebuild", featureRebuildShares)
 	case cmd.Share != nil:
 		return c.advanceShare(*rebuild, *cmd.Share)
 	// A direct write after the final pass would be lost, and an unfinished one would be applied again

@@ -54,7 +54,7 @@ func TestRebuildCommands(t *testing.T) {
 func TestPauseOfDirectWrites(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FeatureRebuildWrites.Format() - 1})
+	r.want(Done, RaiseFormat{featureRebuildWrites.Format() - 1})
 	r.want(Done, CreateTable{events("events", 1, 1)})
 	begin := BeginRebuild{Old: 1, New: 2, Spec: events("events", 2, 0), Sources: make([]ColumnSource, 5),
 		Revision: Revision{Number: 1, Text: "a"}}
@@ -63,7 +63,7 @@ func TestPauseOfDirectWrites(t *testing.T) {
 	r.want(NotReady, ResumeWrites{New: 2})
 
 	// That rebuild has fenced the puts before its first pass, and will not do so again.
-	r.want(Done, RaiseFormat{FeatureRebuildWrites.Format()})
+	r.want(Done, RaiseFormat{featureRebuildWrites.Format()})
 	r.want(Conflict, BeginWrite{Table: 1, Writer: "w"})
 	r.want(Done, CancelRebuild{2})
 	begin.New++

@@ -9,9 +9,6 @@ import (
 	"nyala/store/schema"
 )
 
-// FeatureReplacedTablets: a recovery replaces the tablets that have no replica left.
-const FeatureReplacedTablets Feature = "replaced tablets"
-
 // Replacement puts a new tablet in the place of one that has no replica left.
 //
 // The new tablet is a survivor that lags far behind: it is empty, or has the rows and the ledger of

@@ -55,7 +55,7 @@ func (s *Snapshot) replicasOf(t *Tablet) int {
 // catalogVoters returns how many voters the system group should have. That follows cluster.replicas,
 // which is known once the system tables exist.
 func (s *Snapshot) catalogVoters() (voters int, known bool) {
-	if table, ok := s.Table(schema.DeadLettersTable); ok && s.Supports(FeatureZones) {
+	if table, ok := s.Table(schema.DeadLettersTable); ok && s.Supports(featureZones) {
 		return max(systemReplicas, table.Replicas), true
 	}
 	return systemReplicas, false

@@ -103,11 +103,11 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 		if !s.Supports(featureAccounts) && (saved.Selectors != nil || saved.Gaps != nil || saved.Original != Original{}) {
 			return fmt.Errorf(needsFormat, featureAccounts.Format())
 		}
-		if !s.Supports(FeatureSourceTables) && len(saved.Mirror.Identities)+len(saved.Mirror.Changes) > 0 {
-			return fmt.Errorf(needsFormat, FeatureSourceTables.Format())
+		if !s.Supports(featureSourceTables) && len(saved.Mirror.Identities)+len(saved.Mirror.Changes) > 0 {
+			return fmt.Errorf(needsFormat, featureSourceTables.Format())
 		}
-		if !s.Supports(FeaturePositions) && (saved.Kafka != "" || saved.Marks != nil || saved.Diverged != nil) {
-			return fmt.Errorf(needsFormat, FeaturePositions.Format())
+		if !s.Supports(featurePositions) && (saved.Kafka != "" || saved.Marks != nil || saved.Diverged != nil) {
+			return fmt.Errorf(needsFormat, featurePositions.Format())
 		}
 		if other, exists := s.Connector(saved.Name); exists {
 			return fmt.Errorf("connector %s exists, and writes table %s: restore with --table and --as", saved.Name, other.Table)
@@ -159,30 +159,6 @@ func (cmd BeginRestore) apply(c *change) Result {
 
 	c.reserve(restore)
 	return c.done()
-}
-
-// checkFeatures rejects a backup whose tables need a newer data format than the cluster has.
-func (cmd *BeginRestore) checkFeatures(s *Snapshot) Result {
-	anyTable := func(has func(Table) bool) bool { return slices.ContainsFunc(cmd.Tables, has) }
-	switch {
-	case !s.Supports(FeatureMergeRules) && anyTable(func(t Table) bool { return t.Schema.Combines() }):
-		return needsFeature("a column with merge", FeatureMergeRules)
-	case !s.Supports(FeatureColumnRules) && anyTable(func(t Table) bool { return t.Schema.HasColumnRules() }):
-		return needsFeature(ruledColumns, FeatureColumnRules)
-	case len(cmd.Exports) > 0 && !s.Supports(featureExportRecords):
-		return needsFeature("a backup with exports", featureExportRecords)
-	case !s.Supports(featureLineage) && anyTable(func(t Table) bool { return t.Lineage != "" }):
-		return needsFeature("the lineage of a table", featureLineage)
-	case !s.Supports(FeatureGenerations) && anyTable(func(t Table) bool { return len(t.Generations) > 0 }):
-		return needsFeature("a backup with the generations of logs", FeatureGenerations)
-	case !s.Supports(FeatureColdRanges) && anyTable(func(t Table) bool { return t.Cold != Cold{} }):
-		return needsFeature("cold", FeatureColdRanges)
-	case !s.Supports(FeatureColumnBounds) && anyTable(func(t Table) bool { return t.HasDefaultBounds }):
-		return needsFeature("a table with default bounds", FeatureColumnBounds)
-	case !s.Supports(FeatureForgottenTopics) && slices.ContainsFunc(cmd.Connectors, SavedConnector.forgetsTopics):
-		return needsFeature("a backup with deleted topics", FeatureForgottenTopics)
-	}
-	return Result{}
 }
 
 // wellFormed checks what renumber, place and install rely on.
@@ -429,7 +405,7 @@ func (c *change) install(restore *Restore) *Snapshot {
 // installTable creates one table of a restore, with its tablets.
 func (c *change) installTable(restore *Restore, table Table) {
 	s := c.edit()
-	if !s.Supports(FeatureSymptoms) {
+	if !s.Supports(featureSymptoms) {
 		table.Symptoms = Symptoms{}
 	}
 

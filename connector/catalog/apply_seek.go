@@ -30,7 +30,7 @@ type Seek struct {
 	// the checkpoint, and a move to its end repeats no record.
 	Ends []Position `json:"ends,omitempty"`
 
-	// The remaining fields need FeaturePositions, and describe a move (apply_move.go).
+	// The remaining fields need featurePositions, and describe a move (apply_move.go).
 
 	Kafka   string            `json:"kafka,omitempty"`   // the id of the Kafka cluster that To is in
 	Left    []offsets.TopicID `json:"left,omitempty"`    // the topics that the connector no longer reads
@@ -93,8 +93,8 @@ func (cmd Seek) apply(c *change) Result {
 		return rejected
 	case cmd.Gaps != nil && !c.view().Supports(featureAccounts):
 		return needsFeature("the gap of a new source", featureAccounts)
-	case cmd.moves() && !c.view().Supports(FeaturePositions):
-		return needsFeature("a move to a copy of a topic", FeaturePositions)
+	case cmd.moves() && !c.view().Supports(featurePositions):
+		return needsFeature("a move to a copy of a topic", featurePositions)
 	case slices.ContainsFunc(cmd.Copies, func(o Copy) bool { return !(offsets.Mark{Tail: o.Tail}).Valid() }):
 		return reject(Malformed, "connector %s: the fingerprint of a copy is out of bounds", old.Name)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):

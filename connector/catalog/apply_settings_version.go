@@ -160,7 +160,7 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 	if c.view().Supports(featureDistinctSettings) {
 		next.Versions = withoutRepeat(next.Versions)
 	}
-	if c.view().Supports(FeatureOldRecords) {
+	if c.view().Supports(featureOldRecords) {
 		next.Former = old.formerAfterChange(c.now, starts)
 	}
 	next.Coming = nil

@@ -85,7 +85,7 @@ func (cmd SetHistory) apply(c *change) Result {
 	}
 	next := *t
 	next.History = cmd.History
-	c.setProvenance(&next, t.ProvenanceAt(c.view().Format, c.now))
+	c.setProvenance(&next, t.provenanceAt(c.view().Format, c.now))
 	return c.withTable(&next)
 }
 

@@ -15,7 +15,7 @@ func tabletID(t *Tablet) TabletID { return t.ID }
 func tableID(t *Table) TableID    { return t.ID }
 
 func (cmd CreateTable) apply(c *change) Result {
-	return cmd.create(c, c.view().Supports(FeatureColumnBounds))
+	return cmd.create(c, c.view().Supports(featureColumnBounds))
 }
 
 // create creates the table. hasDefaultBounds is a parameter because the hidden table of a rebuild
@@ -67,36 +67,6 @@ func (cmd CreateTable) create(c *change, hasDefaultBounds bool) Result {
 	result := c.withTable(table)
 	result.Table = table.ID
 	return result
-}
-
-// checkFeatures rejects a table that needs a newer data format than the cluster has.
-func (cmd CreateTable) checkFeatures(view *Snapshot) Result {
-	if s := cmd.Spec.Schema; !view.Supports(featureAlteredColumns) &&
-		(s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
-		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
-	}
-	if !view.Supports(FeatureMergeRules) && cmd.Spec.Schema.Combines() {
-		return needsFeature("a column with merge", FeatureMergeRules)
-	}
-	if !view.Supports(FeatureColumnRules) && cmd.Spec.Schema.HasColumnRules() {
-		return needsFeature(ruledColumns, FeatureColumnRules)
-	}
-	if !view.Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
-		return needsFeature(richColumns, featureRichColumns)
-	}
-	if !view.Supports(FeatureQualifiers) && cmd.Spec.Schema.Qualifiers > 0 {
-		return needsFeature("a table with qualifier_columns", FeatureQualifiers)
-	}
-	if !view.Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
-		return needsFeature("a page size", FeaturePageSizes)
-	}
-	if !view.Supports(FeatureExpiry) && cmd.Spec.Expire.IsSet() {
-		return needsFeature("expire", FeatureExpiry)
-	}
-	if !view.Supports(FeatureColdRanges) && cmd.Spec.Cold != (Cold{}) {
-		return needsFeature("cold", FeatureColdRanges)
-	}
-	return Result{}
 }
 
 // createPartition adds the partition to t, which must not be in any view yet, and its tablets to

@@ -63,7 +63,7 @@ type Write struct {
 	Rejected  *RejectedRows `json:"rejected,omitempty"`
 }
 
-// RejectedRows are the rows of a write that their tablets did not apply. They need FeatureMergeRules.
+// RejectedRows are the rows of a write that their tablets did not apply. They need featureMergeRules.
 type RejectedRows struct {
 	Count       int64 `json:"count"`
 	ByCondition bool  `json:"by_condition,omitempty"` // otherwise, sums would have overflowed

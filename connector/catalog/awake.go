@@ -165,14 +165,6 @@ func (t *Tablet) hasReplicaOn(node string) bool {
 	return slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.Node == node })
 }
 
-// Bounded returns the value of EnsureRange.Bounded and Wake.Bounded for a write at the time of day.
-func (s *Snapshot) Bounded(now Micros) Micros {
-	if !s.Supports(featureTabletLimit) {
-		return 0
-	}
-	return now
-}
-
 // InStartupGrace returns a function that reports whether a range's tablet was just created or woken
 // together with many others. Its replicas may not run yet, and that is not a fault. The function
 // must not be called concurrently.

@@ -9,13 +9,6 @@ import (
 	"time"
 )
 
-// FeatureColdRanges: the files of a tablet may be in cold storage.
-const FeatureColdRanges Feature = "cold ranges"
-
-// FeatureColdAccounts: a claim has the nodes' addresses, and the catalog records garbage and the objects
-// of other histories.
-const FeatureColdAccounts Feature = "addresses in claims, and accounts of cold objects"
-
 // Cold is a table's setting. The zero value means that the definition omits it.
 type Cold struct {
 	After time.Duration `json:"after,omitempty"` // a range moves when it has ended this long ago
@@ -263,7 +256,7 @@ func (c *change) assumeOffloaded() {
 	for _, store := range slices.Clone(s.ColdStores) {
 		next := *store
 		next.Listed = 0 // the next listing finds the objects that were deleted since
-		next.Recovered = s.Supports(FeatureColdAccounts)
+		next.Recovered = s.Supports(featureColdAccounts)
 		c.diverge(&next)
 		s.putColdStore(&next)
 	}

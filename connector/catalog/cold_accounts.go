@@ -89,7 +89,7 @@ func (cmd AccountCold) apply(c *change) Result {
 // diverge makes the next listing mark each object as a stray that is neither in use nor known as garbage. It
 // reports whether it has changed s.
 func (c *change) diverge(s *ColdStore) bool {
-	if !c.view().Supports(FeatureColdAccounts) {
+	if !c.view().Supports(featureColdAccounts) {
 		return false
 	}
 	s.Diverged = c.index

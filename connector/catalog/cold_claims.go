@@ -56,7 +56,7 @@ type ClaimCold struct {
 	Token ColdToken `json:"token"`
 	Force bool      `json:"force,omitempty"` // the cluster takes the destination over
 
-	// These fields need FeatureColdAccounts.
+	// These fields need featureColdAccounts.
 	Site    *ColdSite `json:"site,omitempty"`
 	Foreign bool      `json:"foreign,omitempty"` // a forced claim follows a token that the cluster does not know
 }
@@ -67,7 +67,7 @@ type DisputeCold struct {
 	// Newest is ColdStore.NewestToken when the destination was read. If it is stale, nothing happens,
 	// because a forced claim may have followed.
 	Newest uint64    `json:"newest"`
-	Other  *ColdSite `json:"other,omitempty"` // nil if unknown; it needs FeatureColdAccounts
+	Other  *ColdSite `json:"other,omitempty"` // nil if unknown; it needs featureColdAccounts
 }
 
 // YieldCold records that another cluster with the same id was the first to claim a destination. Nothing
@@ -114,8 +114,8 @@ func (s *ColdStore) Dispute() error {
 
 func (cmd ClaimCold) apply(c *change) Result {
 	switch old, ok := c.view().ColdStore(cmd.To); {
-	case cmd.Site != nil && !c.view().Supports(FeatureColdAccounts):
-		return needsFeature("a claim with addresses", FeatureColdAccounts)
+	case cmd.Site != nil && !c.view().Supports(featureColdAccounts):
+		return needsFeature("a claim with addresses", featureColdAccounts)
 	case !ok:
 	case old.Disputed && !cmd.Force:
 		return reject(Conflict, "%v", old.Dispute())
@@ -157,8 +157,8 @@ func (cmd ClaimCold) takeOver(c *change, s *ColdStore) {
 }
 
 func (cmd DisputeCold) apply(c *change) Result {
-	if cmd.Other != nil && !c.view().Supports(FeatureColdAccounts) {
-		return needsFeature("a dispute with addresses", FeatureColdAccounts)
+	if cmd.Other != nil && !c.view().Supports(featureColdAccounts) {
+		return needsFeature("a dispute with addresses", featureColdAccounts)
 	}
 	return c.editColdStore(cmd.To, func(s *ColdStore) bool {
 		if s.Disputed || s.NewestToken() != cmd.Newest {

@@ -23,7 +23,7 @@ type ColdStore struct {
 
 	// Home is where the cluster ran at its last claim, or else the owner that it has yielded to. Only a node at
 	// one of those addresses may write the next claim, unless it is forced. It is nil before
-	// FeatureColdAccounts. It is never reset, because a copy could otherwise become the owner by leaving the
+	// featureColdAccounts. It is never reset, because a copy could otherwise become the owner by leaving the
 	// destination, and using it again.
 	Home *ColdSite `json:"home,omitempty"`
 	// MovedFrom is the Home that a forced claim from other addresses has replaced.
@@ -132,7 +132,7 @@ func (s *Snapshot) ColdStoreInUse(to string) *ColdStore {
 }
 
 func (s *Snapshot) uses(store *ColdStore) bool {
-	hasUnknown := store.Unknown.Count > 0 && s.Supports(FeatureColdAccounts)
+	hasUnknown := store.Unknown.Count > 0 && s.Supports(featureColdAccounts)
 	hasObjects := len(store.Tombstones) > 0 || hasUnknown
 	return (hasObjects && !store.Forgotten) || s.ColdUser(store) != nil
 }

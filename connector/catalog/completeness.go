@@ -7,9 +7,6 @@ import (
 	"slices"
 )
 
-// FeatureCompleteness: the catalog has Completeness, and the Delivery and the Failure of a duty.
-const FeatureCompleteness Feature = "the times through which connectors and exports are complete"
-
 // Completeness states that every record that a connector's topics had at a time is below its
 // checkpoints. Whatever lowers a checkpoint starts a new incarnation, so the statement stays true for
 // as long as its Input is the connector's.

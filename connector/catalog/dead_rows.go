@@ -10,20 +10,9 @@ import (
 	"nyala/store/schema"
 )
 
-// startDeadlines records the upgrade from a format without deadlines. Its tables may have dead rows of
-// any age, and all their files cannot be rewritten at once.
-func (c *change) startDeadlines(oldFormat int) {
-	if s := c.edit(); oldFormat < FeatureDeadRows.Format() && s.Supports(FeatureDeadRows) && len(s.Tables) > 0 {
-		s.DeadlinesSince = c.now
-	}
-}
-
 // DeadRowsOverdue returns for how long a row that died at a time has outlived its deadline, or 0. A
 // row that an upgrade or a restore has brought along counts as if it had died then.
 func (s *Snapshot) DeadRowsOverdue(t *Table, died, now Micros) time.Duration {
-	if !s.Supports(FeatureDeadRows) {
-		return 0
-	}
 	age := time.Duration(now-max(died, t.Created, s.DeadlinesSince)) * time.Microsecond
 	return max(0, age-t.DeadRowsAgeMax())
 }
@@ -39,7 +28,7 @@ func (s *Snapshot) horizon(t *Table, now Micros) Micros {
 }
 
 // hasAgedRows reports whether the tablet has a dead row whose file is due at a horizon. That is
-// assumed if it went to sleep before FeatureDeadRows.
+// assumed if it went to sleep before featureDeadRows.
 func (c *Content) hasAgedRows(horizon Micros) bool {
 	return c.Dead > 0 && c.OldestDead+Micros(schema.DeadRowsKept.Microseconds()) < horizon
 }

@@ -9,10 +9,6 @@ import (
 	"strings"
 )
 
-// FeatureDiskStates: the catalog knows whose disks are full or slow, such a node gives up its work, and
-// retention does not wait for input that full disks keep unread.
-const FeatureDiskStates Feature = "full and slow disks"
-
 // DiskState is what is wrong with a node's disks. The node measures it, with hysteresis, and sends it with
 // its pings. The values are stored.
 type DiskState string

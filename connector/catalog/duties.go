@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// FeatureDuties: the catalog has Snapshot.Duties.
-const FeatureDuties Feature = "the last successes of backups, exports and scrubs"
-
 // dutyGrace is added to a duty's two intervals, so that short ones outlast a restart or an election.
 const dutyGrace = time.Minute
 

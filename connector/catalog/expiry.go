@@ -12,9 +12,6 @@ import (
 	"nyala/store/schema"
 )
 
-// FeatureExpiry: tables can have an Expiry.
-const FeatureExpiry Feature = "expiry of rows"
-
 const (
 	// A pass runs after a tenth of Expiry.After, within these bounds.
 	expiryEveryMin, expiryEveryMax = time.Second, 5 * time.Minute
@@ -68,7 +65,7 @@ type ExpiryPass struct {
 	Spared Spared `json:"spared,omitzero"`
 }
 
-// Spared is what a pass has not deleted. It needs FeatureExpiryInApply.
+// Spared is what a pass has not deleted. It needs featureExpiryInApply.
 type Spared struct {
 	Letters  AwaitedLetters `json:"letters,omitzero"`
 	Timeless int64          `json:"timeless,omitempty"` // rows with null in the column, up to TimelessMax
@@ -267,7 +264,7 @@ func (t *Table) withCutoffAt(asOf Micros) []Cutoff {
 // ExpiredBy returns the cutoffs below which a table may lack rows at a timestamp. Unlike a pass, a write
 // does not announce that it restarts a row. So whatever ends an Expiry must store this in Table.Expired.
 func (s *Snapshot) ExpiredBy(t *Table, at Micros) []Cutoff {
-	if !t.Expire.IsSet() || !s.Supports(FeatureExpiryInApply) {
+	if !t.Expire.IsSet() || !s.Supports(featureExpiryInApply) {
 		return t.Expired
 	}
 	return t.withCutoffAt(at)

@@ -4,10 +4,6 @@ package catalog
 
 import "time"
 
-// FeatureExpiryInApply: tablets decide whether a row has expired, and record their deletes. Dead letters hold
-// the expiry, and its column has bounds.
-const FeatureExpiryInApply Feature = "expiry in Apply, and records of deletes"
-
 // ExpiryHold stops writes from restarting a row that a dead letter may refresh. A writer does not know the
 // keys of the dead letters, so it spares all rows, and leaves the others to the next pass.
 //
@@ -95,7 +91,7 @@ func (cmd HoldExpiry) apply(c *change) Result {
 // holdOfNewExpiry returns the hold of a table whose Expiry has changed. No connector has announced the dead
 // letters that matter only under the new one.
 func (c *change) holdOfNewExpiry(t *Table, before ExpiryHold) ExpiryHold {
-	if s := c.view(); t.Expire.IsSet() && s.Supports(FeatureExpiryInApply) && len(s.ConnectorsOf(t.Name)) > 0 {
+	if s := c.view(); t.Expire.IsSet() && s.Supports(featureExpiryInApply) && len(s.ConnectorsOf(t.Name)) > 0 {
 		return before.with(unknownLetters)
 	}
 	return ExpiryHold{}

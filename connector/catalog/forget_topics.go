@@ -15,9 +15,6 @@ import (
 	"nyala/offsets"
 )
 
-// FeatureForgottenTopics: a connector forgets the checkpoints of deleted topics.
-const FeatureForgottenTopics Feature = "forgetting deleted topics"
-
 // DeletedTopicsKept is how long a connector remembers a deleted topic. Meanwhile it recognizes a copy of
 // the topic by its last records, and continues at its checkpoints if the deletion was an error of a broker.
 // Apply uses it, so it is part of the format.
@@ -101,7 +98,7 @@ func (c *Catalog) TopicsToForget(now Micros) (commands []ForgetTopics) {
 	state := change{base: c.view.Load(), checkpoints: c.mu.checkpoints, now: now}
 	for _, k := range state.base.Connectors {
 		isDue := func(t KnownTopic) bool { return t.lacksDeletionTime() || state.mayForget(k, t) }
-		if state.base.Supports(FeatureForgottenTopics) && slices.ContainsFunc(k.Known, isDue) {
+		if slices.ContainsFunc(k.Known, isDue) {
 			commands = append(commands, ForgetTopics{k.Name})
 		}
 	}

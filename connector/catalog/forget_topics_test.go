@@ -85,7 +85,7 @@ func TestDailyTopicsLeaveOnlyIDsAndNames(t *testing.T) {
 		t.Errorf("100 topics have added %d bytes, want at most %d for each", grown, idAndName)
 	}
 	k := r.connector("app")
-	logs, _ := r.Snapshot().GenerationsOf("app")
+	logs := r.Snapshot().GenerationsOf("app")
 	if len(k.Known) != 7 || len(r.Checkpoints()) != 14 || len(logs) != 8 || k.Forgotten.Offsets != 143*20 || k.InForce().From != nil {
 		t.Errorf("got %d topics, %d checkpoints, %d generations and %+v, want those of a week", len(k.Known), len(r.Checkpoints()),
 			len(logs), k.InForce())
@@ -139,7 +139,7 @@ func TestForgottenTopicIsNotReadAgain(t *testing.T) {
 	if k := r.connector("app"); !r.Snapshot().IsForgotten(source.InRun(3)) || len(k.Gaps) != 1 || !k.HasRead("app1") {
 		t.Fatalf("got %+v, want the topic forgotten, except for its gap and its name", k)
 	}
-	if logs, _ := r.Snapshot().GenerationsOf("app"); !logs.Has(source.Topic) {
+	if logs := r.Snapshot().GenerationsOf("app"); !logs.Has(source.Topic) {
 		t.Error("the generation is gone, which a replay of its dead letters needs")
 	}
 

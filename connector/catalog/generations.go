@@ -84,20 +84,20 @@ func (c *Catalog) GenerationsAfter(cmd Seek) generation.Logs {
 	return t.Generations
 }
 
-// GenerationsOf returns the generations of a connector's table. kept is false in an older data format.
-func (s *Snapshot) GenerationsOf(connector string) (_ generation.Logs, kept bool) {
-	var logs generation.Logs
-	if k, ok := s.Connector(connector); ok {
-		t, _ := s.Table(k.Table)
-		logs = t.Generations
+// GenerationsOf returns the generations of a connector's table.
+func (s *Snapshot) GenerationsOf(connector string) generation.Logs {
+	k, ok := s.Connector(connector)
+	if !ok {
+		return nil
 	}
-	return logs, s.Supports(FeatureGenerations)
+	t, _ := s.Table(k.Table)
+	return t.Generations
 }
 
 // changeGenerations replaces the generations of a table, if the data format has them.
 func (c *change) changeGenerations(table string, changed func(generation.Logs) generation.Logs) {
 	t, ok := c.view().Table(table)
-	if !ok || !c.view().Supports(FeatureGenerations) {
+	if !ok || !c.view().Supports(featureGenerations) {
 		return
 	}
 	next := *t
@@ -105,43 +105,6 @@ func (c *change) changeGenerations(table string, changed func(generation.Logs) g
 	if !slices.Equal(next.Generations, t.Generations) {
 		c.withTable(&next)
 	}
-}
-
-// adoptGenerations puts the topics that were read under an older data format into generation 0, because
-// their rows have plain offsets. It runs when the format rises, and after a restore.
-func (c *change) adoptGenerations() {
-	if !c.view().Supports(FeatureGenerations) {
-		return
-	}
-	connectors := savedConnectors(c.view(), c.checkpoints)
-	for _, t := range slices.Clone(c.view().Tables) {
-		c.changeGenerations(t.Name, func(generation.Logs) generation.Logs { return t.AdoptedGenerations(connectors) })
-	}
-}
-
-// AdoptedGenerations returns the table's generations. If it has none, it is of an older data format or
-// has read nothing, and every topic that its connectors have read is in generation 0.
-func (t *Table) AdoptedGenerations(connectors []SavedConnector) (logs generation.Logs) {
-	if len(t.Generations) > 0 {
-		return t.Generations
-	}
-	for _, k := range connectors {
-		if k.Table != t.Name {
-			continue
-		}
-		for _, span := range k.Read {
-			logs = logs.WithFirst(span.Topic, k.topicName(span.Topic))
-		}
-	}
-	return logs
-}
-
-// topicName returns the name of a topic, or "" if the connector has not listed it.
-func (k *Connector) topicName(id offsets.TopicID) string {
-	if i, ok := k.findTopic(id); ok {
-		return k.Known[i].Name
-	}
-	return ""
 }
 
 // isDeleted reports whether a connector of a table has noted that Kafka deleted a topic.
@@ -155,4 +118,12 @@ func (p *printer) generations(t *Table) {
 		p.line("  topic %s (%s) partition %d from offset %d: generation %d, and %d of its name",
 			offsets.TopicID(l.Topic), l.Name, l.Partition, l.From, l.InTable, l.InName)
 	}
+}
+
+// topicName returns the name of a topic, or "" if the connector has not listed it.
+func (k *Connector) topicName(id offsets.TopicID) string {
+	if i, ok := k.findTopic(id); ok {
+		return k.Known[i].Name
+	}
+	return ""
 }

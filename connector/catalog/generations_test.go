@@ -45,7 +45,7 @@ func wantGeneration(t testing.TB, logs generation.Logs, id byte, partition int32
 }
 
 func TestEveryStartOfANewTopicBeginsAGeneration(t *testing.T) {
-	r := newGenerationsTest(t, FeatureGenerations.Format())
+	r := newGenerationsTest(t, featureGenerations.Format())
 	r.start("app", 1, "east", 0)
 	if result := r.start("app", 2, "west", 0); result.Generation != r.Snapshot().Generation {
 		t.Errorf("the owner awaits view %d, but only view %d numbers its topic", result.Generation, r.Snapshot().Generation)
@@ -65,13 +65,13 @@ func TestEveryStartOfANewTopicBeginsAGeneration(t *testing.T) {
 }
 
 func TestTopicsOfAnOlderFormatAreInGenerationZero(t *testing.T) {
-	r := newGenerationsTest(t, FeatureGenerations.Format()-1)
+	r := newGenerationsTest(t, featureGenerations.Format()-1)
 	r.start("app", 1, "east", 0)
 	r.start("other", 2, "west", 0)
 	if logs := r.logs(); logs != nil {
 		t.Fatalf("a node of the older format would lack %+v", logs)
 	}
-	r.want(Done, RaiseFormat{FeatureGenerations.Format()})
+	r.want(Done, RaiseFormat{featureGenerations.Format()})
 	r.start("app", 3, "west", 0)
 
 	wantGeneration(t, r.logs(), 1, 0, 0, 0, 0)
@@ -80,7 +80,7 @@ func TestTopicsOfAnOlderFormatAreInGenerationZero(t *testing.T) {
 }
 
 func TestRenewedOffsetsBeginAGeneration(t *testing.T) {
-	r := newGenerationsTest(t, FeatureGenerations.Format())
+	r := newGenerationsTest(t, featureGenerations.Format())
 	r.start("app", 1, "east", 100)
 	c := &change{base: r.Snapshot(), checkpoints: r.mu.checkpoints.Clone()}
 	renew := func(partition int32, from int64) generation.Logs {
@@ -104,7 +104,7 @@ func TestRenewedOffsetsBeginAGeneration(t *testing.T) {
 }
 
 func TestConnectorsThatReturnToATopicShareAGeneration(t *testing.T) {
-	r := newGenerationsTest(t, FeatureGenerations.Format())
+	r := newGenerationsTest(t, featureGenerations.Format())
 	original, mirror := offsets.TopicID{1}, offsets.TopicID{2}
 	seek := func(connector string, version uint32, to Position, left offsets.TopicID) {
 		r.want(Done, SettleSettings{connector, version, nil})

@@ -104,7 +104,7 @@ const (
 	KindNoteDivergence
 )
 
-// KindNoteCopied is the kind of FeatureSleepingMoves.
+// KindNoteCopied is the kind of featureSleepingMoves.
 const KindNoteCopied Kind = 132
 
 // The kinds of the commands of duties.
@@ -113,7 +113,7 @@ const (
 	KindNoteDuties
 )
 
-// The kinds of FeatureDiskStates.
+// The kinds of featureDiskStates.
 const (
 	KindSetDiskState Kind = iota + 106
 	KindOvertakeInput
@@ -122,10 +122,10 @@ const (
 // KindHoldExpiry is the kind of HoldExpiry.
 const KindHoldExpiry Kind = 180
 
-// KindResumeWrites is the kind of FeatureRebuildWrites.
+// KindResumeWrites is the kind of featureRebuildWrites.
 const KindResumeWrites Kind = 112
 
-// KindForgetTopics is the kind of FeatureForgottenTopics.
+// KindForgetTopics is the kind of featureForgottenTopics.
 const KindForgetTopics Kind = 140
 
 // KindHoldTable is the kind of HoldTable.
@@ -142,23 +142,23 @@ const (
 	KindNoteCold
 )
 
-// The kinds of FeatureCompleteness.
+// The kinds of featureCompleteness.
 const (
 	KindNoteComplete Kind = iota + 210
 	KindNoteDelivery
 	KindNoteFailure
 )
 
-// The kinds of FeatureLostRows.
+// The kinds of featureLostRows.
 const (
 	KindGiveUpRowSet Kind = iota + 204
 	KindNoteManifest
 )
 
-// KindNoteSymptoms is the kind of FeatureSymptoms.
+// KindNoteSymptoms is the kind of featureSymptoms.
 const KindNoteSymptoms Kind = 224
 
-// The kinds of FeatureColdAccounts.
+// The kinds of featureColdAccounts.
 const (
 	KindAskCold Kind = iota + 240
 	KindNoteColdCopy

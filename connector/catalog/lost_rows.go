@@ -4,10 +4,6 @@ package catalog
 
 import "slices"
 
-// FeatureLostRows: a backup may lack a damaged table, a table may give up a rowset, and a tablet has a
-// manifest in cold storage.
-const FeatureLostRows Feature = "incomplete backups, dropped rowsets and manifests in cold storage"
-
 // HasLostAllReplicas reports whether each replica of a tablet is on a member that is gone. A node that is only
 // down may still return with its data.
 func (s *Snapshot) HasLostAllReplicas(t *Tablet) bool {

@@ -3,7 +3,7 @@ package catalog
 // The size of the Parquet pages in a table's new files.
 
 // PageSize is a table's setting. The zero value leaves the choice to store.DefaultFormat, and the
-// others need FeaturePageSizes.
+// others need featurePageSizes.
 type PageSize string
 
 // The page sizes.

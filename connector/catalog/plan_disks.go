@@ -10,9 +10,6 @@ const repairBelow = 0.95
 
 // noteDisks records the states that the nodes report. The later steps of the round already use them.
 func (h *healer) noteDisks() {
-	if !h.Supports(FeatureDiskStates) {
-		return
-	}
 	for _, c := range h.nodes {
 		if state, reported := h.Disks[c.Name]; reported && state != c.Disk && state.isKnown() {
 			h.out.Commands = append(h.out.Commands, SetDiskState{c.Member(), state})

@@ -44,7 +44,7 @@ func (c *candidate) rank() int {
 // never moved.
 //
 // Apply calls it, so it must depend only on its arguments, and its results are part of command
-// version 1. Below FeatureDiskStates, no node has a state of its disks.
+// version 1. Below featureDiskStates, no node has a state of its disks.
 func Place(nodes []*Node, replicas, count int, existing []*Tablet) ([]Placement, error) {
 	candidates := load(nodes, existing)
 	up := 0

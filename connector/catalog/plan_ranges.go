@@ -36,7 +36,7 @@ func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange
 		if why := s.whyNoRange(t, t.Schema.Range.RangeOf(value), now); why != "" {
 			return cmd, false, errors.New(why)
 		}
-		cmd.Bounded = s.Bounded(now)
+		cmd.Bounded = now
 	}
 	return cmd, rejected, nil
 }
@@ -87,7 +87,7 @@ func (s *Snapshot) PlanNextRanges(t *Table, values []int64, at Times, most int) 
 			if len(commands) == 0 && s.whyNoRange(t, t.Schema.Range.RangeOf(v), at.Now) != "" {
 				break
 			}
-			cmd.Bounded = s.Bounded(at.Now)
+			cmd.Bounded = at.Now
 			commands = append(commands, cmd)
 		}
 	}

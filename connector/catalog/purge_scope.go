@@ -25,7 +25,7 @@ func (s *Snapshot) purgeScopeWith(next *PurgeScope) *PurgeScope {
 	if s.anyPurgeDue() {
 		earlier = s.PurgeScope
 	}
-	if earlier == nil || next == nil || !s.Supports(FeatureNarrowPurges) {
+	if earlier == nil || next == nil || !s.Supports(featureNarrowPurges) {
 		return nil
 	}
 	all := slices.Concat(earlier.Tablets, next.Tablets)

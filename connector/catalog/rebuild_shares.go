@@ -4,7 +4,7 @@ package catalog
 
 import "slices"
 
-// Shares have each old tablet with rows once. They need FeatureRebuildShares.
+// Shares have each old tablet with rows once. They need featureRebuildShares.
 type Shares []Share
 
 // Share is the old tablets that one node copies, under a source of its own in the new ledgers.

@@ -28,13 +28,13 @@ type Content struct {
 	// Purged is the schema version up to which dropped columns have been removed from its files.
 	Purged uint32 `json:"purged,omitempty"`
 	// Uncompacted is set if it did not wait for its compactions. Its replicas may then have different
-	// files, and more dead rows than Dead. It needs FeatureQuorumSleep.
+	// files, and more dead rows than Dead. It needs featureQuorumSleep.
 	Uncompacted bool `json:"uncompacted,omitempty"`
 	// OldestDead is the earliest delete time of the Dead rows, or 0 if it is unknown. It needs
-	// FeatureDeadRows.
+	// featureDeadRows.
 	OldestDead Micros `json:"oldestDead,omitempty"`
 	// Cold is the size of its files in cold storage, which Bytes does not include. If there are any, Warm is
-	// the size of its other rowsets. Both need FeatureColdRanges.
+	// the size of its other rowsets. Both need featureColdRanges.
 	Cold int64 `json:"cold,omitempty"`
 	Warm int64 `json:"warm,omitempty"`
 	// Slept is when it went to sleep. Apply sets it, if the table has a directory in cold storage.
@@ -51,7 +51,7 @@ type Sleep struct {
 	// records yet (sleep_ledger.go).
 	Ahead []Checkpoint `json:"ahead,omitempty"`
 	// Rested lists the replicas that have all rows in files, which must be a quorum. It is empty if
-	// all have. It needs FeatureQuorumSleep.
+	// all have. It needs featureQuorumSleep.
 	Rested []Member `json:"rested,omitempty"`
 }
 
@@ -83,10 +83,10 @@ func (cmd Sleep) apply(c *change) Result {
 	// A replica that is joining may have received only a part of the rows, and have them in memory.
 	case tablet.replicasChange():
 		return reject(Conflict, "tablet %d: its replicas are being changed", tablet.ID)
-	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(FeatureQuorumSleep):
-		return needsFeature(string(FeatureQuorumSleep), FeatureQuorumSleep)
-	case cmd.Content.OldestDead != 0 && !c.view().Supports(FeatureDeadRows):
-		return needsFeature(string(FeatureDeadRows), FeatureDeadRows)
+	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(featureQuorumSleep):
+		return needsFeature("sleep without a replica or a compaction", featureQuorumSleep)
+	case cmd.Content.OldestDead != 0 && !c.view().Supports(featureDeadRows):
+		return needsFeature("the age of dead rows", featureDeadRows)
 	case !tablet.HasQuorum(cmd.includes):
 		return reject(Conflict, "tablet %d: %v are not a quorum of its replicas", tablet.ID, cmd.Rested)
 	}
@@ -205,7 +205,7 @@ func (s *Snapshot) worthCleaning(table *Table, at Times) (list []*Tablet) {
 			// Saving space is pointless in a range that is due to be dropped. But dead rows must
 			// leave the files by their deadline (dead_rows.go) even there, because the drop may be
 			// held up.
-			hasAgedRows := s.Supports(FeatureDeadRows) && tablet.Asleep.hasAgedRows(horizon)
+			hasAgedRows := tablet.Asleep.hasAgedRows(horizon)
 			savesSpace := partition.High > droppedBelow && tablet.Asleep.needsCompaction(horizon)
 			if hasAgedRows || savesSpace {
 				list = append(list, tablet)

@@ -17,7 +17,7 @@ type MissedSleep struct {
 	Closed  uint64   `json:"closed"` // a replica that has applied this index has caught up
 	Members []Member `json:"members"`
 	// Joined is the index of the last command that added a replica during this sleep, or 0. It needs
-	// FeatureSleepingMoves.
+	// featureSleepingMoves.
 	Joined uint64 `json:"joined,omitempty"`
 }
 
@@ -73,7 +73,7 @@ func (h *healer) catchUp() {
 	h.repairing = h.repairing || len(asleep) > 0
 	for _, t := range asleep[:min(len(asleep), max(free, 0))] {
 		if h.MayWake(t, h.Times.Now) {
-			h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes, Bounded: h.Bounded(h.Times.Now)})
+			h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes, Bounded: h.Times.Now})
 		}
 	}
 }

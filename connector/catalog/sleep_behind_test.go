@@ -17,7 +17,7 @@ func TestSleepOnAQuorum(t *testing.T) {
 	m := tablet().Bootstrap
 	r.want(NotReady, Sleep{Tablet: id, Rested: m[:2]})
 	r.want(NotReady, Sleep{Tablet: id, Content: Content{Uncompacted: true}})
-	r.want(Done, RaiseFormat{FeatureQuorumSleep.Format()})
+	r.want(Done, RaiseFormat{featureQuorumSleep.Format()})
 	r.want(Conflict, Sleep{Tablet: id, Rested: m[:1]})
 	r.want(Done, Sleep{Tablet: id, Rested: m[:2]})
 	if under, _ := r.Snapshot().ReplicaTotals(); under != 1 || !tablet().IsBehind(m[2]) || tablet().IsBehind(m[0]) {
@@ -41,7 +41,7 @@ func TestSleepOnAQuorum(t *testing.T) {
 func TestUncompactedTabletIsWokenWhenNothingWaits(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FeatureQuorumSleep.Format()})
+	r.want(Done, RaiseFormat{featureQuorumSleep.Format()})
 	spec := events("events", 1, 1)
 	spec.Retain = 10 * microsPerDay
 	r.want(Done, CreateTable{spec})

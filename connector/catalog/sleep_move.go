@@ -19,16 +19,13 @@ import "slices"
 // committed entries after its Close that only some replicas have. Raft is safe in both cases, and a Wake
 // may arrive at any step.
 
-// FeatureSleepingMoves: the replicas of a tablet change without a Wake.
-const FeatureSleepingMoves Feature = "moves of sleeping tablets"
-
 // MovesAsleep reports whether the group of a sleeping tablet has to run, because its replicas change.
 func (s *Snapshot) MovesAsleep(t *Tablet) bool { return t.replicasChange() && s.mayMoveAsleep(t) }
 
 // mayMoveAsleep reports whether a tablet sleeps, and its replicas can change without a Wake. A voter that
 // missed the sleep may need flushes to catch up, and a recovery appends entries. Those are rare, so they wake it.
 func (s *Snapshot) mayMoveAsleep(t *Tablet) bool {
-	if t.Asleep == nil || t.Recovered != nil || !s.Supports(FeatureSleepingMoves) {
+	if t.Asleep == nil || t.Recovered != nil {
 		return false
 	}
 	return !slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.Voter && t.IsBehind(r.Member) })
@@ -37,7 +34,7 @@ func (s *Snapshot) mayMoveAsleep(t *Tablet) bool {
 // withReplicas completes a command that changed a tablet's replicas. If the tablet sleeps, the new ones
 // have missed that, and those that have left are forgotten.
 func (c *change) withReplicas(next *Tablet) Result {
-	if next.Asleep == nil || !c.view().Supports(FeatureSleepingMoves) {
+	if next.Asleep == nil || !c.view().Supports(featureSleepingMoves) {
 		return c.withTablet(next)
 	}
 

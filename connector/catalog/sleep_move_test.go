@@ -184,7 +184,7 @@ func TestWhichMovesWake(t *testing.T) {
 				t.Errorf("%d tablets have moved", moved)
 			}
 
-			older := newSleepers(t, FeatureSleepingMoves.Format()-1, 4, 6, ofBytes(2000))
+			older := newSleepers(t, featureSleepingMoves.Format()-1, 4, 6, ofBytes(2000))
 			change(older)
 			if countKind(older.plan().Commands, KindWake) == 0 {
 				t.Error("during an upgrade, nothing is woken")

@@ -141,7 +141,7 @@ type Table struct {
 	// Successor is set in a restored table, and in one that may have taken the name of another. See
 	// ReadableFrom.
 	Successor bool `json:"successor,omitempty"`
-	// HasDefaultBounds is set in a table that was created with FeatureColumnBounds. It never changes, also
+	// HasDefaultBounds is set in a table that was created with featureColumnBounds. It never changes, also
 	// not in a rebuild or a restore, because it decides which records are dead letters.
 	HasDefaultBounds bool `json:"hasDefaultBounds,omitempty"`
 	// Expired has the latest Cutoff of each column by which rows have ever expired. NoteExpiry writes it
@@ -403,7 +403,7 @@ type Snapshot struct {
 	Watches     []WatchTopics       `json:"watches,omitempty"`
 	// KafkaReports are sorted by name and node. ReportKafka writes them (apply_kafka.go).
 	KafkaReports []KafkaReport `json:"kafkaReports,omitempty"`
-	// Holds are the history holds of long reads before FeatureTableHolds, one per node.
+	// Holds are the history holds of long reads before featureTableHolds, one per node.
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// TableHolds are those since, one per node and table.
 	TableHolds []HoldTable `json:"tableHolds,omitempty"`

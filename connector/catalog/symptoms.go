@@ -11,9 +11,6 @@ import (
 	"nyala/store/schema"
 )
 
-// FeatureSymptoms: a table has Symptoms.
-const FeatureSymptoms Feature = "the symptoms of tables"
-
 // Symptoms are the evidence for the notes of the status about a table. They contain no values of rows,
 // because a reader of the status may have no right to read the table.
 type Symptoms struct {

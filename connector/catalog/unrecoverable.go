@@ -45,7 +45,7 @@ type Unrecoverable struct {
 
 // Unrecoverable describes a table as of now. The table may be from a backup of another cluster.
 func (s *Snapshot) Unrecoverable(t *Table, of Cluster, now Micros) Unrecoverable {
-	p := t.ProvenanceAt(s.Format, now)
+	p := t.provenanceAt(s.Format, now)
 	purge, _ := s.lastPurge(t, of, 0)
 	u := Unrecoverable{Table: t.Name, DirectWrites: p.Puts, Expired: p.Expired, Deleted: p.Deleted, Purged: purge.At}
 	u.Sums = t.Schema.SumColumn() != nil
@@ -60,15 +60,15 @@ func (s *Snapshot) Unrecoverable(t *Table, of Cluster, now Micros) Unrecoverable
 // HasDirectWrites reports whether the catalog has recorded a put, a write with a source, or a delete by condition.
 func (t *Table) HasDirectWrites() bool { return t.Provenance.Puts == Written || len(t.Writers) > 0 }
 
-// ProvenanceAt returns the table's Provenance, including the markers that have expired by now. format
+// provenanceAt returns the table's Provenance, including the markers that have expired by now. format
 // is that of its catalog or backup. For what an older one did not record, it assumes the worst.
-func (t *Table) ProvenanceAt(format int, now Micros) Provenance {
+func (t *Table) provenanceAt(format int, now Micros) Provenance {
 	p := t.Provenance
 	versioned := t.Schema.VersionColumn() >= 0
 	if versioned && t.OlderThanHistory(int64(now)) {
 		p.Expired = max(p.Expired, now-Micros(max(t.History, schema.HistoryMin).Microseconds()))
 	}
-	if format >= FeatureProvenance.Format() {
+	if format >= featureProvenance.Format() {
 		return p
 	}
 	if t.Writer(deleteWriter).Deleted > 0 {
@@ -147,7 +147,7 @@ func (cmd NotePuts) apply(c *change) Result {
 
 // setProvenance changes a table that is not in any view yet, if the format allows it.
 func (c *change) setProvenance(t *Table, p Provenance) {
-	if c.view().Supports(FeatureProvenance) {
+	if c.view().Supports(featureProvenance) {
 		t.Provenance = p
 	}
 }
@@ -173,7 +173,7 @@ func afterLostEntries(t *Table) Provenance {
 
 // afterRebuild returns the Provenance of the table that replaces old.
 func (c *change) afterRebuild(r *Rebuild, old *Table) Provenance {
-	p := old.ProvenanceAt(c.view().Format, c.now)
+	p := old.provenanceAt(c.view().Format, c.now)
 	to := r.Spec.Schema
 	var positions []int
 	for _, source := range r.Sources {

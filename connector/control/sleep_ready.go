@@ -62,9 +62,7 @@ func (s *Sleepers) sleep(ctx context.Context, view *catalog.Snapshot, rested []l
 		s.reached(TabletRested)
 		status, c := l.tablet.Brief(), &command.Content
 		c.Last, c.Rows, c.Dead, c.Bytes = catalog.Micros(status.Last), status.Rows, status.Deleted, status.Bytes
-		if view.Supports(catalog.FeatureDeadRows) {
-			c.OldestDead = catalog.Micros(status.OldestDead)
-		}
+		c.OldestDead = catalog.Micros(status.OldestDead)
 		if status.ColdBytes > 0 {
 			c.Cold, c.Warm = status.ColdBytes, status.WarmBytes
 		}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"nyala/connector/catalog"
 	"nyala/store/parquetin"
 )
 
@@ -85,16 +84,6 @@ func TestCombinedFilesDeleteTheSameRows(t *testing.T) {
 	const total = "total-position-deletes"
 	if got := combined[0].Summary; got["total-delete-files"] != "3" || got[total] != plain[0].Summary[total] {
 		t.Errorf("got the summary %v for %v", got, plain[0].Summary)
-	}
-}
-
-func TestDeletesAreNotCombinedDuringAnUpgrade(t *testing.T) {
-	n := newUpdatedNode(t, 1)
-	n.view.Format = catalog.FeatureCombinedDeletes.Format() - 1
-	want := n.load()[0].List
-	n.agent = duckDBAgent
-	if got := n.load()[0].List; got != want {
-		t.Errorf("got the list %s, want %s", got, want)
 	}
 }
 

@@ -32,9 +32,9 @@ func layoutFor(r *http.Request) layout {
 	return layoutPlain
 }
 
-// ifPossible returns l, or layoutPlain if the table or a node does not support l.
-func (l layout) ifPossible(view *catalog.Snapshot, t *catalog.Table) layout {
-	if l == layoutByDay && t.Schema.Range == nil || l == layoutCombined && !view.Supports(catalog.FeatureCombinedDeletes) {
+// ifPossible returns l, or layoutPlain if the table does not support l.
+func (l layout) ifPossible(t *catalog.Table) layout {
+	if l == layoutByDay && t.Schema.Range == nil {
 		return layoutPlain
 	}
 	return l

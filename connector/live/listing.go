@@ -31,9 +31,6 @@ type listingRequest struct {
 	Settled int64  // the replica must have applied up to here, so that it knows what came after At
 	Closed  uint64 // for a sleeping tablet, the index of its Close entry
 	NoFiles bool   // return only the positions
-	// NullSafe selects the form of the data files: see rowset.Encoder. The node that asks decides, because it
-	// keeps the listing, and the replica may not know yet that the upgrade has ended.
-	NullSafe bool `json:",omitempty"`
 }
 
 // listing describes a tablet as of an instant. It is immutable.
@@ -59,7 +56,6 @@ func fileBytes(f *iceberg.File) int { return 256 + len(f.Path) + len(f.Of) + 112
 // list lists a tablet. A sleeping tablet never changes, so its listing is cached and its files are
 // opened only once.
 func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequest) (*listing, error) {
-	q.NullSafe = view.Supports(catalog.FeatureNullSafeFiles)
 	t, ok := view.Tablet(q.Tablet)
 	if !ok || t.Asleep == nil {
 		return s.listAnywhere(ctx, q)
@@ -90,7 +86,12 @@ func (s *Server) listAnywhere(ctx context.Context, q listingRequest) (*listing, 
 	if here == nil || errors.Is(here, store.ErrTooOld) {
 		return l, here
 	}
-	text, err := json.Marshal(q)
+
+	// Without NullSafe, a node of release 0.7.0 would list files in a form that no other node generates.
+	text, err := json.Marshal(struct {
+		listingRequest
+		NullSafe bool
+	}{q, true})
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +147,7 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 	parts, err := tablet.Parts(at)
 	for _, p := range parts {
 		if err == nil {
-			err = s.addPart(ctx, l, form{of.withPart(p.ID, digest{}), q.NullSafe}, columns, p, p.HiddenCuts(at, least))
+			err = s.addPart(ctx, l, of.withPart(p.ID, digest{}), columns, p, p.HiddenCuts(at, least))
 		}
 		p.Close()
 	}
@@ -155,7 +156,7 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 
 // addPart adds the files of a part to a listing, unless all of its rows are hidden. It gets a delete
 // file for each of the cuts.
-func (s *Server) addPart(ctx context.Context, l *listing, n form, columns *schema.Schema, p *store.Part, cuts []int64) error {
+func (s *Server) addPart(ctx context.Context, l *listing, n name, columns *schema.Schema, p *store.Part, cuts []int64) error {
 	data, err := s.describe(ctx, n, columns, p)
 	if err != nil || data.Rows == 0 {
 		return err
@@ -163,7 +164,7 @@ func (s *Server) addPart(ctx context.Context, l *listing, n form, columns *schem
 	var deletes []iceberg.File
 	var after, hidden int64
 	for _, at := range cuts {
-		f, err := s.describe(ctx, form{name: data.name.deletes(after, at)}, columns, p)
+		f, err := s.describe(ctx, data.name.deletes(after, at), columns, p)
 		if err != nil {
 			return err
 		}
@@ -190,14 +191,8 @@ type file struct {
 	name name
 }
 
-// form determines the bytes of a file. A name has nullSafe only in its digest.
-type form struct {
-	name
-	nullSafe bool // of a data file
-}
-
 // describe returns the manifest entry for a file whose name has no digest yet.
-func (s *Server) describe(ctx context.Context, n form, columns *schema.Schema, p *store.Part) (*file, error) {
+func (s *Server) describe(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (*file, error) {
 	return obtain(ctx, s.facts, n, func() (*file, int, error) {
 		f, made, err := s.makeFile(ctx, n, columns, p)
 		if err != nil {
@@ -217,7 +212,7 @@ func hiddenBy(n name, p *store.Part) ([]uint32, error) {
 }
 
 // makeFile generates the bytes of a file that are not stored on disk.
-func (s *Server) makeFile(ctx context.Context, n form, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
+func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
 	encoder, release, err := s.takeEncoder(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -226,7 +221,7 @@ func (s *Server) makeFile(ctx context.Context, n form, columns *schema.Schema, p
 	f = &file{}
 	bucket := bucketOf(s.reader.Node.Catalog().Cluster)
 	if n.isDeletes() {
-		hidden, err := hiddenBy(n.name, p)
+		hidden, err := hiddenBy(n, p)
 		if err != nil || len(hidden) == 0 {
 			return f, nil, err
 		}
@@ -240,7 +235,6 @@ func (s *Server) makeFile(ctx context.Context, n form, columns *schema.Schema, p
 		if f.Rows == 0 {
 			return f, nil, nil
 		}
-		encoder.NullSafe = n.nullSafe
 		served, err := p.Serve(encoder, columns)
 		if err != nil {
 			return nil, nil, err
@@ -248,6 +242,6 @@ func (s *Server) makeFile(ctx context.Context, n form, columns *schema.Schema, p
 		made, f.Columns = served.Tail, iceberg.BoundsOf(columns, served.Stats)
 		n.digest = digestOf(p.Stored(), made)
 	}
-	f.name, f.Path, f.Size = n.name, n.uri(bucket), n.size
+	f.name, f.Path, f.Size = n, n.uri(bucket), n.size
 	return f, made, nil
 }

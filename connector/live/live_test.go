@@ -56,12 +56,11 @@ func newNode(tb testing.TB, tablets int, edits ...func(*schema.Schema)) *node {
 	n := &node{tb: tb, fs: vfs.NewMem(), view: &catalog.Snapshot{NextTable: 2, Tables: []*catalog.Table{table}},
 		index: make(chan uint64, 1)}
 	n.index <- 0
-	n.view.Format = catalog.NewestFormat
 	n.clock.Store(time.Date(2026, 11, 20, 10, 0, 30, 5e8, time.UTC).UnixMicro())
 	now := func() time.Time { return time.UnixMicro(n.clock.Load()) }
 	var err error
 	n.tablets, err = store.NewManager(store.ManagerOptions{
-		FS: n.fs, Dir: "d", Now: now, IsLeader: func(store.ID) bool { return true }, Merges: func() bool { return false },
+		FS: n.fs, Dir: "d", Now: now, IsLeader: func(store.ID) bool { return true }, ManualCompactions: true,
 		Propose: func(ctx context.Context, id store.ID, entry []byte) ([]byte, error) {
 			return n.Propose(ctx, catalog.TabletID(id), entry)
 		},

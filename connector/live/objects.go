@@ -88,20 +88,12 @@ func (s *Server) readThere(ctx context.Context, node *catalog.Node, n name, b []
 			return err
 		}
 		if found.coldEnd, err = strconv.ParseInt(res.Header.Get(coldEndHeader), 10, 64); err != nil {
-			found.coldEnd = s.coldEndAtMost(n) // release 0.6.0 does not send it
+			return err
 		}
 		_, err = io.ReadFull(res.Body, within(b, off, found.size))
 		return err
 	})
 	return found, err
-}
-
-// coldEndAtMost returns the greatest extent.coldEnd that the catalog allows for an object.
-func (s *Server) coldEndAtMost(n name) int64 {
-	if t, ok := s.reader.Node.Catalog().Tablet(n.tablet); ok && t.Offloaded != nil && n.kind == kindRowSet {
-		return n.size
-	}
-	return 0
 }
 
 // ServePiece serves a piece of an object to other nodes.
@@ -110,10 +102,11 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	n, ok := parseName(query.Get("name"))
 	off, offErr := strconv.ParseUint(query.Get("offset"), 10, 63)
 	length, lengthErr := strconv.ParseUint(query.Get("bytes"), 10, 31)
-	if !ok || offErr != nil || lengthErr != nil || length > pieceBytes {
-		return web.BadRequest("got %q, want the name of an object, an offset and at most %d bytes", r.URL.RawQuery, pieceBytes)
+	until, untilErr := strconv.ParseInt(query.Get("until"), 10, 64)
+	if !ok || errors.Join(offErr, lengthErr, untilErr) != nil || length > pieceBytes {
+		return web.BadRequest("got %q, want the name of an object, two offsets and at most %d bytes", r.URL.RawQuery, pieceBytes)
 	}
-	until, _ := strconv.ParseInt(query.Get("until"), 10, 64) // release 0.5.0 does not send it
+
 	piece := pieces.Get().(*[pieceBytes]byte)
 	defer pieces.Put(piece)
 	found, err := s.readHere(r.Context(), n, piece[:length], int64(off), until)
@@ -181,14 +174,9 @@ func (s *Server) readFile(ctx context.Context, n name, b []byte, off, until int6
 	return coldEnd, s.readPages(ctx, tablet, p, pages, off, until)
 }
 
-// makeNamed is makeFile for a name with its digest. A query may have begun before the end of an upgrade, so
-// a data file is tried in both forms.
+// makeNamed is makeFile for a name with its digest.
 func (s *Server) makeNamed(ctx context.Context, n name, columns *schema.Schema, p *store.Part) ([]byte, error) {
-	nullSafe := s.reader.Node.Catalog().Supports(catalog.FeatureNullSafeFiles)
-	f, made, err := s.makeFile(ctx, form{n, nullSafe}, columns, p)
-	if err == nil && f.name != n && !n.isDeletes() {
-		f, made, err = s.makeFile(ctx, form{n, !nullSafe}, columns, p)
-	}
+	f, made, err := s.makeFile(ctx, n, columns, p)
 	if err == nil && f.name != n {
 		return nil, errGone
 	}

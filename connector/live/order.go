@@ -1,6 +1,10 @@
 package live
 
-// The order of the files in a snapshot.
+// The order of the files in a snapshot, which starts with the newest ones.
+//
+// DuckDB 1.5 reads files in the order of the manifests. For the newest rows of a table, it skips each
+// row group that cannot improve on the rows that it has. With the oldest file first, every row group
+// does. The order changes the bytes of manifests, which any node may have to generate again.
 
 import (
 	"cmp"
@@ -8,24 +12,12 @@ import (
 	"math"
 	"slices"
 
-	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
 	"nyala/store/schema"
 )
 
-// listsNewestFirst reports whether snapshots start with their newest files.
-//
-// DuckDB 1.5 reads files in the order of the manifests. For the newest rows of a table, it skips each
-// row group that cannot improve on the rows that it has. With the oldest file first, every row group
-// does. The order changes the bytes of manifests, which any node may have to generate again.
-func (p *present) listsNewestFirst() bool { return p.View.Supports(catalog.FeatureNewestFilesFirst) }
-
 // sortFiles brings data files from the order of their tablets into that of a manifest.
 func (p *present) sortFiles(files []iceberg.File) {
-	if !p.listsNewestFirst() {
-		return
-	}
-
 	// Files are numbered as they are written, which decides if their times do not.
 	slices.Reverse(files)
 	if id, ok := timeColumn(p.Table.Schema); ok {
@@ -58,23 +50,14 @@ func newestIn(f *iceberg.File, id schema.ColumnID) int64 {
 
 // manifestFiles returns the files of each manifest of the tablets outside the groups.
 func (p *present) manifestFiles(all *listing) [][]iceberg.File {
-	if !p.listsNewestFirst() {
-		return [][]iceberg.File{all.RowSets, all.Runs, all.Deletes}
-	}
 	p.sortFiles(all.Runs)
 	p.sortFiles(all.RowSets)
 	return [][]iceberg.File{all.Runs, all.RowSets, all.Deletes}
 }
 
 // withStable returns the manifests of a snapshot, given those of the tablets outside the groups.
-func (p *present) withStable(awake []iceberg.ManifestFile, groups []*stable) (all []iceberg.ManifestFile) {
-	if !p.listsNewestFirst() {
-		for _, st := range groups {
-			all = append(all, st.manifests...)
-		}
-		return append(all, awake...)
-	}
-	all = awake
+func withStable(awake []iceberg.ManifestFile, groups []*stable) []iceberg.ManifestFile {
+	all := awake
 	for _, st := range slices.Backward(groups) {
 		all = append(all, st.manifests...)
 	}

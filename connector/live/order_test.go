@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
-
-	"nyala/connector/catalog"
 )
 
 // newestTimes returns the greatest time in each data file of a new snapshot, as an engine finds them.
@@ -41,14 +39,6 @@ func TestNewestFilesComeFirst(t *testing.T) {
 		}
 		if got := n.newestTimes(); !slices.Equal(got, want) {
 			t.Errorf("got files that end at %v, want %v", got, want)
-		}
-
-		// The previous release must be able to generate the same manifests.
-		n.view.Format = catalog.FeatureNewestFilesFirst.Format() - 1
-		slices.Reverse(want)
-		want[days-1], want[days] = want[days], want[days-1]
-		if got := n.newestTimes(); !slices.Equal(got, want) {
-			t.Errorf("during an upgrade: got files that end at %v, want %v", got, want)
 		}
 	})
 }

@@ -54,7 +54,7 @@ func (d *pageFiles) pathOf(f pageFile) string {
 }
 
 func (d *pageFiles) header(view *catalog.Snapshot, f pageFile) []byte {
-	return fmt.Appendf(nil, "nyala listings 1 %s %d %s %d\n", d.release, view.Format, view.Cluster.ID, f.version)
+	return fmt.Appendf(nil, "nyala listings 1 %s %s %d\n", d.release, view.Cluster.ID, f.version)
 }
 
 // read returns a map that the caller may modify.

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
 	"nyala/internal/wait"
 	"nyala/store/vfs"
@@ -27,7 +26,6 @@ func (s *Server) SaveIn(fsys vfs.FS, dir, release string) {
 // listPage returns the listings of a page's tablets. It lists only those that are not saved.
 func (s *Server) listPage(ctx context.Context, of *present, p page, q listingRequest) ([]*listing, error) {
 	view, file, cleared := of.View, fileOf(of.Table, q.Version, p.number), s.saved.cleared.Load()
-	q.NullSafe = view.Supports(catalog.FeatureNullSafeFiles) // the file's header has the same format
 	known := s.saved.read(view, file)
 	out, complete := make([]*listing, len(p.tablets)), true
 	g, ctx := errgroup.WithContext(ctx)

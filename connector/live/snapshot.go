@@ -50,7 +50,7 @@ func (s *Server) settle(ctx context.Context, table string, wanted layout) (p *pr
 		return nil, err
 	}
 	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
-	p.layout = wanted.ifPossible(p.View, p.Table)
+	p.layout = wanted.ifPossible(p.Table)
 	p.bucket = bucketOf(p.View.Cluster)
 	if s.Clock != nil {
 		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)
@@ -194,7 +194,7 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 		m.Path, made.bodies[published.digest] = published.uri(p.bucket), m.Body
 		manifests = append(manifests, m)
 	}
-	body, err := iceberg.ManifestList(p.snapshotOf(n), p.withStable(manifests, made.groups)...)
+	body, err := iceberg.ManifestList(p.snapshotOf(n), withStable(manifests, made.groups)...)
 	if err != nil {
 		return builtList{}, err
 	}

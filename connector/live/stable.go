@@ -28,11 +28,10 @@ type stable struct {
 func (s *Server) stableOf(ctx context.Context, p *present, g group, q listingRequest) (*stable, error) {
 	defer s.filling()()
 	key := struct {
-		format  int // of the catalog, which determines the form of the files
 		version uint32
 		layout  layout
 		tablets [sha256.Size]byte
-	}{p.View.Format, q.Version, p.layout.stable(), g.fingerprint()}
+	}{q.Version, p.layout.stable(), g.fingerprint()}
 	st, err := obtain(ctx, s.facts, key, func() (*stable, int, error) {
 		st, _, err := s.makeStable(ctx, p, g, q)
 		if err != nil {

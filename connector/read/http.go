@@ -187,9 +187,6 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if format != "" && catalog.IsHidden(table.Name) {
 		return web.NoTable(table.Name)
 	}
-	if !r.Node.Catalog().Supports(catalog.FeatureTableHolds) { // the other node may not hold the table
-		defer r.Readers.Begin(req.Context(), "a read", table.ID, q.At).End(0)
-	}
 	q.Exact = true
 	scan, err := r.requestedScan(table, q, values)
 	if err != nil {

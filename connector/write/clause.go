@@ -78,10 +78,6 @@ func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, 
 		return web.BadRequest("if: column %s is null in the rows from before it was added: "+
 			"test %s instead, or first run nyala apply --rebuild", c.Name, c.From)
 	}
-	if condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
-		return web.Errorf(http.StatusConflict, "not_ready", "if: a test of a json value needs data format %d: "+
-			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())
-	}
 	b.needsRow = q.op == batch.Update || !condition.Fits(s, where.MissingRow(s))
 	return nil
 }

@@ -6,11 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
-	"github.com/twmb/franz-go/pkg/kfake"
-
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -56,21 +52,11 @@ func TestDoubtfulConditionOfAWrite(t *testing.T) {
 	})
 }
 
-func TestConditionOnAJSONValueWaitsForTheUpgrade(t *testing.T) {
+func TestConditionOnAJSONValue(t *testing.T) {
 	clustertest.OnOneNode(t, accountsDefinition, func(t *testing.T, c clustertest.OneNode) {
 		c.PostRows("", `{"id":1,"v":1,"doc":{"n":9}}`, "status 200")
 		c.PostRows("op=merge&if=doc.n > 100", `{"id":1,"v":2}`, "status 412")
 		c.PostRows("op=merge&if=doc.n < 100", `{"id":1,"v":2}`, "status 200")
-	})
-	synctest.Test(t, func(t *testing.T) {
-		head, _, _ := strings.Cut(clustertest.Config, "tables:")
-		c := clustertest.OneNode{Cluster: clustertest.NewOf(t, 1, 1, 1, head+accountsDefinition, kfake.NumBrokers(1), kfake.Ports(9092))}
-		c.Formats["n1"] = catalog.FeatureTypedJSON.Format() - 1
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitRevision(1)
-		c.PostRows("if=doc is null", `{"id":1,"v":1,"doc":{"n":9}}`, "status 200")
-		c.PostRows("op=merge&if=doc > 100", `{"id":1,"v":2}`, "status 409", "needs data format 9")
 		c.PostRows(`op=merge&if=doc = '{"n":9}'`, `{"id":1,"v":2}`, "status 200")
 	})
 }

@@ -9,12 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
-// A put that fills one of 200 columns does not store the others. A single row can leave them out only
-// once no node has an older release.
+// A put that fills one of 200 columns does not store the others.
 func TestSparsePutStoresItsValues(t *testing.T) {
 	var columns strings.Builder
 	for i := range 200 {
@@ -24,34 +22,29 @@ func TestSparsePutStoresItsValues(t *testing.T) {
 	row := func(id, column int) string {
 		return fmt.Sprintf(`{"tenant":0,"id":%d,"kafka_partition":0,"kafka_offset":0,"c%d":%d}`+"\n", id, column, column)
 	}
-	for _, omits := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
-			c.Flush.Bytes, c.Flush.Age = 1<<30, time.Hour
-			if !omits {
-				c.Formats["n1"] = catalog.FeatureOmittedColumns.Format() - 1
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.Flush.Bytes, c.Flush.Age = 1<<30, time.Hour
+		c.StartAll()
+		defer c.StopAll()
+		memoryOf := func(query, body string) int64 {
+			before := c.Nodes["n1"].Tablets.Budget().Usage().Rows
+			c.PostUntilAnswered("n1", query, body)
+			return c.Nodes["n1"].Tablets.Budget().Usage().Rows - before
+		}
+		memoryOf("", row(0, 0)+row(0, 0)) // this builds the index
+		for i, op := range []string{"upsert", "merge", "update"} {
+			if got := memoryOf("op="+op, row(0, i+1)); got >= 15_000 {
+				t.Errorf("%s: a row takes %d bytes", op, got)
 			}
-			c.StartAll()
-			defer c.StopAll()
-			memoryOf := func(query, body string) int64 {
-				before := c.Nodes["n1"].Tablets.Budget().Usage().Rows
-				c.PostUntilAnswered("n1", query, body)
-				return c.Nodes["n1"].Tablets.Budget().Usage().Rows - before
-			}
-			memoryOf("", row(0, 0)+row(0, 0)) // this builds the index
-			for i, op := range []string{"upsert", "merge", "update"} {
-				if got := memoryOf("op="+op, row(0, i+1)); (got < 15_000) != omits {
-					t.Errorf("%s, with omitted columns %t: a row takes %d bytes", op, omits, got)
-				}
-			}
-			c.WantEvents("n1", []string{"NULL|1|2|3"}, "c0", "c1", "c2", "c3")
-			var many strings.Builder
-			for id := range 2000 {
-				many.WriteString(row(id, id%200))
-			}
-			if got := memoryOf("", many.String()) / 2000; got > 400 {
-				t.Errorf("each of many rows takes %d bytes, want at most a quarter of its 1,600 in dense form", got)
-			}
-		})
-	}
+		}
+		c.WantEvents("n1", []string{"NULL|1|2|3"}, "c0", "c1", "c2", "c3")
+		var many strings.Builder
+		for id := range 2000 {
+			many.WriteString(row(id, id%200))
+		}
+		if got := memoryOf("", many.String()) / 2000; got > 400 {
+			t.Errorf("each of many rows takes %d bytes, want at most a quarter of its 1,600 in dense form", got)
+		}
+	})
 }

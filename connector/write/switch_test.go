@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"nyala/connector/catalog"
@@ -344,28 +343,5 @@ func TestFirstPutDuringARebuildIsRecorded(t *testing.T) {
 		if v := c.WantNoDifferences(); v.ByHand != 2 || c.EventsTable().Provenance.Puts != catalog.Written {
 			t.Errorf("got %+v and %+v, want 2 rows of puts", v, c.EventsTable().Provenance)
 		}
-	})
-}
-
-func TestRebuildOfAnOlderFormatRejectsWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, 1, 1)
-		c.Formats["n1"] = catalog.FeatureRebuildWrites.Format() - 1
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitHealthy("n1")
-		var release func()
-		afterAdmission(c, func() {
-			_, release = c.HoldRebuild("rebuild.advance", firstPass, func() { c.BeginRebuild("buckets: 2", threeBuckets) })
-		})
-		for _, query := range []string{"", "", "source=s&sequence=1"} {
-			if got := c.Post("n1", query, clustertest.DirectRow(1, "a")).Error; got.Code != "table_rebuilding" {
-				t.Errorf("%q: got %+v, want a rejection", query, got)
-			}
-		}
-		release()
-		c.AwaitRebuild("n1")
-		c.PostUntilAnswered("n1", "", clustertest.DirectRow(2, "b"))
-		c.AwaitTexts("n1", "2|b")
 	})
 }

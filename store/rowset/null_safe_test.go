@@ -3,7 +3,6 @@ package rowset
 // Tests of the files in which DuckDB skips no nulls. test/interop/postgres has DuckDB read them.
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"reflect"
@@ -99,11 +98,10 @@ func TestServedFilesHaveAllColumnsAndNoMisleadingStatistics(t *testing.T) {
 	serve := func(s *schema.Schema) []byte {
 		return slices.Concat(stored[:set.PagesEnd()], must(e.RowSet(set, s)).Tail)
 	}
-	if withoutStatistics(stored) != nil || !bytes.Equal(serve(&wider), stored) {
-		t.Error("the stored file, or its earlier served form, has changed")
+	if withoutStatistics(stored) != nil {
+		t.Error("the stored file lacks statistics")
 	}
 
-	e.NullSafe = true
 	for _, c := range []struct {
 		file  []byte
 		added []string
@@ -140,7 +138,7 @@ func BenchmarkServeAddedColumns(b *testing.B) {
 	s, rows := valueRows(schema.Type{Kind: schema.Int64}, groupRows, func(row int) schema.Value { return schema.Value{Int: int64(row)} })
 	fsys := vfs.NewMem()
 	write(b, fsys, "r", s, rows, Options{})
-	set, wider, e := open(b, fsys, "r"), *s, Encoder{NullSafe: true}
+	set, wider, e := open(b, fsys, "r"), *s, Encoder{}
 	for i := range 10 {
 		t := schema.Type{Kind: []schema.Kind{schema.Int64, schema.String}[i%2]}
 		wider.Columns = append(wider.Columns, schema.Column{ID: schema.ColumnID(20 + i), Name: fmt.Sprint("c", i), Type: t, Nullable: true})

@@ -23,10 +23,8 @@ import (
 // by Tail. It differs from a stored file in three ways:
 //
 //   - json columns become string columns, because Polars rejects Parquet's JSON type.
-//   - It includes the columns that were added with a default, which engines would otherwise read as
-//     null.
-//   - With Encoder.NullSafe, it includes the other added columns too, and lacks the statistics by which
-//     DuckDB would skip nulls (null_safe.go).
+//   - It includes the columns that were added later. Engines would otherwise read null for a default.
+//   - It lacks the statistics by which DuckDB would skip nulls (null_safe.go).
 //
 // These changes need only a different tail, so the stored files are never rewritten.
 type Served struct {
@@ -46,10 +44,6 @@ func (a *appender) WriteAt(b []byte, _ int64) (int, error) {
 // Encoder produces Served files. It reuses its buffers, which cost more to allocate than a small
 // file does to encode. The zero value is ready to use. It is not safe for concurrent use.
 type Encoder struct {
-	// NullSafe selects the files that DuckDB reads correctly. Without it, they have the same bytes as
-	// those of release 0.6.0. The caller may change it between files.
-	NullSafe bool
-
 	parquet *parquetWriter
 }
 
@@ -58,8 +52,8 @@ func (e *Encoder) writer(s *schema.Schema) (_ *parquetWriter, err error) {
 		if e.parquet, err = newParquetWriter(Fastest); err != nil {
 			return nil, err
 		}
+		e.parquet.nullSafe = true
 	}
-	e.parquet.nullSafe = e.NullSafe
 	return e.parquet, e.parquet.setSchema(s, nil)
 }
 
@@ -146,7 +140,7 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 		return Served{}, err
 	}
 	for _, c := range s.Columns {
-		if p.column(c.ID) == nil && (e.NullSafe || hasDefault(&c)) {
+		if p.column(c.ID) == nil {
 			full.Version = s.Version
 			full.Columns = append(full.Columns, c)
 			differs = true
@@ -156,7 +150,7 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	// The footer is encoded again only if it does not describe the columns as engines need them.
 	if differs || slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
 		err = e.extendTail(p, &out, JSONAsString(&full))
-	} else if e.NullSafe {
+	} else {
 		out.Tail, err = nullSafeTail(out.Tail)
 	}
 	if err != nil {

@@ -82,8 +82,8 @@ func (a *attempt) findStages(ctx context.Context) error {
 		}
 	}
 
-	// A purge should not wait for other work. Files that old nodes can read would be of no use to old engines.
-	if a.Purge == nil && !a.HasOldNodes {
+	// A purge should not wait for other work.
+	if a.Purge == nil {
 		buckets := 0
 		for _, t := range s.Tablets {
 			if t.Low == s.Tablets[0].Low {

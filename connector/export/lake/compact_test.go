@@ -99,8 +99,7 @@ func TestArchivedRangeOfAnEarlierReleaseIsFinished(t *testing.T) {
 	w := newLooseWorld(t)
 	want := w.All()
 	w.Delete(0, exported.TabletKeys) // the model drops the range
-	must(w.tryWith(func(o *Options) { o.KeepDropped, o.HasOldNodes = true, true }))
-	w.wantFiles("while old nodes run", 4, 1)
+	w.storeOldState(archiveFormat)
 
 	must(w.tryWith(func(o *Options) { o.KeepDropped = true }))
 	w.wantFiles("after the upgrade", 1, 0)
@@ -275,7 +274,7 @@ func TestRandomExports(t *testing.T) {
 		inserted := int64(0)
 		for hour := range 30 {
 			rewrite := rng.IntN(8) == 0
-			f.options = func(o *Options) { o.RewriteDeletes, o.HasOldNodes = rewrite, hour < 4 }
+			f.options = func(o *Options) { o.RewriteDeletes = rewrite }
 			switch rng.IntN(5) {
 			case 0:
 				f.Change(rng)

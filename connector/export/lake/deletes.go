@@ -12,7 +12,6 @@ import (
 	"nyala/connector/iceberg"
 	"nyala/connector/read"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -183,7 +182,7 @@ func (a *attempt) withoutRows(ctx context.Context, f file, dead []uint32) ([]fil
 		return a.copyLiveRows(ctx, nil, s)
 	}
 
-	body, err := a.encodeDeletes(a.uri(f.Name), dead)
+	body, err := iceberg.PositionDeletes(a.uri(f.Name), dead)
 	if err != nil {
 		return nil, err
 	}
@@ -191,12 +190,4 @@ func (a *attempt) withoutRows(ctx context.Context, f file, dead []uint32) ([]fil
 	f.Deletes.Bytes = int64(len(body))
 	f.Deletes.Rows = int64(len(dead))
 	return []file{f}, a.put(ctx, f.Deletes.Name, body)
-}
-
-// encodeDeletes returns a delete file for some rows of a data file.
-func (a *attempt) encodeDeletes(uri string, rows []uint32) ([]byte, error) {
-	if a.HasOldNodes {
-		return iceberg.PositionDeletesBy(&rowset.Encoder{}, uri, rows)
-	}
-	return iceberg.PositionDeletes(uri, rows)
 }

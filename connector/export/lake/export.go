@@ -44,9 +44,6 @@ type Options struct {
 	// CheapBytes is the size up to which a file is rewritten instead of getting a delete file. 0 means 1 MiB.
 	// It is at most an eighth of FileBytes.
 	CheapBytes int64
-	// HasOldNodes is set while a node of release 0.6.0 may take the export over. The export then has no
-	// partitions and no pages, and its files have the encodings of the tablets, which old engines cannot read.
-	HasOldNodes bool
 
 	KeepDropped bool  // keep the tablets that the table no longer has
 	DueBelow    int64 // with KeepDropped: the bound of the ranges that may be dropped after this export

@@ -77,9 +77,5 @@ func (a *attempt) recordStart(ctx context.Context) (isAhead bool, _ error) {
 		continues = a.last.Timestamp
 	}
 
-	// A cluster that has written pages has no old nodes again, unless it was rolled back.
-	if a.HasOldNodes {
-		return continues != 0, nil
-	}
 	return a.Start(ctx, a.snapshot, a.table.UUID, continues)
 }

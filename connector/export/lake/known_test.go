@@ -156,17 +156,3 @@ func TestFilesInGlacierDoNotStopAnExport(t *testing.T) {
 	must(w.tryWith(func(o *Options) { o.KeepDropped, o.Place = true, inGlacier{o.Place} }))
 	w.wantFiles("once the range is archived", 4, 1)
 }
-
-// Its commit would be in the old format, which hides that the destination was ahead of the cluster.
-func TestClusterOfAnEarlierFormatDoesNotContinueAnArchive(t *testing.T) {
-	w := newWorld(t)
-	w.options = func(o *Options) { o.KeepDropped = true }
-	w.export()
-	_, err := w.tryWith(func(o *Options) {
-		o.HasOldNodes = true
-		o.Start = func(context.Context, *export.Snapshot, string, int64) (bool, error) { return false, nil }
-	})
-	if err == nil || !strings.Contains(err.Error(), "in a roll back") {
-		t.Errorf("got %v", err)
-	}
-}

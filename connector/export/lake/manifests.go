@@ -19,19 +19,13 @@ func (a *attempt) writeList(ctx context.Context, before *state, s iceberg.Snapsh
 		return err
 	}
 
-	// Only this snapshot lists the removed files, for engines that read changes. Release 0.6.0 has no pages,
-	// and lists all other files in the same manifests.
+	// Only this snapshot lists the removed files, for engines that read changes.
 	var entries []iceberg.File
 	for _, f := range removed {
 		e := a.entry(f)
 		e.Removed = true
 		e.Snapshot = s.ID
 		entries = append(entries, e)
-	}
-	if a.HasOldNodes {
-		for _, f := range sortedValues(a.next.files()) {
-			entries = append(entries, a.entry(f))
-		}
 	}
 	own, err := a.writeManifests(ctx, metadataDir+a.prefix, s, iceberg.Days{}, entries)
 	if err != nil {

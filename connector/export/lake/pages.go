@@ -169,9 +169,7 @@ func (a *attempt) writePages(ctx context.Context, before *state, s iceberg.Snaps
 	isUsable := func(p *page) bool { return sameLayout && !a.lostManifests[p.name] }
 
 	var added [][]pagedFile
-	if !a.HasOldNodes {
-		a.next.pages, added = paginate(a.next.pagedFiles(), before.pages, isUsable)
-	}
+	a.next.pages, added = paginate(a.next.pagedFiles(), before.pages, isUsable)
 	for _, p := range before.pages {
 		if !slices.Contains(a.next.pages, p) {
 			a.next.retire(before.Number, p.names()...)

@@ -175,25 +175,27 @@ func (w *world) partitioning() (specs string, byDefault int) {
 	return string(m.Specs), m.Default
 }
 
-func TestExportIsPartitionedOnceAllNodesCanContinueIt(t *testing.T) {
+// storeOldState replaces the last export's state by one without pages, as releases up to 0.6.0 wrote it.
+func (w *world) storeOldState(format int) {
+	ctx, name := context.Background(), w.current().Summary[stateKey]
+	_, s, err := load(ctx, on(w.disk))
+	must(0, err)
+	s.Format, s.Pages, s.Spec = format, nil, spec{}
+	must(0, on(w.disk).Put(ctx, name, must(json.Marshal(s))))
+}
+
+func TestExportOfAnEarlierReleaseGetsPartitions(t *testing.T) {
 	w := newWorld(t)
 	w.UseDays()
 	w.fileBytes = hasDeleteFiles
 	w.Write(exported.TabletKeys-3, exported.TabletKeys+3)
 	w.Write(2*exported.TabletKeys, 2*exported.TabletKeys+1)
-	w.options = func(o *Options) { o.HasOldNodes = true }
+	days := w.Schema.Range
+	w.Schema.Range = nil // those releases wrote no partitions
 	w.export()
+	w.storeOldState(firstFormat)
 
-	var stored struct {
-		Format  int
-		Tablets map[string]any
-	}
-	must(0, readJSON(t.Context(), on(w.disk), w.current().Summary[stateKey], &stored))
-	if specs, _ := w.partitioning(); stored.Format != firstFormat || len(stored.Tablets) != 3 || strings.Contains(specs, "day") {
-		t.Errorf("release 0.6.0 cannot continue from %+v with the specs %s", stored, specs)
-	}
-
-	w.options = nil
+	w.Schema.Range = days
 	w.Delete(exported.TabletKeys-1, exported.TabletKeys)
 	w.export()
 	w.wantPartitions("0", "0", "1", "2")

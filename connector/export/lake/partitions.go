@@ -20,10 +20,6 @@ type spec struct {
 // that has a spec of a dropped column, not even its current snapshot.
 func (a *attempt) choosePartitioning(before spec) (endsSpec bool) {
 	days := iceberg.DaysOf(a.snapshot.Schema)
-	if a.HasOldNodes {
-		days = iceberg.Days{}
-	}
-
 	a.next.Spec = spec{LastID: before.LastID, Column: days.Column()}
 	isNew := days.Column() != before.Column
 	if isNew && !days.IsZero() {

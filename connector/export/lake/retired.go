@@ -52,7 +52,7 @@ func (a *attempt) prolongRetired(ctx context.Context, before *state) error {
 // spillRetired moves a long list of retired files out of the state.
 func (a *attempt) spillRetired(ctx context.Context) error {
 	retired := a.next.Retired
-	if len(retired) <= retiredMax || a.HasOldNodes {
+	if len(retired) <= retiredMax {
 		return nil
 	}
 

@@ -72,11 +72,10 @@ func (a *attempt) writeStream(ctx context.Context, in query.Stream) (files []fil
 // fileOptions returns the options of the data files.
 func (a *attempt) fileOptions() parquetout.Options {
 	return parquetout.Options{
-		Table:           a.snapshot.Schema,
-		TextUUID:        a.TextUUID,
-		Decimals:        parquetout.IcebergDecimals,
-		GroupBytes:      min(groupBytes, a.FileBytes/2),
-		TabletEncodings: a.HasOldNodes,
+		Table:      a.snapshot.Schema,
+		TextUUID:   a.TextUUID,
+		Decimals:   parquetout.IcebergDecimals,
+		GroupBytes: min(groupBytes, a.FileBytes/2),
 	}
 }
 

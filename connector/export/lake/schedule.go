@@ -51,8 +51,6 @@ type SchedulerOptions struct {
 	// records a start or a commit. Both are nil without a catalog.
 	Known func(ctx context.Context, table, location string) (catalog.Export, error)
 	Note  func(context.Context, *export.Snapshot, catalog.NoteExport) error
-	// HasOldNodes, unless nil, reports whether the cluster may still run release 0.6.0.
-	HasOldNodes func() bool
 	// Archived, unless nil, is called after each commit of an export with KeepDropped.
 	Archived func(context.Context, configs.Export, *export.Snapshot) error
 	// CompleteThrough returns the time through which a table is complete now, or 0. It must not wait. If
@@ -330,7 +328,7 @@ func (s *Scheduler) exportWith(ctx context.Context, j *job, p place.Place, purge
 
 	done, err := Export(ctx, Options{
 		Source: s.Source, Table: table, Place: p, FileBytes: j.FileBytes, Keep: j.Keep, KeepDropped: j.KeepDropped || frozen, Purge: purge,
-		Known: known, Frozen: frozen, DueBelow: dueBelow, HasOldNodes: s.hasOldNodes(), CheapBytes: s.CheapBytes,
+		Known: known, Frozen: frozen, DueBelow: dueBelow, CheapBytes: s.CheapBytes,
 		TextUUID: j.TextUUID, RewriteDeletes: j.RewriteDeletes, Properties: j.PropertyMap(),
 		CheckNew: func(ctx context.Context) error { return s.checkOutsideFolders(ctx, j) },
 		Start: func(ctx context.Context, snapshot *export.Snapshot, uuid string, continues int64) (bool, error) {
@@ -382,8 +380,6 @@ func (s *Scheduler) start(ctx context.Context, of *export.Snapshot, note catalog
 	return note.Continues != 0 && known.Ahead == note.Continues, err
 }
 
-func (s *Scheduler) hasOldNodes() bool { return s.HasOldNodes != nil && s.HasOldNodes() }
-
 var errUnregistered = errors.New("the export is written, but not registered")
 
 // register points the export's catalog, if it has one, at a version.
@@ -400,8 +396,7 @@ func (s *Scheduler) register(ctx context.Context, j *job, p place.Place, number 
 		return err
 	}
 
-	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: number,
-		OnlyIfRegistered: j.formerOf != "", HasOldNodes: s.hasOldNodes()}
+	commit := icebergcatalog.Commit{Table: j.Table, Place: p, Number: number, OnlyIfRegistered: j.formerOf != ""}
 	if commit.Metadata, err = place.Read(ctx, p, lakecommit.Name(number)); err != nil {
 		return err
 	}

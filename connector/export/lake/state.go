@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// The formats of a state. The first two have all files in the state itself, as releases up to 0.6.0 need.
+	// The formats of a state. Releases up to 0.6.0 wrote the first two, which have all files in the state itself.
 	firstFormat   = 1
-	archiveFormat = 2 // with keep_dropped: a release that does not know it would delete the archived ranges
+	archiveFormat = 2 // with keep_dropped
 	pagedFormat   = 3
 
 	stateKey    = "nyala.state"    // snapshot summary key: the name of its state file
@@ -98,9 +98,7 @@ type state struct {
 // encode returns the content of the state file.
 func (s *state) encode() ([]byte, error) {
 	stored := *s
-	if s.Format == pagedFormat {
-		stored.Tablets = nil
-	}
+	stored.Tablets = nil
 	return json.Marshal(stored)
 }
 

@@ -140,11 +140,6 @@ func (a *attempt) startStep(number int64) {
 	a.next = state{Format: pagedFormat, Number: number, Timestamp: a.snapshot.Timestamp, Schema: a.snapshot.Schema.Version,
 		ManifestSchema: a.snapshot.Schema.Version, Tablets: map[uint64][]generation{}, Retired: map[string]int64{},
 		TextUUID: a.TextUUID, Archive: a.KeepDropped}
-	if a.HasOldNodes && a.KeepDropped {
-		a.next.Format = archiveFormat
-	} else if a.HasOldNodes {
-		a.next.Format = firstFormat
-	}
 	if a.Frozen {
 		a.next.Timestamp = a.last.Timestamp
 	}

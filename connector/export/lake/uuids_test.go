@@ -115,23 +115,3 @@ func TestTextUUIDsCanBeChosenWithTheFirstUUIDColumn(t *testing.T) {
 	must(w.tryWith(asText))
 	w.checkText()
 }
-
-// A node of release 0.6.0 reads only files with nyala.format 1.
-func TestFilesKeepTheTabletEncodingsWhileOldNodesMayRun(t *testing.T) {
-	w := newWorld(t)
-	w.Write(0, 50)
-	seen := map[string]bool{}
-	for i, wantFormat := range []string{"1", "1", "2"} {
-		w.Write(int64(i), int64(i)+1)
-		if done := must(w.tryWith(func(o *Options) { o.HasOldNodes = wantFormat == "1" })); done.RepairedTablets > 0 {
-			t.Errorf("export %d: got %+v", i, done)
-		}
-		w.eachFile(func(name string, f *rowset.File) {
-			if got := f.Footer()[0]; !seen[name] && got.Value != wantFormat {
-				t.Errorf("%s has %v, want %s", name, got, wantFormat)
-			}
-			seen[name] = true
-		})
-	}
-	w.check()
-}

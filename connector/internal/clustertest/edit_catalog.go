@@ -9,11 +9,42 @@ import (
 	"slices"
 
 	"nyala/connector/catalog"
+	"nyala/offsets"
 	"nyala/store/vfs"
 )
 
-// EditCatalog changes the saved catalog of a stopped node. catalog/doc.go specifies the file.
+// EditCatalog changes the saved catalog of a stopped node.
 func (c *Cluster) EditCatalog(id string, edit func(*catalog.Snapshot)) {
+	c.T.Helper()
+	c.editCatalogFile(id, func(s *catalog.Snapshot, _ *offsets.Checkpoints) { edit(s) })
+}
+
+// SetFormat8 removes from the saved catalog of a stopped node what release 0.5.0 did not record about
+// logs and duties. The node raises the format when it starts.
+func (c *Cluster) SetFormat8(id string) {
+	c.T.Helper()
+	c.editCatalogFile(id, func(s *catalog.Snapshot, checkpoints *offsets.Checkpoints) {
+		s.Format = 8
+		s.Duties, s.KafkaReports = nil, nil
+		for _, t := range s.Tables {
+			t.Generations = nil
+		}
+		for _, k := range s.Connectors {
+			k.Kafka = ""
+		}
+
+		var unmarked offsets.Checkpoints
+		for source, next := range checkpoints.All() {
+			begun, _ := checkpoints.Begun(source)
+			unmarked.CreateIfAbsent(source, begun)
+			unmarked.Raise(source, next)
+		}
+		*checkpoints = unmarked
+	})
+}
+
+// editCatalogFile rewrites the file that catalog/doc.go specifies.
+func (c *Cluster) editCatalogFile(id string, edit func(*catalog.Snapshot, *offsets.Checkpoints)) {
 	c.T.Helper()
 	le, name := binary.LittleEndian, "data/"+id+"/catalog/catalog"
 	b, err := vfs.ReadFile(c.Disks[id].Mem, name)
@@ -22,11 +53,17 @@ func (c *Cluster) EditCatalog(id string, edit func(*catalog.Snapshot)) {
 	end := start + le.Uint32(b[44:])
 	var s catalog.Snapshot
 	c.Must(json.Unmarshal(b[start:end], &s))
-	edit(&s)
+	checkpoints, err := offsets.ParseCheckpoints(b[end:])
+	c.Must(err)
+
+	edit(&s, checkpoints)
+
 	state, err := json.Marshal(&s)
 	c.Must(err)
-	b = slices.Concat(b[:start], state, b[end:])
+	encoded := checkpoints.AppendTo(nil)
+	b = slices.Concat(b[:start], state, encoded)
 	le.PutUint32(b[44:], uint32(len(state)))
+	le.PutUint32(b[48:], uint32(len(encoded)))
 	le.PutUint32(b[12:], crc32.Checksum(b[16:], crc32.MakeTable(crc32.Castagnoli)))
 	c.Must(vfs.ReplaceFile(c.Disks[id].Mem, name, b))
 }

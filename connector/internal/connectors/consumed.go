@@ -117,9 +117,7 @@ func (c *consumption) sample(ctx context.Context, d *configs.Config, tracked []*
 	for _, k := range tracked {
 		logs, listed := found[k.Name]
 		next := sample{k.ConsumedAt(now), logs, !listed}
-		if c.Catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) {
-			next.at.Partitions = len(logs)
-		}
+		next.at.Partitions = len(logs)
 		if old := c.samples[k.Name]; c.isSampled(k) && !old.failed && !c.hasPassed(k) {
 			next = old
 			if listed {

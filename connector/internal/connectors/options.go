@@ -131,7 +131,7 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 	}
 	versions := control.SettingsVersions(c, t, s.rules)
 	// A new topic changes the table, but not the connector by which the versions are cached.
-	versions.Generations = func() (generation.Logs, bool) { return s.catalog.Snapshot().GenerationsOf(s.connector) }
+	versions.Generations = func() (generation.Logs, bool) { return s.catalog.Snapshot().GenerationsOf(s.connector), true }
 	s.last.Store(&convertedVersions{c, versions})
 	return versions, nil
 }

@@ -42,13 +42,7 @@ func (l *longReads) run(ctx context.Context) {
 	for wait.Sleep(ctx, readers.LongAfter/3) {
 		now, view := l.system.Now(), l.system.Catalog.Snapshot()
 		wanted, until := l.Long(now, view.Rebuild, clientOf), catalog.Micros(now.UnixMicro())+holdLease
-		var err error
-		if view.Supports(catalog.FeatureTableHolds) {
-			err = l.holdTables(ctx, view, wanted, until)
-		} else if node := l.system.Self.Node; len(wanted) > 0 && view.HeldBy(node, wanted[0].At) <= until-holdLease/2 {
-			_, err = l.system.Propose(ctx, catalog.HoldHistory{Node: node, At: wanted[0].At, Until: until})
-		}
-		if err != nil {
+		if err := l.holdTables(ctx, view, wanted, until); err != nil {
 			l.log.Warn("hold of a long read not recorded or released yet", "error", err)
 		}
 	}

@@ -65,7 +65,7 @@ func stoppedAtFormat(t *testing.T, format int) *clustertest.Cluster {
 	return c
 }
 
-// TestTooOldReleaseRejected: a node does not run together with one below data format 8, whichever
+// TestTooOldReleaseRejected: a node does not run together with one below catalog.RollingFormat, whichever
 // of them starts first, and says what to do. Once the format is raised, it is the old node that
 // stays out.
 func TestTooOldReleaseRejected(t *testing.T) {
@@ -74,7 +74,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 }
 
 func testTooOldRelease(t *testing.T, format int, listen func(*clustertest.Cluster, string) (stop func())) {
-	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 8: stop all nodes, then start"
+	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 10: stop all nodes, then start"
 	synctest.Test(t, func(t *testing.T) {
 		c := stoppedAtFormat(t, format)
 		defer c.StopAll()
@@ -110,7 +110,7 @@ func testTooOldRelease(t *testing.T, format int, listen func(*clustertest.Cluste
 	})
 }
 
-// formatWatcher fails the test if a node starts its work before its catalog has format 8.
+// formatWatcher fails the test if a node starts its work before its catalog is raised.
 type formatWatcher struct{ t *testing.T }
 
 func (w formatWatcher) Reached(string, string) {}

@@ -17,9 +17,6 @@ type Options struct {
 
 	// Fast chooses zstd's fastest level, which also needs less memory. It is for files that are not kept.
 	Fast bool
-	// TabletEncodings writes the pages as tablets have them, because releases up to 0.6.0 can read no
-	// others. It excludes Int96, Snappy and FixedDecimals.
-	TabletEncodings bool
 
 	// GroupBytes is the size of a row group before it is encoded, and about the memory of the
 	// Writer. 0 means 128 MiB.
@@ -78,7 +75,7 @@ func (o *Options) encoding() rowset.Options {
 		GroupRows:     o.GroupRows,
 		Spill:         o.Spill,
 		SHA256:        true,
-		Portable:      !o.TabletEncodings,
+		Portable:      true,
 		Snappy:        o.Snappy,
 		Int96:         o.Int96,
 		FixedDecimals: o.Decimals == FixedDecimals,

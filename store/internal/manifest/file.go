@@ -44,15 +44,9 @@ type Writer struct {
 	full   int64        // size of the newest full manifest record
 	before manifestBase // the newest record, on which the next delta builds
 
-	hooks     Hooks
-	installed bool // the newest record came from another replica
-	newDir    bool // the name of the tablet's directory is not synced yet
-}
-
-// Hooks connect a Writer to its node.
-type Hooks struct {
-	Deltas  func() bool // reports whether deltas may be written instead of full manifests
-	Reached func(Step)  // is called at each step of an append
+	reached   func(Step) // called at each step of an append
+	installed bool       // the newest record came from another replica
+	newDir    bool       // the name of the tablet's directory is not synced yet
 }
 
 // Step is a point in an append at which tests simulate a power loss.
@@ -75,18 +69,18 @@ const (
 
 // Create returns the Writer for a new tablet, whose directory may not be durable yet. It writes
 // nothing before the first Add.
-func Create(fsys vfs.FS, dir string, hooks Hooks) *Writer {
-	return &Writer{fs: fsys, name: path.Join(dir, FileName), hooks: hooks, newDir: true}
+func Create(fsys vfs.FS, dir string, reached func(Step)) *Writer {
+	return &Writer{fs: fsys, name: path.Join(dir, FileName), reached: reached, newDir: true}
 }
 
 // Open is like Read, but also opens the file for appending.
-func Open(fsys vfs.FS, dir string, hooks Hooks) (*Writer, *Manifest, error) {
+func Open(fsys vfs.FS, dir string, reached func(Step)) (*Writer, *Manifest, error) {
 	last, m, err := readManifest(fsys, dir)
 	if err != nil {
 		return nil, nil, err
 	}
 	f := &Writer{fs: fsys, name: path.Join(dir, FileName), seq: last.seq, size: int64(last.end), full: int64(len(last.bodies[0])),
-		before: m.base(), hooks: hooks, installed: last.installed}
+		before: m.base(), reached: reached, installed: last.installed}
 	if !last.torn {
 		if f.file, err = fsys.OpenFile(f.name); err != nil {
 			return nil, nil, fmt.Errorf("store: manifest: %w", err)
@@ -122,27 +116,17 @@ func (f *Writer) Add(m *Manifest) error {
 	fullBytes := min(f.full, int64(m.rowSetsBytes())) // compactions shrink it
 	isLong := f.size > max(manifestGrowth, manifestTimes*fullBytes)
 	converts := m.DeletionFiles != f.before.deletionFiles && len(f.before.rowsets) > 0
-	rewrite := f.file == nil || isLong || converts || m.Closed != 0
-
-	var body []byte
-	isFull := rewrite || !f.hooks.Deltas()
-	if isFull {
-		body = m.AppendTo(nil)
-	} else {
-		body = m.appendChanges(nil, f.before)
+	if f.file == nil || isLong || converts || m.Closed != 0 {
+		return f.replace(manifestRecord(manifestMagic, f.seq+1, m.AppendTo(nil)), m.base())
 	}
-	record := manifestRecord(manifestMagic, f.seq+1, body)
-	base := m.base()
-	if rewrite {
-		return f.replace(record, base)
-	}
+	record := manifestRecord(manifestMagic, f.seq+1, m.appendChanges(nil, f.before))
 
 	// After a failure, the end of the file is unknown. Closing it makes the next record replace the
 	// file.
-	f.hooks.Reached(Appending)
+	f.reached(Appending)
 	_, err := f.file.WriteAt(record, f.size)
 	if err == nil {
-		f.hooks.Reached(Appended)
+		f.reached(Appended)
 		err = f.file.Sync()
 	}
 	if err != nil {
@@ -152,11 +136,8 @@ func (f *Writer) Add(m *Manifest) error {
 	// Only a synced record may be the base of the next delta.
 	f.size += int64(len(record))
 	f.seq++
-	f.before = base
-	if isFull {
-		f.full = int64(len(record))
-	}
-	f.hooks.Reached(Synced)
+	f.before = m.base()
+	f.reached(Synced)
 	f.installed = false
 	return nil
 }

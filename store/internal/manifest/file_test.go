@@ -86,7 +86,7 @@ func TestManifestChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		faulty := vfs.NewFaulty(mem)
-		f := &Writer{fs: faulty, name: "d/manifest", hooks: testHooks}
+		f := &Writer{fs: faulty, name: "d/manifest", reached: ignoreStep}
 		var perhaps [][]byte // acceptable results: the last successful add, and the failed ones since
 		for step := range 40 {
 			c.change()
@@ -125,7 +125,7 @@ func TestManifestChanges(t *testing.T) {
 			mem = mem.Crash(rng, []float64{0, 0.5, 1}[rng.IntN(3)])
 			faulty = vfs.NewFaulty(mem)
 			var m *Manifest
-			if f, m, err = Open(faulty, "d", testHooks); err != nil {
+			if f, m, err = Open(faulty, "d", ignoreStep); err != nil {
 				t.Fatalf("seed %d, step %d: %v", seed, step, err)
 			}
 			got := m.written()
@@ -145,7 +145,7 @@ func TestManifestChanges(t *testing.T) {
 func TestManifestShrinksAfterCompaction(t *testing.T) {
 	c := newChangingTablet(rand.New(rand.NewPCG(1, 5)))
 	mem := vfs.NewMem()
-	f := &Writer{fs: mem, name: "manifest", hooks: testHooks}
+	f := &Writer{fs: mem, name: "manifest", reached: ignoreStep}
 	for range 40 {
 		c.disks = append(c.disks, c.rowset())
 		c.deleteRows(20000)
@@ -173,7 +173,7 @@ func TestManifestFileGrows(t *testing.T) {
 	if err := mem.MkdirAll("d"); err != nil {
 		t.Fatal(err)
 	}
-	f := &Writer{fs: mem, name: "d/manifest", hooks: testHooks}
+	f := &Writer{fs: mem, name: "d/manifest", reached: ignoreStep}
 	m := emptyOf(3)
 	most := int64(0)
 	for i := range 3000 {
@@ -194,7 +194,7 @@ func TestManifestFileGrows(t *testing.T) {
 	if _, err := h.WriteAt(torn[:len(torn)-20], f.size); err != nil {
 		t.Fatal(err)
 	}
-	g, got, err := Open(mem, "d", testHooks)
+	g, got, err := Open(mem, "d", ignoreStep)
 	if err != nil || got.Durable.Index != 2999 {
 		t.Fatal(got, err)
 	}
@@ -202,7 +202,7 @@ func TestManifestFileGrows(t *testing.T) {
 	if err := g.Add(m); err != nil {
 		t.Fatal(err)
 	}
-	if _, got, err = Open(mem, "d", testHooks); err != nil || got.Durable.Index != 5000 {
+	if _, got, err = Open(mem, "d", ignoreStep); err != nil || got.Durable.Index != 5000 {
 		t.Fatal(got, err)
 	}
 }

@@ -131,7 +131,7 @@ func TestCorruptManifestFile(t *testing.T) {
 	}
 }
 
-var testHooks = Hooks{Deltas: func() bool { return true }, Reached: func(Step) {}}
+func ignoreStep(Step) {}
 
 func emptyOf(tablet uint64) *Manifest {
 	return &Manifest{Tablet: tablet, SchemaVersion: 1, Ledger: &offsets.Ledger{}}

@@ -33,7 +33,6 @@ type Timestamp = int64
 type Policy struct {
 	FileBytes int64
 	Horizon   Timestamp
-	Splits    bool // a compaction may have several outputs
 }
 
 const (
@@ -137,9 +136,6 @@ func (p Policy) pickOverlapping(space *keySpace) []*disk.RowSet {
 	weight := 0.0
 	for _, e := range best {
 		if p.weight(e.RowSet) > splitWeight && e.Rows > 2*splitWeight {
-			if !p.Splits {
-				return nil
-			}
 			return []*disk.RowSet{e.RowSet}
 		}
 		weight += p.weight(e.RowSet)

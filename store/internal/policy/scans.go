@@ -50,7 +50,7 @@ func (s *Shape) PickScanned(disks []*disk.RowSet) (ids []uint64) {
 func (p Policy) scannedGroups(disks []*disk.RowSet) (groups []scannedGroup) {
 	live, _ := splitByLiveRows(disk.Warm(disks))
 	space := newKeySpace(live)
-	if space.axis != 0 || !p.Splits {
+	if space.axis != 0 {
 		return nil
 	}
 	for stack := range space.stacks {

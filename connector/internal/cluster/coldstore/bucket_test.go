@@ -39,7 +39,7 @@ func withBucket(t *testing.T, test func(*bucket)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bucket{T: t, Network: placetest.NewNetwork(t), view: &catalog.Snapshot{}}
 		b.S3 = placetest.StartS3(b.Network)
-		b.view.Cluster.ID, b.view.Format = "cluster", catalog.FeatureUploadMarks.Format()
+		b.view.Cluster.ID = "cluster"
 		b.restart()
 		test(b)
 	})

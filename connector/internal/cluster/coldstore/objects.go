@@ -10,7 +10,6 @@ import (
 	"path"
 	"time"
 
-	"nyala/connector/catalog"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/stall"
 	"nyala/store"
@@ -53,10 +52,6 @@ func (c *Client) Put(ctx context.Context, f store.ColdFile, open func(context.Co
 }
 
 func (c *Client) upload(ctx context.Context, d *destination, f store.ColdFile, open func(context.Context) (io.ReadCloser, error)) error {
-	write := place.Write
-	if c.options.Catalog().Supports(catalog.FeatureUploadMarks) {
-		write = place.WriteMarked
-	}
 	_, name := Split(f.Location)
 
 	// The source ends with the upload, but keeps its own timeouts.
@@ -70,7 +65,7 @@ func (c *Client) upload(ctx context.Context, d *destination, f store.ColdFile, o
 		}
 		defer in.Close()
 		c.options.Requested("write", f.Size)
-		return write(ctx, p, name, progressing{ctx, f.Verified(in)})
+		return place.WriteMarked(ctx, p, name, progressing{ctx, f.Verified(in)})
 	})
 }
 

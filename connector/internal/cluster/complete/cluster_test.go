@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"nyala/connector/api"
@@ -193,20 +192,5 @@ func TestTimeFromWrongClocksIsWithdrawn(t *testing.T) {
 		w.wantUnknown("events")
 		time.Sleep(time.Minute)
 		w.wantHeld(sent, api.HoldPaused, "")
-	})
-}
-
-func TestTimeIsUnknownDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &world{Cluster: clustertest.New(t, 1, 1, 1), node: "n1"}
-		w.Formats["n1"] = catalog.FeatureCompleteness.Format() - 1
-		w.StartAll()
-		defer w.StopAll()
-		w.wantHeld(1, api.HoldCluster, "finish the upgrade")
-
-		w.Stop("n1")
-		delete(w.Formats, "n1")
-		w.Start("n1")
-		w.awaitComplete("events", w.send("app", 0))
 	})
 }

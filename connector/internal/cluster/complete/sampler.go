@@ -73,7 +73,7 @@ func (w *sampler) disconnect() {
 func (w *sampler) follow(view *catalog.Snapshot) {
 	before := w.followed
 	w.followed = nil
-	if !w.System.Leads() || !view.Supports(catalog.FeatureCompleteness) {
+	if !w.System.Leads() {
 		return
 	}
 	config, err := w.Definition.Active(view)

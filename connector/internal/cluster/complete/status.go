@@ -54,9 +54,6 @@ func explain(b *status.Builder, c *configs.Connector, current bool) api.Hold {
 	if c == nil || !current {
 		return api.Hold{Cause: api.HoldCluster, Text: "the cluster is starting, or has no quorum", Remedy: "start the nodes that are down"}
 	}
-	if !b.View.Supports(catalog.FeatureCompleteness) {
-		return api.Hold{Cause: api.HoldCluster, Text: "some nodes run an older release", Remedy: "finish the upgrade of all nodes"}
-	}
 
 	// The catalog and the owners know more about the connector than the sampler does.
 	_, state := inputOf(b.View, c)

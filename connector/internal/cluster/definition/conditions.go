@@ -15,9 +15,8 @@ import (
 	"nyala/store/where"
 )
 
-// checkConditions rejects a new condition that probably does not mean what it says, or that some
-// nodes would evaluate differently. A condition that a connector already has gets at most a warning,
-// because it must keep working.
+// checkConditions rejects a new condition that probably does not mean what it says. A condition that a
+// connector already has gets at most a warning, because it must keep working.
 func checkConditions(current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (warnings []string, no []configs.Rejection) {
 	for _, k := range next.Connectors {
 		table := slices.IndexFunc(w.Tables, func(t catalog.TableSpec) bool { return t.Name == k.Table })
@@ -33,14 +32,6 @@ func checkConditions(current, next *configs.Config, w catalog.Wanted, view *cata
 			no = append(no, reject(path, "change the condition", "the condition of connector %s is doubtful: %s", k.Name, doubt))
 		} else if doubt != "" {
 			warnings = append(warnings, fmt.Sprintf("the condition of connector %s is doubtful: %s", k.Name, doubt))
-		}
-		if testsFields := tested != w.Tables[table].Schema; testsFields && !view.Supports(catalog.FeatureUnstoredFields) {
-			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a field without a "+
-				"column, which needs data format %d", k.Name, catalog.FeatureUnstoredFields.Format()))
-		}
-		if isNew && condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
-			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a json value, "+
-				"which needs data format %d", k.Name, catalog.FeatureTypedJSON.Format()))
 		}
 	}
 	return warnings, no

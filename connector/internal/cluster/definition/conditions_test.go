@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -47,17 +46,14 @@ func TestConditionOnADroppedPathIsRejected(t *testing.T) {
 }
 
 func TestConditionsOfFilesAreChecked(t *testing.T) {
-	for where, want := range map[string]string{"kind != doc": "also the name of a column", "doc.n > 100": "needs data format 9"} {
-		synctest.Test(t, func(t *testing.T) {
-			head, _, _ := strings.Cut(clustertest.Config, "tables:")
-			c := clustertest.NewOf(t, 1, 1, 1, head+filtering(where, ""), kfake.NumBrokers(1), kfake.Ports(9092))
-			c.Formats["n1"] = catalog.FeatureTypedJSON.Format() - 1
-			c.StartAll()
-			defer c.StopAll()
-			c.AwaitStatusText(false, want)
-			if _, exists := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); exists {
-				t.Errorf("%s: the connector was created", where)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		head, _, _ := strings.Cut(clustertest.Config, "tables:")
+		c := clustertest.NewOf(t, 1, 1, 1, head+filtering("kind != doc", ""), kfake.NumBrokers(1), kfake.Ports(9092))
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitStatusText(false, "also the name of a column")
+		if _, exists := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); exists {
+			t.Error("the connector was created")
+		}
+	})
 }

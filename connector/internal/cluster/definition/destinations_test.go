@@ -25,12 +25,12 @@ const (
 )
 
 // withDestinations runs a test on a cluster that may write to HDFS, a bucket and /out.
-func withDestinations(t *testing.T, nodes int, formats map[string]int, test func(*clustertest.Cluster, *placetest.Network)) {
-	withBucket(t, nodes, formats, func(c *clustertest.Cluster, network *placetest.Network, _ *placetest.S3) { test(c, network) })
+func withDestinations(t *testing.T, nodes int, test func(*clustertest.Cluster, *placetest.Network)) {
+	withBucket(t, nodes, func(c *clustertest.Cluster, network *placetest.Network, _ *placetest.S3) { test(c, network) })
 }
 
 // withBucket is withDestinations for a test that also needs the bucket.
-func withBucket(t *testing.T, nodes int, formats map[string]int, test func(*clustertest.Cluster, *placetest.Network, *placetest.S3)) {
+func withBucket(t *testing.T, nodes int, test func(*clustertest.Cluster, *placetest.Network, *placetest.S3)) {
 	keys := filepath.Join(t.TempDir(), "keys")
 	if err := os.WriteFile(keys, []byte("[default]\naws_access_key_id = id\naws_secret_access_key = secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -52,7 +52,7 @@ func withBucket(t *testing.T, nodes int, formats map[string]int, test func(*clus
 			replicas = 3
 		}
 		c := clustertest.NewOf(t, nodes, replicas, 1, file, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(4, "app", "idle"))
-		c.DialDestination, c.Formats = network.Dial, formats
+		c.DialDestination = network.Dial
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitRevision(1)
@@ -81,7 +81,7 @@ func wantDryRun(c *clustertest.Cluster, text string, want ...string) {
 func TestApplyProbesNewDestinations(t *testing.T) {
 	const iceberg, folders = "exports: [{table: events, to: " + inBucket + "/events", ", format: parquet}]"
 	const backup = "backups: [{to: " + inBucket + "/vault}]"
-	withDestinations(t, 2, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+	withDestinations(t, 2, func(c *clustertest.Cluster, network *placetest.Network) {
 		wantDryRun(c, iceberg+folders, `tested ["s3://bucket/events works on n1, n2"], warnings []`)
 		wantDryRun(c, "backups: [{to: /out/vault, node: n2}]", `["/out/vault works on n2"]`)
 
@@ -108,7 +108,7 @@ func TestApplyProbesNewDestinations(t *testing.T) {
 
 func TestProbeUsesEachNodesOwnFile(t *testing.T) {
 	const backup = "backups: [{to: " + inHDFS + "}]"
-	withDestinations(t, 3, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+	withDestinations(t, 3, func(c *clustertest.Cluster, network *placetest.Network) {
 		other := *c.Config
 		other.Destinations = slices.Clone(other.Destinations)
 		other.Destinations[1].HDFS.User = "stranger"
@@ -134,18 +134,8 @@ func TestProbeUsesEachNodesOwnFile(t *testing.T) {
 	})
 }
 
-func TestDestinationsDuringAnUpgrade(t *testing.T) {
-	withDestinations(t, 2, map[string]int{"n2": 9}, func(c *clustertest.Cluster, _ *placetest.Network) {
-		wantDryRun(c, "backups: [{to: "+inBucket+"}]", "works on n1", "on node n2: the node runs an earlier release")
-		for _, text := range []string{"backups: [{to: " + inHDFS + "}]", "exports: [{table: events, to: " + inHDFS + "}]"} {
-			c.WantRejection(clustertest.Adding(text), "a destination in HDFS needs data format 10")
-		}
-		c.WantNoRestore(api.RestoreRequest{From: inHDFS}, "a restore from HDFS needs data format 10")
-	})
-}
-
 func TestExportsAndBackupsReachHDFS(t *testing.T) {
-	withDestinations(t, 1, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+	withDestinations(t, 1, func(c *clustertest.Cluster, network *placetest.Network) {
 		c.Produce(0, 100)
 		c.Await("n1", 100)
 		c.Apply(clustertest.Adding("exports: [{table: events, to: " + inHDFS + ", every: 10s}]"))
@@ -172,7 +162,7 @@ func TestExportsAndBackupsReachHDFS(t *testing.T) {
 }
 
 func TestFoldersProbeADestinationThatApplyCouldNotReach(t *testing.T) {
-	withDestinations(t, 1, nil, func(c *clustertest.Cluster, network *placetest.Network) {
+	withDestinations(t, 1, func(c *clustertest.Cluster, network *placetest.Network) {
 		network.SetFaults(always(placetest.Hang))
 		c.Apply(clustertest.Adding("exports: [{table: events, to: " + inBucket + "/events, format: parquet}]"))
 
@@ -188,7 +178,7 @@ func TestColdDestinationsAreProbed(t *testing.T) {
 	const table = "tables: [{name: aged, columns: [{name: at, type: timestamp}], primary_key: [at], " +
 		"range: {column: at, every: 1d, cold: {after: 1d, to: '" + cold + "'}}}]"
 	denied := placetest.Respond(http.StatusForbidden, "<Error><Code>AccessDenied</Code></Error>")
-	withBucket(t, 2, nil, func(c *clustertest.Cluster, network *placetest.Network, bucket *placetest.S3) {
+	withBucket(t, 2, func(c *clustertest.Cluster, network *placetest.Network, bucket *placetest.S3) {
 		deny := func(where string) {
 			network.SetFaults(func(r *http.Request) placetest.Fault {
 				if strings.Contains(r.Method+" "+r.URL.String(), where) {

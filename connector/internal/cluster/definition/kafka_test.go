@@ -253,27 +253,6 @@ func TestChangedKafkaRestartsTheConnector(t *testing.T) {
 	})
 }
 
-func TestNamedKafkaWaitsForTheUpgrade(t *testing.T) {
-	inRegions(t, 3, twoKafkas, func(t *testing.T, r regions) {
-		r.Formats["n3"] = catalog.FeatureKafkaClusters.Format() - 1
-		r.StartAll()
-		r.AwaitHealthy("n1")
-		r.WantRejection(clustertest.Adding(bothRegions), "a connector's kafka needs data format 9")
-		r.Stop("n3")
-		d, err := configs.ParseStoredDefinition(bothRegions)
-		r.Must(err)
-		r.Config = r.Config.WithDefinition(d)
-		r.Reload(r.Config, "n1", "n2")
-		r.AwaitStatusText(false, "is not applied yet, because a connector's kafka needs data format 9")
-		if revision := r.status().Revision; revision != 0 {
-			t.Errorf("got revision %d before the upgrade", revision)
-		}
-		clear(r.Formats)
-		r.Start("n3")
-		r.AwaitRevision(1)
-	})
-}
-
 // Both clusters have a shared topic db, whose source tables differ. The file has no default cluster.
 func TestTablesAreCreatedFromEachKafka(t *testing.T) {
 	const file = "cluster:\n  name: test\n  replicas: %d\n  nodes:\n%s\n" +

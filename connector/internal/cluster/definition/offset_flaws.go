@@ -235,15 +235,13 @@ func (f *offsetFeed) known(connector string) []catalog.KnownTopic {
 	return nil
 }
 
-// checkGenerations finds two topics in generation 0. An older data format has read them, or is about to.
+// checkGenerations finds two topics in generation 0, which an older data format has read.
 func (f *offsetFeed) checkGenerations() {
-	names, remedy := f.logs().FirstNames(), "read the topics into a new table"
-	if !f.view.Supports(catalog.FeatureGenerations) {
-		names, remedy = f.topicsBeforeUpgrade(), "finish the upgrade of all nodes before a table gets a second topic, "+
-			"or read the topics into a new table afterwards"
-	} else if len(f.use.Key) > 0 && f.keyHasTime() && f.countRead() < 2 {
+	if len(f.use.Key) > 0 && f.keyHasTime() && f.countRead() < 2 {
 		return // a topic that has taken another one's place has later times
 	}
+
+	names := f.logs().FirstNames()
 	for i, name := range names {
 		other := slices.IndexFunc(names[:i], func(earlier string) bool { return earlier == name || !f.use.ByName })
 		if other < 0 {
@@ -253,30 +251,10 @@ func (f *offsetFeed) checkGenerations() {
 		if len(f.use.Key) == 0 {
 			harm = "newer records can be ignored"
 		}
-		f.report(sharedGeneration, f.connectors[0], remedy, "column %s does not distinguish the offsets of %s, so %s",
-			f.use.Column(), twoTopics(names[other], name), harm)
+		f.report(sharedGeneration, f.connectors[0], "read the topics into a new table",
+			"column %s does not distinguish the offsets of %s, so %s", f.use.Column(), twoTopics(names[other], name), harm)
 		return
 	}
-}
-
-// topicsBeforeUpgrade lists a name for each topic id that the feed has selected, or will select.
-func (f *offsetFeed) topicsBeforeUpgrade() (names []string) {
-	seen := map[generation.TopicID]bool{}
-	for _, k := range f.connectors {
-		for _, topic := range f.known(k.Name) {
-			if !seen[topic.ID] {
-				seen[topic.ID], names = true, append(names, topic.Name)
-			}
-		}
-	}
-	for _, k := range f.connectors {
-		for _, topic := range slices.Sorted(maps.Keys(f.partitions(k))) {
-			if !slices.Contains(names, topic) {
-				names = append(names, topic)
-			}
-		}
-	}
-	return names
 }
 
 // keyHasTime reports whether the primary key has a timestamp column.

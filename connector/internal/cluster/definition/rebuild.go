@@ -138,12 +138,9 @@ func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []st
 	t, _ := view.TableByID(c.Old)
 	warn("table %s is rebuilt, which needs disk space for a second copy. The old table stays as %s until you drop it",
 		t.Name, c.RetiredName())
-	rejected := "direct writes and replays"
-	if view.Supports(catalog.FeatureRebuildWrites) {
-		warn("its direct writes continue during the copy, and wait for the swap")
-		rejected = "replays and deletes by condition"
-	}
-	warn("until the swap, its %s, and other revisions, are rejected, and its retention, expiry and evolve wait", rejected)
+	warn("its direct writes continue during the copy, and wait for the swap")
+	warn("until the swap, its replays and deletes by condition, and other revisions, are rejected, and its retention, expiry and " +
+		"evolve wait")
 	if t.Newest().VersionColumnName() == "" && c.Spec.Schema.VersionColumnName() != "" && len(view.ConnectorsOf(t.Name)) > 0 {
 		warn("its new version_column does not repair the rows that a late record has already overwritten: to repair them, " +
 			"pause its connectors after the rebuild, seek them to earliest, and resume them")

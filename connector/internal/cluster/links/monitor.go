@@ -155,12 +155,8 @@ func (m *Monitor) evaluate(ctx context.Context) {
 	}
 	heard, all := m.rows(others)
 	own := m.ownRow(ctx, others, all)
-	if snapshot.Supports(catalog.FeatureLossyLinks) { // a node of an older release would not act on its verdict
-		own.Lossy, own.Shaky = m.measureLinks(others)
-	}
-	if snapshot.Supports(catalog.FeatureDiskStates) { // until then, no table would pause for the disks of others
-		m.measureDisks(&own, all)
-	}
+	own.Lossy, own.Shaky = m.measureLinks(others)
+	m.measureDisks(&own, all)
 	all[m.Node] = own
 	e := m.gather(all, snapshot)
 	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e), write: m.speed.recent()}

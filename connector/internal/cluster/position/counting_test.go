@@ -113,6 +113,16 @@ func (c *counting) switchTo(kafka *clustertest.OtherKafka) {
 	c.restart()
 }
 
+// upgradeTo is switchTo for a single node whose catalog has recorded no positions.
+func (c *counting) upgradeTo(kafka *clustertest.OtherKafka) {
+	c.Config = clustertest.WithBrokers(c.Config, kafka)
+	clear(c.Configs)
+	c.Stop("n1")
+	c.SetFormat8("n1")
+	c.Start("n1")
+	c.AwaitTables("n1")
+}
+
 // followSeek runs the seek that a text advises, and resumes the connector if the command says so.
 func (c *counting) followSeek(text string, flags ...string) (plan api.SeekPlan) {
 	c.T.Helper()

@@ -438,11 +438,7 @@ func TestUpgradeAdoptsThePositions(t *testing.T) {
 			withCounting(t, 1, func(c *counting) {
 				c.countSome()
 				c.SetDesired(desired)
-				if k, _ := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); k.Kafka != "" {
-					c.T.Fatalf("the old format has the Kafka cluster %q", k.Kafka)
-				}
-				clear(c.Formats)
-				c.restart()
+				c.upgradeTo(c.home.OtherKafka)
 				time.Sleep(25 * time.Second)
 				c.AwaitHealthy("n1")
 				away := c.startAway("app")
@@ -452,7 +448,7 @@ func TestUpgradeAdoptsThePositions(t *testing.T) {
 				r := remedytest.FollowStatus(c.Cluster, "correct the brokers. If it is a mirror, run nyala connector seek")
 				c.followSeek(r.Text)
 				c.wantCounted(r, someAnd(3)...)
-			}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+			})
 		})
 	}
 }
@@ -462,8 +458,7 @@ func TestUpgradeTogetherWithAMoveStops(t *testing.T) {
 		c.countSome()
 		away := c.startAway("home.app")
 		mirror(c.home.OtherKafka, "app", away, "home.app", 0)
-		clear(c.Formats)
-		c.switchTo(away)
+		c.upgradeTo(away)
 		c.awaitStop("none of the topics that it has read")
 		c.wantTotal(70)
 
@@ -473,5 +468,5 @@ func TestUpgradeTogetherWithAMoveStops(t *testing.T) {
 		c.commit(away, "home.app", 50)
 		c.followSeek(r.Text, "--to", r.Value(`such as --to (\w+)`))
 		c.wantCounted(r, someAnd(3)...)
-	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+	})
 }

@@ -32,9 +32,6 @@ type Record struct {
 	KafkaOf func(connector, topic string) *ingest.Kafka
 }
 
-// Kept implements ingest.Positions.
-func (r Record) Kept() bool { return r.System.Catalog.Snapshot().Supports(catalog.FeaturePositions) }
-
 // Mark implements ingest.Positions.
 func (r Record) Mark(ctx context.Context, source offsets.Source, next int64) (offsets.Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.System.Timeout())

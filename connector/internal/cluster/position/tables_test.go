@@ -118,15 +118,14 @@ func TestEstimateForAPartitionWhoseRecordsHadExpired(t *testing.T) {
 		mirror(c.home.OtherKafka, "app", away, "app", 0)
 		c.Must(c.home.DeleteRecords("app", 1, 20))
 		time.Sleep(10 * time.Second)
-		clear(c.Formats)
-		c.restart()
+		c.upgradeTo(c.home.OtherKafka)
 		time.Sleep(15 * time.Second)
 		count(away, "app", 1, 3)
 		c.switchTo(away)
 		c.SetDesired(catalog.Paused)
 		c.followSeek(c.wantNoSeek(toMirror, "mirror_not_found", "--to app:1:20 --force"))
 		c.wantTotal(73)
-	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+	})
 }
 
 // A crash is the usual reason for a failover, and the cluster may return without its last records.
@@ -159,8 +158,7 @@ func TestFailbackWithoutATailIsADoubt(t *testing.T) {
 		count(c.home.OtherKafka, "app", 0, 10) // never mirrored
 		c.wantTotal(80)
 		c.SetDesired(catalog.Paused)
-		clear(c.Formats)
-		c.switchTo(away)
+		c.upgradeTo(away)
 		c.AwaitFormat("n1")
 		c.followSeek("nyala connector seek app --to mirror --to home.app:0:50 --to home.app:1:20 --force")
 		c.wantTotal(80)
@@ -171,5 +169,5 @@ func TestFailbackWithoutATailIsADoubt(t *testing.T) {
 		why := c.wantNoSeek(toMirror, "mirror_not_found", "it is unknown whether app:0 still has the records that were stored from it")
 		c.followSeek(why)
 		c.wantTotal(95)
-	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/export/place"
 	"nyala/connector/internal/cluster/coldstore"
@@ -144,11 +143,8 @@ func (g *group) err() error {
 }
 
 func (p *Prober) request(ctx context.Context, q Request, node string, report api.Local) answer {
-	switch {
-	case report.Node.State == "", report.Node.State == api.StateDown:
+	if report.Node.State == "" || report.Node.State == api.StateDown {
 		return answer{Unknown: "the node is down"}
-	case report.Format < catalog.FeatureProbes.Format():
-		return answer{Unknown: "the node runs an earlier release"}
 	}
 	a, err := method.Call(ctx, p.Raft, node, q)
 	if err != nil {

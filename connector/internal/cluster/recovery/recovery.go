@@ -189,9 +189,7 @@ func (r *Recoverer) plan(ctx context.Context, q request) (*recoveryPlan, error) 
 	}
 	r.warnOfWrites(p, view, clock)
 	r.planRewinds(ctx, p, view)
-	if view.Supports(catalog.FeatureReplacedTablets) { // every node then knows the parameter
-		p.Report = reportID(p.Tablets)
-	}
+	p.Report = reportID(p.Tablets)
 	return p, nil
 }
 

@@ -57,9 +57,9 @@ func (p *recoveryPlan) addWithoutReplica(view *catalog.Snapshot, t *catalog.Tabl
 		p.warnOfTablets("table %s has tablets whose last replica is on node %s, but does not run yet, so they stay unavailable: "+
 			"run the command again when it does. If it is damaged, stop that node, and name it as lost too",
 			table.Name, t.Replicas[unopened].Node)
-	case !view.Supports(catalog.FeatureReplacedTablets):
-		p.warnOfTablets("table %s has tablets with no replica left, which stay unavailable until all nodes are upgraded: "+
-			"run the command again then", table.Name)
+	case !view.Supports(catalog.FeatureReplacedTablets): // an old catalog is raised only once it has a quorum again
+		p.warnOfTablets("table %s has tablets with no replica left, which stay unavailable until the catalog's data format is "+
+			"raised: run the command again when this node is ready", table.Name)
 	default:
 		out.Replaced = true
 		p.emptied = append(p.emptied, &emptied{Tablet: t, table: table, created: partition.Created, reported: len(p.Tablets)})

@@ -12,7 +12,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/web"
 )
 
@@ -63,7 +62,7 @@ func (r *Recoverer) checkShown(req *http.Request, p *recoveryPlan) error {
 	if shown := req.URL.Query().Get("report"); shown != "" && shown != p.Report && givenUp(p.Tablets) != nil {
 		return staleReport("the tablets without a replica have changed since the report, so nothing was changed: run the command again")
 	}
-	if !p.stale || !r.Catalog.Snapshot().Supports(catalog.FeatureReplacedTablets) {
+	if !p.stale {
 		return nil
 	}
 

@@ -36,11 +36,11 @@ func (r *Set) ServeDeletes(ctx context.Context, q DeletesRequest) (store.Deletes
 }
 
 // Deletes asks one replica that has reached a settled time. It does not wake the tablet. The result is empty
-// before catalog.FeatureExpiryInApply, and for a tablet that was dropped.
+// for a tablet that was dropped.
 func (r *Set) Deletes(ctx context.Context, id catalog.TabletID, at int64, keys [][]byte) (store.Deletes, error) {
 	view := r.catalog.Snapshot()
 	t, exists := view.Tablet(id)
-	if !exists || !view.Supports(catalog.FeatureExpiryInApply) {
+	if !exists {
 		return store.Deletes{}, nil
 	}
 	q := DeletesRequest{Tablet: id, Keys: keys, At: at}

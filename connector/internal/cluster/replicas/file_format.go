@@ -10,16 +10,13 @@ import (
 
 func formatOf(view *catalog.Snapshot, spec store.Spec) rowset.Format {
 	format := basicFormatOf(view, spec)
-	if format == rowset.LargePages && view.Supports(catalog.FeatureLargeDictionaries) {
+	if format == rowset.LargePages {
 		return rowset.LargeDictionaries
 	}
 	return format
 }
 
 func basicFormatOf(view *catalog.Snapshot, spec store.Spec) rowset.Format {
-	if !view.Supports(catalog.FeaturePageSizes) {
-		return rowset.FirstFormat
-	}
 	if t, ok := view.Tablet(catalog.TabletID(spec.ID)); ok {
 		if table, ok := view.TableByID(t.Table); ok && table.PageSize == catalog.SmallPages {
 			return rowset.SmallPages

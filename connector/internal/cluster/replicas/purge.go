@@ -57,11 +57,8 @@ func (r *Set) ServeRemnants(_ context.Context, id catalog.TabletID) (store.Remna
 }
 
 // Remnants combines those of all voters that respond, because any of them may have served the search.
-// It does not wake the tablet. known is false if none responds, or before catalog.FeatureDeadRows.
+// It does not wake the tablet. known is false if none responds.
 func (r *Set) Remnants(ctx context.Context, t *catalog.Tablet) (all store.Remnants, known bool) {
-	if !r.catalog.Snapshot().Supports(catalog.FeatureDeadRows) {
-		return all, false
-	}
 	var voters []string
 	for _, replica := range t.Replicas {
 		if replica.Voter {

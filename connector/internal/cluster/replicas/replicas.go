@@ -126,9 +126,6 @@ func Open(o Options) (r *Set, err error) {
 		return ok && t.Asleep != nil
 	}
 	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
-	// StartSaved runs replicas before the format of an old directory is raised.
-	s.Merges = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureCompactions) }
-	s.Changes = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureManifestChanges) }
 	s.History = func(spec store.Spec) time.Duration {
 		view := r.catalog.Snapshot()
 		if t, ok := view.Tablet(catalog.TabletID(spec.ID)); ok {
@@ -149,12 +146,6 @@ func Open(o Options) (r *Set, err error) {
 	}
 	s.GivenUp = func(id store.ID) []string { return r.catalog.Snapshot().GivenUp(catalog.TabletID(id)) }
 	s.Format = func(spec store.Spec) rowset.Format { return formatOf(r.catalog.Snapshot(), spec) }
-	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
-	s.ThirdSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) }
-	s.FourthSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureFourthSemantics) }
-	s.Joins = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureJoinedEntries) }
-	s.DeletionFiles = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureDeletionFiles) }
-	s.SplitCompactions = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSplitCompactions) }
 	s.HorizonMax = func(id store.ID) store.Timestamp {
 		view := r.catalog.Snapshot()
 		if t, ok := view.Tablet(catalog.TabletID(id)); ok {

@@ -23,9 +23,6 @@ type keyInput struct {
 // primary key in another way. cause is why the records could not be examined. A warning would not do, because
 // the rows are doubled as soon as Kafka is back. The Reading needs no Logs.
 func (c *Checker) Presume(r Reading, by *catalog.Connector, cause error) *Rejection {
-	if !c.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
-		return nil
-	}
 	for _, former := range c.earlierSettings(r, by, false) {
 		if column, _ := c.changedKeyColumn(r, former); column != "" {
 			return &Rejection{

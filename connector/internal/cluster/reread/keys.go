@@ -26,9 +26,6 @@ const (
 // findSecondKey rejects a reading if a sampled record would be stored beside the row that it has. If the sample
 // cannot be examined, the settings decide.
 func (c *Checker) findSecondKey(ctx context.Context, r Reading, reads []earlierRead) (*Rejection, error) {
-	if !c.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords) {
-		return nil, nil
-	}
 	examined := 0
 	for i, read := range reads {
 		earlier := c.earlierSettings(r, read.by, read.mirrors)

@@ -89,8 +89,8 @@ func (r *Router) wake(ctx context.Context, id catalog.TabletID, wakes uint32) er
 			}
 			continue
 		}
-		command := catalog.Wake{Tablet: id, Wakes: wakes, Bounded: view.Bounded(now)}
-		if command.Bounded == 0 || view.MayWake(t, now) {
+		command := catalog.Wake{Tablet: id, Wakes: wakes, Bounded: now}
+		if view.MayWake(t, now) {
 			err := r.Replicas.Wake(ctx, command)
 			if no, ok := errors.AsType[*catalog.RefusedError](err); !ok || no.Code != catalog.Conflict {
 				return err

@@ -11,7 +11,7 @@ import (
 
 // withExpiry returns a table's layout with its current ingest.Expiry.
 func (r *Router) withExpiry(c *layouts, t *catalog.Table, l *ingest.Layout) *ingest.Layout {
-	if !t.Expire.IsSet() || !c.view.Supports(catalog.FeatureExpiryInApply) {
+	if !t.Expire.IsSet() {
 		return l
 	}
 	known, ok := c.expiries.Load(t.ID)

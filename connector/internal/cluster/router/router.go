@@ -81,7 +81,7 @@ func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 }
 
 func (r *Router) layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layout {
-	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true, Omits: view.Supports(catalog.FeatureOmittedColumns)}
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor}
 	if !t.IsSystem() {
 		l.Inspect = func(rows *batch.Batch) { r.Metrics.Writes.Inspect(t, rows, r.Clocks.Now(), r.Definition.Now().Config) }
 	}

@@ -29,9 +29,6 @@ func (s *Server) generationWarnings(k *catalog.Connector, command catalog.Seek, 
 	if t.use.Column() == "" {
 		return nil
 	}
-	if !view.Supports(catalog.FeatureGenerations) {
-		return t.upgradeWarnings(k, command, o)
-	}
 	after := s.System.Catalog.GenerationsAfter(command)
 	begins := func(l generation.Log) bool { return t.use.Of(l.Numbers) > 0 && !t.Generations.HasGeneration(l) }
 	if i := slices.IndexFunc(after, begins); i >= 0 {
@@ -73,18 +70,6 @@ func (s *Server) mayReadCopies(k *catalog.Connector, command catalog.Seek, m cat
 	}
 	entered.Next = begun
 	return len(k.Skips(m.Next, entered)) > 0
-}
-
-// upgradeWarnings warns of a seek to a new topic while some node knows no generations.
-func (t offsetTable) upgradeWarnings(k *catalog.Connector, command catalog.Seek, o ingest.Options) []string {
-	for _, m := range command.To {
-		_, started := o.Host.Checkpoint(m.Source(k.Name))
-		if !started && len(k.Topics) > 0 && (!t.use.ByName || k.HasRead(m.Name)) {
-			return []string{fmt.Sprintf("%s, and topic %s has the same offsets as earlier topics, so its records can overwrite other "+
-				"rows or be ignored: finish the upgrade of all nodes first", t.role(), m.Name)}
-		}
-	}
-	return nil
 }
 
 func (t offsetTable) role() string {

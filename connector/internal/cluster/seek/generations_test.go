@@ -52,12 +52,11 @@ var (
 
 type logCluster struct{ *clustertest.Cluster }
 
-// withLog starts one node of a data format, and lets it read the ids 1 and 2 from topic app.
-func withLog(t *testing.T, format int, edits []string, test func(logCluster)) {
+// withLog starts one node, and lets it read the ids 1 and 2 from topic app.
+func withLog(t *testing.T, edits []string, test func(logCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := logCluster{clustertest.NewOf(t, 1, 1, 1, strings.NewReplacer(edits...).Replace(logConfig),
 			kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))}
-		c.Formats["n1"] = format
 		c.AllowVault()
 		c.StartAll()
 		defer c.StopAll()
@@ -118,9 +117,10 @@ func (c logCluster) rejection(req api.ApplyRequest, text string) string {
 	return fmt.Sprint(err)
 }
 
+// upgrade restarts the node with a catalog that has no generations.
 func (c logCluster) upgrade() {
 	c.Stop("n1")
-	delete(c.Formats, "n1")
+	c.SetFormat8("n1")
 	c.Start("n1")
 	c.AwaitFormat("n1")
 }
@@ -128,7 +128,7 @@ func (c logCluster) upgrade() {
 func TestRecreatedTopicReplacesNoRow(t *testing.T) {
 	for name, edits := range map[string][]string{"key": nil, "key with the topic": keyWithTopic} {
 		t.Run(name, func(t *testing.T) {
-			withLog(t, catalog.NewestFormat, edits, func(c logCluster) {
+			withLog(t, edits, func(c logCluster) {
 				c.recreate("app")
 				c.send("app", 3)
 				c.await("events", "1|0|0", "2|1|1", "3|1000000000000000|0")
@@ -138,7 +138,7 @@ func TestRecreatedTopicReplacesNoRow(t *testing.T) {
 }
 
 func TestRecreatedTopicHasHigherVersions(t *testing.T) {
-	withLog(t, catalog.NewestFormat, versioned, func(c logCluster) {
+	withLog(t, versioned, func(c logCluster) {
 		c.recreate("app")
 		c.send("app", 2)
 		c.await("events", "1|0|0", "2|1000000000000000|0")
@@ -146,7 +146,7 @@ func TestRecreatedTopicHasHigherVersions(t *testing.T) {
 }
 
 func TestTopicOfANewNameKeepsItsOffsetsInAKeyWithTheName(t *testing.T) {
-	withLog(t, catalog.NewestFormat, keyWithTopic, func(c logCluster) {
+	withLog(t, keyWithTopic, func(c logCluster) {
 		c.send("west", 3)
 		c.Apply(c.edited("[app]", "[app, west]"))
 		c.await("events", "1|0|0", "2|1|1", "3|0|0")
@@ -155,7 +155,7 @@ func TestTopicOfANewNameKeepsItsOffsetsInAKeyWithTheName(t *testing.T) {
 }
 
 func TestEveryWayInUsesTheGenerationOfASecondTopic(t *testing.T) {
-	withLog(t, catalog.NewestFormat, nil, func(c logCluster) {
+	withLog(t, nil, func(c logCluster) {
 		both := []string{"[app]", "[app, west]"}
 		rows := []string{"1|0|0", "2|1|1", "3|1000000000000000|0"}
 		c.send("west", 3)
@@ -198,7 +198,7 @@ func TestEveryWayInUsesTheGenerationOfASecondTopic(t *testing.T) {
 }
 
 func TestSeekIntoAMirrorExplainsItsGeneration(t *testing.T) {
-	withLog(t, catalog.NewestFormat, nil, func(c logCluster) {
+	withLog(t, nil, func(c logCluster) {
 		const copies = "If they are copies of records that table events has from another log, they become second rows"
 		inMirror := func(offset string) api.SeekRequest {
 			return api.SeekRequest{Partitions: []api.SeekTarget{{Topic: "mirror", To: offset}}}
@@ -223,33 +223,26 @@ func TestSeekIntoAMirrorExplainsItsGeneration(t *testing.T) {
 	})
 }
 
-func TestTableOfTheLastFormatKeepsItsOffsets(t *testing.T) {
-	withLog(t, catalog.FeatureGenerations.Format()-1, nil, func(c logCluster) {
+func TestTableOfAnOlderFormatKeepsItsOffsets(t *testing.T) {
+	withLog(t, nil, func(c logCluster) {
 		c.send("west", 4)
-		r := remedytest.Follow(c.Cluster, c.rejection(c.edited("[app]", "[app, west]"), ""),
-			"finish the upgrade of all nodes before a table gets a second topic")
-		c.BackUp(clustertest.Vault)
 		c.upgrade()
-		c.Restore(api.RestoreRequest{From: clustertest.Vault, Table: "events", As: "copy"})
-		if copied, _ := c.Nodes["n1"].Catalog.Snapshot().Table("copy"); len(copied.Generations) != 1 {
-			c.T.Errorf("the restored table has the generations %+v, want that of topic app", copied.Generations)
-		}
 		c.Apply(c.edited("[app]", "[app, west]"))
 		c.send("app", 3)
-		r.WantRows("events", "id,position,plain", "1|0|0", "2|1|1", "3|2|2", "4|1000000000000000|0")
+		c.await("events", "1|0|0", "2|1|1", "3|2|2", "4|1000000000000000|0")
 		c.WantExact("n1", "events", 4)
 	})
 }
 
-func TestStatusNamesTopicsThatTheLastFormatHasMixed(t *testing.T) {
-	withLog(t, catalog.FeatureGenerations.Format()-1, nil, func(c logCluster) {
+func TestStatusNamesTopicsThatAnOlderFormatHasMixed(t *testing.T) {
+	withLog(t, nil, func(c logCluster) {
 		c.SetDesired(catalog.Paused)
 		c.recreate("app")
 		c.send("app", 3)
-		wantWarning(c.T, c.Seek(api.SeekRequest{To: api.SeekEarliest}).Warnings, "can overwrite other rows")
+		c.Seek(api.SeekRequest{To: api.SeekEarliest})
+		c.upgrade() // which puts both topics into generation 0
 		c.SetDesired(catalog.Running)
 		c.await("events", "2|1|1", "3|0|0")
-		c.upgrade()
 		c.WantWarning("n1", "column position does not distinguish the offsets of two topics named app, "+
 			"so their records can overwrite each other")
 		c.wantInNewTable(remedytest.FollowStatus(c.Cluster, "read the topics into a new table"), "[app]", "[part, position]", "app|3")
@@ -267,7 +260,7 @@ func (c logCluster) editGenerations(edit func(generation.Logs) generation.Logs) 
 }
 
 func TestGenerationBeyondTheColumnStopsThePartition(t *testing.T) {
-	withLog(t, catalog.NewestFormat, nil, func(c logCluster) {
+	withLog(t, nil, func(c logCluster) {
 		c.editGenerations(func(logs generation.Logs) generation.Logs {
 			logs[0].InTable = generation.Max
 			return logs
@@ -283,7 +276,7 @@ func TestGenerationBeyondTheColumnStopsThePartition(t *testing.T) {
 }
 
 func TestGenerationBeginsWithinAFetch(t *testing.T) {
-	withLog(t, catalog.NewestFormat, nil, func(c logCluster) {
+	withLog(t, nil, func(c logCluster) {
 		c.SetDesired(catalog.Paused)
 		c.send("app", 3, 4, `"five"`)
 		c.editGenerations(func(logs generation.Logs) generation.Logs { return logs.Renewed(logs[0].Topic, 0, 3, []int64{5}) })
@@ -299,7 +292,7 @@ func TestGenerationBeginsWithinAFetch(t *testing.T) {
 }
 
 func TestChangeThatIntroducesAFlawIsRejected(t *testing.T) {
-	withLog(t, catalog.NewestFormat, versioned, func(c logCluster) {
+	withLog(t, versioned, func(c logCluster) {
 		c.send("west", 2)
 		c.WantRejection(c.edited("[app]", "[app, west]"), "version column position compares the offsets of topics app and west")
 		c.WantRejection(c.edited("topics: [app]", "topics_regex: ^(app|west)$"), "compares the offsets of topics app and west")
@@ -309,7 +302,7 @@ func TestChangeThatIntroducesAFlawIsRejected(t *testing.T) {
 			"or whose primary key distinguishes the topics")
 		c.wantInNewTable(r, "[app, west]", "[source, id]\n    version_column: position", "app|1", "app|2", "west|2")
 	})
-	withLog(t, catalog.NewestFormat, []string{"[part, position]", "[position]"}, func(c logCluster) {
+	withLog(t, []string{"[part, position]", "[position]"}, func(c logCluster) {
 		c.Must(c.Broker.CreateTopic("wide", 2, nil))
 		why := c.rejection(c.edited("[app]", "[app, wide]"), "records of the 2 partitions of topic wide can overwrite each other")
 		r := remedytest.Follow(c.Cluster, why, "use a table whose primary key also has a column with add: partition")
@@ -319,7 +312,7 @@ func TestChangeThatIntroducesAFlawIsRejected(t *testing.T) {
 }
 
 func TestDefinitionWithAFlawKeepsRunning(t *testing.T) {
-	withLog(t, catalog.NewestFormat, []string{"[part, position]", "[position]"}, func(c logCluster) {
+	withLog(t, []string{"[part, position]", "[position]"}, func(c logCluster) {
 		const flaw = "the primary key has the offset but not the partition"
 		_, err := c.KafkaAdmin().UpdatePartitions(c.T.Context(), 2, "app")
 		c.Must(err)
@@ -327,13 +320,13 @@ func TestDefinitionWithAFlawKeepsRunning(t *testing.T) {
 		c.send("west", 3)
 		wantWarning(c.T, c.Apply(c.edited("[app]", "[app, west]")).Warnings, flaw)
 	})
-	withLog(t, catalog.NewestFormat, append([]string{"[app]", "[app, west]"}, versioned...), func(c logCluster) {
+	withLog(t, append([]string{"[app]", "[app, west]"}, versioned...), func(c logCluster) {
 		c.WantWarning("n1", "version column position compares the offsets of topics app and west")
 	})
 }
 
 func TestRebuildKeepsTheValueOfEachOffset(t *testing.T) {
-	withLog(t, catalog.NewestFormat, nil, func(c logCluster) {
+	withLog(t, nil, func(c logCluster) {
 		c.send("west", 3)
 		c.Apply(c.edited("[app]", "[app, west]"))
 		c.await("events", "1|0|0", "2|1|1", "3|1000000000000000|0")

@@ -69,11 +69,7 @@ func checkVotes(ctx context.Context, record position.Record, kafka string) error
 // returns nil. A seek to other positions than the mirror's continues even if the search fails.
 func (s *Server) findMove(ctx context.Context, k *catalog.Connector, t targets, o ingest.Options, logs *ingest.Logs) (*mirror, error) {
 	record, ok := o.Host.Positions().(position.Record)
-	if !ok || !record.Kept() {
-		if t.toMirror() {
-			return nil, web.Errorf(http.StatusConflict, "not_ready", "a seek to the mirror needs data format %d: finish the upgrade of "+
-				"all nodes", catalog.FeaturePositions.Format())
-		}
+	if !ok {
 		return nil, nil
 	}
 	if logs.Kafka != k.Kafka {

@@ -82,7 +82,7 @@ func (m *mirror) keepsKeys(span catalog.Span, first int64, last catalog.Ahead) b
 	if m.use.Column() == "" {
 		return true
 	}
-	logs, _ := m.catalog.Snapshot().GenerationsOf(m.connector.Name)
+	logs := m.catalog.Snapshot().GenerationsOf(m.connector.Name)
 	_, until, _ := logs.At(span.Topic, span.Partition, span.Next)
 	records := last.Records.Records
 	return span.Limit <= until && span.Limit-span.Next == records && last.Next-first == records

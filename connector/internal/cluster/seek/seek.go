@@ -110,9 +110,7 @@ func (s *Server) command(ctx context.Context, k *catalog.Connector, req api.Seek
 	}
 	view := s.System.Catalog.Snapshot()
 	c.Connector, c.Version, c.Force = k.Name, cmp.Or(req.IfVersion, k.InForce().Version), req.Force
-	if view.Supports(catalog.FeaturePositions) {
-		c.Kafka = logs.Kafka
-	}
+	c.Kafka = logs.Kafka
 	if move != nil {
 		if err := move.complete(ctx, &c, t); err != nil {
 			return c, nil, err

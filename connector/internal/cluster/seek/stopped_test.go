@@ -3,12 +3,11 @@ package seek_test
 import (
 	"testing"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/remedytest"
 )
 
 func TestStoppedPartitionContinuesAsTheStatusSays(t *testing.T) {
-	withLog(t, catalog.NewestFormat, []string{"table: events", "table: events\n    on_bad_record: fail"}, func(c logCluster) {
+	withLog(t, []string{"table: events", "table: events\n    on_bad_record: fail"}, func(c logCluster) {
 		c.send("app", `"bad"`, 4)
 		r := remedytest.FollowStatus(c.Cluster, "correct the connector's settings, or skip it: nyala connector pause")
 		r.Run("nyala connector pause")

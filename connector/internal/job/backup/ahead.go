@@ -25,9 +25,6 @@ const (
 // describeAhead sets the Ahead of each connector in a manifest. A backup must not depend on Kafka, so a
 // failure only means that a seek to a mirror will ask for --force.
 func (b *run) describeAhead(ctx context.Context, c *snapshot, m *vault.Manifest, connectors []configs.Connector) {
-	if !c.view.Supports(catalog.FeaturePositions) {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, aheadTimeout)
 	defer cancel()
 	saved := map[string]*catalog.SavedConnector{}

@@ -26,7 +26,7 @@ import (
 func (b *run) leaveOut(p *part, damage string) bool {
 	view := b.System.Catalog.Snapshot()
 	table, exists := view.TableByID(p.Table)
-	if damage == "" || !exists || table.IsSystem() || !view.Supports(catalog.FeatureLostRows) {
+	if damage == "" || !exists || table.IsSystem() {
 		return false
 	}
 	b.leftOut.LoadOrStore(p.Table, damage)

@@ -54,9 +54,6 @@ func (w *sweep) accountOf(directory string) *catalog.ColdAccount {
 
 // record stores the strays, and the garbage that is left.
 func (w *sweep) record(ctx context.Context) error {
-	if !w.view.Supports(catalog.FeatureColdAccounts) {
-		return nil
-	}
 	for _, f := range slices.SortedFunc(maps.Keys(w.garbage), folder.compare) {
 		for _, g := range w.garbage[f] {
 			w.addToAccount(f, g)

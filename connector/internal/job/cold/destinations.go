@@ -14,21 +14,17 @@ import (
 	"nyala/connector/web"
 )
 
-// viewWith returns the latest view, or the error for a request that needs a feature.
-func (s *Service) viewWith(ctx context.Context, needed catalog.Feature) (*catalog.Snapshot, error) {
+// requestView returns the latest view, or the error for a request.
+func (s *Service) requestView(ctx context.Context) (*catalog.Snapshot, error) {
 	view, err := s.latest(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "%v", err)
-	case !view.Supports(needed):
-		return nil, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
-			"this needs data format %d: finish the upgrade of all nodes", needed.Format())
 	}
 	return view, nil
 }
 
 func (s *Service) serveSweep(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.viewWith(r.Context(), catalog.FeatureColdAccounts)
+	view, err := s.requestView(r.Context())
 	if err != nil {
 		return err
 	}
@@ -58,7 +54,7 @@ func (s *Service) serveForget(w http.ResponseWriter, r *http.Request) error {
 	if q.Err != nil {
 		return q.Err
 	}
-	view, err := s.viewWith(r.Context(), catalog.FeatureColdAccounts)
+	view, err := s.requestView(r.Context())
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (s *Service) serveDropRowSet(w http.ResponseWriter, r *http.Request) error 
 		return q.Err
 	}
 
-	if _, err := s.viewWith(ctx, catalog.FeatureLostRows); err != nil {
+	if _, err := s.requestView(ctx); err != nil {
 		return err
 	}
 	id, _ := strconv.ParseUint(path.Base(path.Dir(object)), 10, 64) // no tablet has the id 0

@@ -26,9 +26,6 @@ const causeNoReplica = "cold_replicas_lost"
 
 // manifestJobs lists a job for each table that may have objects.
 func (s *Service) manifestJobs(view *catalog.Snapshot) (jobs []job.Spec) {
-	if !view.Supports(catalog.FeatureLostRows) {
-		return nil
-	}
 	for _, t := range view.Tables {
 		if t.ColdDirectory.To == "" {
 			continue
@@ -107,9 +104,6 @@ func (s *Service) writeManifest(ctx context.Context, view *catalog.Snapshot, t *
 // describeMoved writes a manifest right after an Offload. The tablet may not sleep for a long time, and a
 // purge deletes the objects of the previous manifest at once.
 func (s *Service) describeMoved(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, index uint64) {
-	if !view.Supports(catalog.FeatureLostRows) {
-		return
-	}
 	if err := s.writeManifest(ctx, view, t, index); err != nil {
 		s.Logger.Warn("manifest not written yet", "tablet", t.ID, "error", err) // the job writes it when the tablet sleeps
 	}

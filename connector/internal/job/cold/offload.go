@@ -296,8 +296,7 @@ func (s *Service) awaitReplicas(ctx context.Context, nodes []string, q executedR
 }
 
 func (s *Service) wake(ctx context.Context, t *catalog.Tablet) error {
-	bounded := s.Catalog.Snapshot().Bounded(s.Clocks.Times().Now)
-	_, err := s.commit(ctx, catalog.Wake{Tablet: t.ID, Wakes: t.Wakes, Bounded: bounded})
+	_, err := s.commit(ctx, catalog.Wake{Tablet: t.ID, Wakes: t.Wakes, Bounded: s.Clocks.Times().Now})
 	return err
 }
 

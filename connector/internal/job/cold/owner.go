@@ -134,7 +134,7 @@ func (s *Service) checkOwner(ctx context.Context, to string) (next uint64, err e
 		}
 
 		// A cluster that has never claimed has no objects there, so there is no reason to stop the other one.
-		if now.IsUnclaimed() && view.Supports(catalog.FeatureColdAccounts) && s.runsApartFrom(view, foreign.site) {
+		if now.IsUnclaimed() && s.runsApartFrom(view, foreign.site) {
 			view, err = s.commit(ctx, catalog.YieldCold{To: to, Owner: *foreign.site})
 		} else {
 			view, err = s.dispute(ctx, now, foreign.site)
@@ -148,9 +148,6 @@ func (s *Service) checkOwner(ctx context.Context, to string) (next uint64, err e
 // dispute stops this cluster and the other one, whose site may be unknown.
 func (s *Service) dispute(ctx context.Context, known *catalog.ColdStore, other *catalog.ColdSite) (*catalog.Snapshot, error) {
 	view := s.Catalog.Snapshot()
-	if !view.Supports(catalog.FeatureColdAccounts) {
-		other = nil
-	}
 
 	// The file comes first, so that a crash cannot spare the other cluster.
 	err := s.Cold.PutNew(ctx, known.To, s.ownerDirectory()+"/"+disputedFile, encodeNote("see nyala status", s.site(view)))
@@ -232,11 +229,7 @@ func (s *Service) claim(ctx context.Context, to string) error {
 // writeClaim completes a claim with a new token, and records and writes it.
 func (s *Service) writeClaim(ctx context.Context, claim catalog.ClaimCold, number uint64) error {
 	claim.Token = catalog.ColdToken{Number: number, Value: rand.Text()}
-	if view := s.Catalog.Snapshot(); view.Supports(catalog.FeatureColdAccounts) {
-		claim.Site = s.site(view)
-	} else {
-		claim.Foreign = false
-	}
+	claim.Site = s.site(s.Catalog.Snapshot())
 	if _, err := s.commit(ctx, claim); err != nil {
 		return err
 	}

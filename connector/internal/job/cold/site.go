@@ -83,9 +83,6 @@ func (s *Service) runsApartFrom(view *catalog.Snapshot, site *catalog.ColdSite) 
 
 // isHomeOutdated reports whether the next claim would have other addresses than the last.
 func (s *Service) isHomeOutdated(view *catalog.Snapshot, known *catalog.ColdStore) bool {
-	if !view.Supports(catalog.FeatureColdAccounts) {
-		return false
-	}
 	return known.Home == nil || !slices.Equal(known.Home.Addresses, s.site(view).Addresses)
 }
 

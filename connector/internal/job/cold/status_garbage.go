@@ -63,11 +63,7 @@ func describeDestination(known *catalog.ColdStore, now catalog.Micros) api.ColdD
 }
 
 func (s *Service) checkGarbage(b *status.Builder, known *catalog.ColdStore) {
-	described := describeDestination(known, b.Times.Timestamp)
-	if !b.View.Supports(catalog.FeatureColdAccounts) {
-		described = api.ColdDestination{To: known.To} // the garbage is not recorded yet
-	}
-	b.ColdStorage = append(b.ColdStorage, described)
+	b.ColdStorage = append(b.ColdStorage, describeDestination(known, b.Times.Timestamp))
 
 	objects, versions := known.Garbage()
 	checkOverdue(b, known, objects)

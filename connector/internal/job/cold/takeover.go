@@ -99,13 +99,10 @@ func (s *Service) awaitSilence(ctx context.Context, to string) error {
 
 // takeOver makes this cluster the owner of a destination, unless another one answers.
 func (s *Service) takeOver(ctx context.Context, to string) error {
-	canAsk := s.Catalog.Snapshot().Supports(catalog.FeatureColdAccounts)
-	if canAsk {
-		if err := s.awaitSilence(ctx, to); err != nil {
-			return err
-		}
+	if err := s.awaitSilence(ctx, to); err != nil {
+		return err
 	}
-	if err := s.forceClaim(ctx, to); err != nil || !canAsk {
+	if err := s.forceClaim(ctx, to); err != nil {
 		return err
 	}
 

@@ -12,7 +12,6 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
 )
@@ -154,17 +153,15 @@ func TestNodeWithDutiesCannotLeave(t *testing.T) {
 func TestDutiesCountFromTheUpgrade(t *testing.T) {
 	run(t, 1, func(c cluster) {
 		time.Sleep(2 * time.Minute)
-		if duties := c.Nodes["n1"].Catalog.Snapshot().Duties; duties != nil {
-			c.T.Fatalf("the older format has the duties %v", duties)
-		}
-		clear(c.Formats)
-		c.restart()
+		c.Stop("n1")
+		c.SetFormat8("n1")
+		c.Start("n1")
+		c.AwaitTables("n1")
 		time.Sleep(70 * time.Second)
 		c.wantNotOverdue()
 		time.Sleep(20 * time.Second)
 		c.wantOverdue("none has succeeded", "its node n9 is not in the cluster", "nyala apply")
 	}, func(c cluster) {
-		c.Formats["n1"] = catalog.RollingFormat
 		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: 10 * time.Second, Keep: time.Hour, Node: "n9"}}
 		c.Config.Exports = []configs.Export{
 			{Table: "events", To: "/lake", Every: 10 * time.Second, Keep: time.Hour, FileBytes: 1 << 20, Node: "n9"}}

@@ -56,9 +56,6 @@ type Recorder struct {
 func (r *Recorder) Run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, pollInterval) {
 		view := r.System.Catalog.Snapshot()
-		if !view.Supports(catalog.FeatureDuties) {
-			continue
-		}
 		if r.System.Leads() {
 			r.setDuties(ctx, view)
 		}
@@ -91,7 +88,7 @@ func (r *Recorder) setDuties(ctx context.Context, view *catalog.Snapshot) {
 
 func (r *Recorder) noteOutcomes(ctx context.Context, view *catalog.Snapshot) {
 	for _, s := range r.Sources {
-		if s.Outcomes == nil || !view.Supports(catalog.FeatureCompleteness) {
+		if s.Outcomes == nil {
 			continue
 		}
 		for _, c := range s.Outcomes(view) {

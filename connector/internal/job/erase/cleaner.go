@@ -187,8 +187,8 @@ func (c *Cleaner) sweep(ctx context.Context, id catalog.TabletID, index *uint64)
 	case t.MayLag(c.System.Self) && c.System.Catalog.Snapshot().IsDropped(t):
 		return errors.New("its range was dropped, and is about to be deleted")
 	case t.MayLag(c.System.Self):
-		bounded := c.System.Catalog.Snapshot().Bounded(catalog.Micros(c.System.Now().UnixMicro()))
-		return cmp.Or(c.Wake(ctx, catalog.Wake{Tablet: id, Wakes: t.Wakes, Bounded: bounded}), errors.New("it is waking to catch up"))
+		now := catalog.Micros(c.System.Now().UnixMicro())
+		return cmp.Or(c.Wake(ctx, catalog.Wake{Tablet: id, Wakes: t.Wakes, Bounded: now}), errors.New("it is waking to catch up"))
 	case t.Asleep != nil: // this replica had caught up, and finished its purge
 		*index = 0
 	case *index == 0:

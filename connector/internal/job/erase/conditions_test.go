@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -30,7 +29,6 @@ func TestPurgeComparesJSONByItsType(t *testing.T) {
 func TestDoubtfulConditionsDeleteNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := peopleCluster(t, 1, noExport, "")
-		c.Formats["n1"] = catalog.FeatureTypedJSON.Format() - 1
 		c.StartAll()
 		defer c.StopAll()
 		c.ProduceValues(person(0, 1, "a", "a"), person(0, 2, "text", "b"))
@@ -43,8 +41,6 @@ func TestDoubtfulConditionsDeleteNothing(t *testing.T) {
 			_, err = tryDelete(c, "events", api.DeleteRequest{Where: []string{"extra.seen < '30d ago'"}, Purge: purge})
 			clustertest.WantRemote(t, err, "bad_request", "a relative time needs")
 		}
-		_, err := tryDelete(c, "events", purging("extra.n = 1"))
-		clustertest.WantRemote(t, err, "not_ready", "needs data format 9")
 		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"email = 'text'"}}, 1, 0)
 		c.WantColumn("events", "id", "1")
 	})

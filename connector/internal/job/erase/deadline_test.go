@@ -153,24 +153,26 @@ func TestDeadRowsLeaveTheLogAndTheManifest(t *testing.T) {
 func TestDeadlineOfOlderDeadRowsStartsWithTheUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := peopleCluster(t, 1, append(withoutRanges, "exports: [{table: events, to: /lake, keep_dropped: true}]", "")...)
-		c.Formats["n1"] = catalog.RollingFormat
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
 		produceAndFlush(c, withNeighbours(0, person(0, 1, ann, street))...)
 		deleteFirst(c)
+		c.Stop("n1")
+		c.SetFormat8("n1")
 		for _, phase := range []struct {
-			format   int
 			downtime time.Duration
 			overdue  bool
-		}{{catalog.RollingFormat, 20 * day, false}, {catalog.NewestFormat, 0, false}, {catalog.NewestFormat, 8 * day, true}} {
-			c.Formats["n1"] = phase.format
-			restartAfter(c, phase.downtime)
+		}{{20 * day, false}, {8 * day, true}} {
+			time.Sleep(phase.downtime)
+			c.Start("n1")
+			c.AwaitThat("the node is ready", c.Nodes["n1"].Ready)
 			c.Disks["n1"].Faulty.Add(vfs.Rule{Op: vfs.OpCreate, Path: "compacted-*", Err: errors.New("denied")})
 			time.Sleep(30 * time.Second)
 			if s := tableStatus(c, "events"); s.OldestDeadRowSeconds < 20*86400 || (s.DeadRowsOverdueSeconds > 0) != phase.overdue {
 				t.Errorf("%+v: got %+v", phase, s)
 			}
+			c.Stop("n1")
 		}
 	})
 }

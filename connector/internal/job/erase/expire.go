@@ -50,8 +50,7 @@ func (s *Server) expiryJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 
 // expiryPass deletes the rows of a table that had expired at one time. That time is chosen before any
 // tablet is read, so each read has all the refreshes that reached Kafka until then. The read only finds
-// candidates: the tablet tests each row's time again when it applies the store.Erase. Before
-// catalog.FeatureExpiryInApply, it spares all rows that were written after the read instead.
+// candidates: the tablet tests each row's time again when it applies the store.Erase.
 //
 // A filter in reads would hide rows sooner. But the engines that read the files would still see them.
 type expiryPass struct {
@@ -61,7 +60,6 @@ type expiryPass struct {
 	known    searches // from the previous pass
 	found    searches // for the next one
 	held     heldRows
-	inApply  bool // the cluster has catalog.FeatureExpiryInApply
 	deleted  int
 	timeless int64 // rows without a time, so far
 }
@@ -90,7 +88,7 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	if !agreed {
 		return errors.New("the clocks of a quorum of the nodes cannot be read")
 	}
-	p := &expiryPass{Server: s, table: t, found: searches{}, inApply: a.View.Supports(catalog.FeatureExpiryInApply)}
+	p := &expiryPass{Server: s, table: t, found: searches{}}
 	p.note = catalog.NoteExpiry{Table: t.ID, Expire: t.Expire, AsOf: a.View.ExpiryTime(t, at)}
 	if p.note.AsOf == 0 {
 		return nil
@@ -143,9 +141,7 @@ func (p *expiryPass) run(ctx context.Context, a *job.Attempt, tablets []catalog.
 		return failed
 	}
 	p.note.Done = true
-	if p.inApply {
-		p.note.Spared = catalog.Spared{Letters: p.held.AwaitedLetters, Timeless: min(p.timeless, catalog.TimelessMax)}
-	}
+	p.note.Spared = catalog.Spared{Letters: p.held.AwaitedLetters, Timeless: min(p.timeless, catalog.TimelessMax)}
 	return p.retry(ctx, p.announce)
 }
 
@@ -210,14 +206,11 @@ func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int6
 	}
 	found.earliest = limit
 	cutoff := store.Cutoff{Column: p.table.Expire.Column, Bound: p.bound(0)}
-	of := &selection{table: p.table, plan: plan, recurring: true, test: func(b *batch.Batch, row int) bool {
+	of := &selection{table: p.table, plan: plan, expired: cutoff, recurring: true, test: func(b *batch.Batch, row int) bool {
 		value := b.Column(cutoff.Column).Int(row)
 		found.earliest = min(found.earliest, value)
 		return value < cutoff.Bound && (p.held.Keys == 0 || !p.held.has(keyOf(plan.Schema, b, row)))
 	}}
-	if p.inApply {
-		of.expired = cutoff
-	}
 	deleted, err := p.eraseAsOf(ctx, of, id, settled.Timestamp, p.announce)
 	p.deleted += deleted
 	return found, err

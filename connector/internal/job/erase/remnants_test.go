@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -56,18 +55,13 @@ func deleteFirst(c *clustertest.Cluster) {
 }
 
 func TestPurgeByValueRemovesVersionsThatNoLongerMatch(t *testing.T) {
-	for _, how := range []string{
-		"deleted", "changed", "beside a match", "asleep", "in an old table", "in a dropped range", "before the upgrade",
-	} {
+	for _, how := range []string{"deleted", "changed", "beside a match", "asleep", "in an old table", "in a dropped range"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := peopleCluster(t, 1, "history: 1h", "history: 1m", "exports: [{table: events, to: /lake, keep_dropped: true}]", "")
 				daysAgo, matches := 0, int64(0)
-				switch how {
-				case "asleep", "in a dropped range":
+				if how == "asleep" || how == "in a dropped range" {
 					daysAgo, c.SleepAfter = 5, 4*time.Minute // after the address has left
-				case "before the upgrade":
-					c.Formats["n1"] = catalog.RollingFormat
 				}
 				c.StartAll()
 				defer c.StopAll()

@@ -5,7 +5,6 @@ package erase
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -114,9 +113,6 @@ func (q *request) checkConditions(view *catalog.Snapshot) error {
 	case q.Purge && writeTime != nil:
 		return web.BadRequest("a purge cannot test column %s, because dead letters have no write time: "+
 			"test the values that it should erase, or only delete the rows", writeTime.Name)
-	case q.Purge && plan.Condition().NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON): // other nodes purge the exports
-		return web.Errorf(http.StatusConflict, "not_ready", "a purge that tests a json value needs data format %d: "+
-			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())
 	}
 	return nil
 }

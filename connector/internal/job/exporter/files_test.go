@@ -5,12 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -47,23 +45,4 @@ func exportRecord(c *clustertest.Cluster, n int) (formats []string) {
 		c.Must(f.Close())
 	}
 	return formats
-}
-
-// A node of 0.6.0 cannot read portable files, and may take the export over until the format is raised.
-func TestExportedFilesBecomePortableAfterTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := exportingNode(t, "to: /lake")
-		c.Formats["n1"] = catalog.FeatureLastingExports.Format() - 1
-		c.StartAll()
-		defer c.StopAll()
-		exportRecord(c, 1)
-
-		c.Stop("n1")
-		delete(c.Formats, "n1")
-		c.Start("n1")
-		c.AwaitFormat("n1")
-		if got := exportRecord(c, 2); !slices.Equal(got, []string{"1", "2"}) {
-			t.Errorf("got files of the formats %q, want 1 before the upgrade and 2 after it", got)
-		}
-	})
 }

@@ -42,7 +42,6 @@ func New(h *feature.Host, completeness *complete.Service, cheapBytes int64) *Ser
 		CompleteThrough: completeness.Through, Retention: s.retention, Added: s.added, CreateTemp: s.createTemp,
 		Awaited: s.awaitsArchive, Known: s.knownExport, Note: s.noteExport,
 		Places: h.ExportPlaces(), Now: h.Clocks.Timestamp, Logger: h.Logger, CheapBytes: cheapBytes,
-		HasOldNodes: func() bool { return !h.Catalog.Snapshot().Supports(catalog.FeatureLastingExports) },
 	})
 	return s
 }
@@ -129,8 +128,7 @@ func (s *Service) knownExport(ctx context.Context, table, location string) (cata
 func (s *Service) hasTextUUIDs(view *catalog.Snapshot, t *catalog.Table, location string) bool {
 	for _, e := range s.Definition.At(view).Exports {
 		if e.Location() == location {
-			// Nodes of an earlier format would drop the field, and their catalogs would differ from the others.
-			return e.TextUUID && view.Supports(catalog.FeatureExportFormats)
+			return e.TextUUID
 		}
 	}
 

@@ -109,7 +109,7 @@ func checkExport(s *status.Builder, wanted configs.Export) {
 
 	// How much of the table's input it lacks.
 	var behind time.Duration
-	if known && s.View.Supports(catalog.FeatureCompleteness) {
+	if known {
 		behind = recorded.Behind(min(s.Times.Now, s.Times.Timestamp)).Truncate(time.Second)
 	}
 	if t, exists := s.View.Table(e.Table); exists {

@@ -33,14 +33,6 @@ var (
 	catalogsPattern = regexp.MustCompile(`^\.?[0-9]{5,}-[0-9a-f-]{36}(\.gz)?\.metadata\.json(\.crc)?$`)
 )
 
-// dir returns the folder for the files of the catalog.
-func (c Commit) dir() string {
-	if c.HasOldNodes {
-		return metadataDir
-	}
-	return Dir
-}
-
 // nameOf returns the name of a metadata file in the export's location, or false if it is elsewhere.
 func (c Commit) nameOf(uri string) (name string, inside bool) {
 	name, inside = strings.CutPrefix(pathOf(uri), pathOf(c.Place.URI(""))+"/")
@@ -86,7 +78,7 @@ func (c Commit) storeCopy(ctx context.Context, m *metadata) (uri string, _ error
 
 	var random [8]byte
 	rand.Read(random[:])
-	name := fmt.Sprintf("%s%08d-nyala-%x.metadata.json", c.dir(), c.Number, random)
+	name := fmt.Sprintf("%s%08d-nyala-%x.metadata.json", Dir, c.Number, random)
 	return m.Location + "/" + name, place.Write(ctx, c.Place, name, bytes.NewReader(text))
 }
 
@@ -135,7 +127,7 @@ func (c Commit) removeCatalogFiles(ctx context.Context, listed []string, inUse .
 
 	// A copy that a crash has interrupted was never listed under its name. No catalog can have it.
 	if aborter, ok := c.Place.(place.Aborter); ok {
-		err = errors.Join(err, aborter.AbortUploads(ctx, c.dir(), c.isEarlierCopy))
+		err = errors.Join(err, aborter.AbortUploads(ctx, Dir, c.isEarlierCopy))
 	}
 	return err
 }

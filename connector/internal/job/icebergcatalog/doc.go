@@ -8,7 +8,7 @@
 //	catalog/NNNNN-UUID.metadata.json       a file that the catalog has written itself
 //
 // A catalog gets only copies, because it may delete the file of a registration that fails (copy.go).
-// While a node of release 0.6.0 may take the export over, the copies are in metadata/.
+// Releases up to 0.6.0 left theirs in metadata/, where they are recognized and removed too.
 //
 // # REST catalogs
 //

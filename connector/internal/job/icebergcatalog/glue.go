@@ -50,7 +50,6 @@ func registerInGlue(ctx context.Context, to configs.Glue, access place.Options, 
 	if err != nil {
 		return err
 	}
-	commit.HasOldNodes = false // such a node cannot register in Glue, so it need not recognize the copies
 	r := &glueRegistration{client: client, database: to.Database, commit: commit}
 
 	pauses := backoff.WithMaxRetries(wait.Jittered(500*time.Millisecond, 2*time.Second), glueRetries)

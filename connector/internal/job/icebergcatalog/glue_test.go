@@ -126,7 +126,6 @@ func (s *glueSite) wantError(err error, parts ...string) {
 func TestGlueGetsAnIcebergTable(t *testing.T) {
 	withGlue(t, func(t *testing.T, s *glueSite) {
 		first := s.commit(1)
-		first.HasOldNodes = true
 		s.check(s.register(first))
 		if got := strings.Join(s.actions, " "); got != "GetTable CreateTable CreateDatabase CreateTable" {
 			t.Errorf("got the actions %s", got)

@@ -24,9 +24,6 @@ type Commit struct {
 
 	// OnlyIfRegistered leaves the catalog alone unless it already has this export under that name.
 	OnlyIfRegistered bool
-	// HasOldNodes is set while a node of release 0.6.0 may take the export over. Such a node recognizes a
-	// registration only if its file is in the folder metadata/.
-	HasOldNodes bool
 }
 
 // name returns the name of the table in a catalog.

@@ -136,7 +136,7 @@ func (r *restRegistration) nextChange() (func(context.Context) error, error) {
 	if r.now.metadata == nil || r.now.metadata.UUID != want.UUID {
 		return r.replace, nil
 	}
-	u := planUpdates(r.now.metadata, want, r.commit.dir())
+	u := planUpdates(r.now.metadata, want)
 	if len(u.needed) == 0 {
 		return nil, nil
 	}
@@ -182,7 +182,7 @@ func (r *restRegistration) advance(ctx context.Context, u updates, location stri
 			"with DELETE %s: %w", r.name, u.blockedSpec, r.base+r.route+keepFiles, err)
 	}
 	return fmt.Errorf("%w; it does not overwrite the registration either (%d), so let it commit to the table, and write to %s/%s",
-		err, statusOf(overwrite), location, r.commit.dir())
+		err, statusOf(overwrite), location, Dir)
 }
 
 // replace registers an export that has started over in the place of its former table.

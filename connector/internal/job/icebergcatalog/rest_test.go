@@ -182,11 +182,19 @@ func TestRESTRegistrationOfAnOldRelease(t *testing.T) {
 		s.ownerSets("comment", "page views")
 		s.wantExport()
 
-		for _, dir := range []string{metadataDir, metadataDir, Dir, Dir} {
-			s.newest.HasOldNodes = dir == metadataDir
+		// Release 0.6.0 registered copies, but stored them among the commits.
+		file, _ := s.load()
+		content, err := place.Read(s.Context(), s.place, file)
+		s.check(err)
+		old := metadataDir + fmt.Sprintf("%08d-nyala-0123456789abcdef.metadata.json", s.newest.Number)
+		s.check(s.place.Put(s.Context(), old, content))
+		s.asOwner(http.MethodDelete, "tables/events?purgeRequested=false", nil)
+		s.asOwner(http.MethodPost, "register", object{"name": "events", "metadata-location": s.export.Location + "/" + old})
+
+		for range 2 {
 			s.advance()
-			if file, _ := s.load(); !strings.HasPrefix(file, dir) {
-				s.Errorf("got the file %s, want one in %s", file, dir)
+			if file, _ := s.load(); !strings.HasPrefix(file, Dir) {
+				s.Errorf("got the file %s, want one in %s", file, Dir)
 			}
 		}
 		if left := s.catalogFiles(metadataDir); len(left) > 0 {

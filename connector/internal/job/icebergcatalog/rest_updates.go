@@ -26,9 +26,8 @@ type updates struct {
 	lastSchema int            // the highest of those ids
 }
 
-// planUpdates compares two versions of one table, and modifies want. dir is the folder for the
-// catalog's files.
-func planUpdates(have, want *metadata, dir string) updates {
+// planUpdates compares two versions of one table, and modifies want.
+func planUpdates(have, want *metadata) updates {
 	want.adopt(have)
 	u := updates{have: have, want: want, schemaIDs: map[string]int{}}
 	for _, s := range slices.Backward(have.Schemas) { // of several equal schemas, a catalog reuses the first
@@ -54,7 +53,7 @@ func planUpdates(have, want *metadata, dir string) updates {
 	}
 	u.updateSpecs()
 	u.updateSnapshots(missing)
-	u.updateProperties(dir)
+	u.updateProperties()
 
 	// The files are not sorted in the owner's order, and it would keep its columns from being dropped.
 	if have.SortOrder != want.SortOrder {
@@ -228,7 +227,7 @@ func (u *updates) updateSnapshots(missing []iceberg.Snapshot) {
 	}
 }
 
-func (u *updates) updateProperties(dir string) {
+func (u *updates) updateProperties() {
 	changed := maps.Clone(u.want.Properties)
 	var removed []string
 	for _, key := range slices.Sorted(maps.Keys(u.have.Properties)) {
@@ -246,8 +245,8 @@ func (u *updates) updateProperties(dir string) {
 	}
 
 	// By default, a catalog writes its files among the export's commits.
-	if _, isSet := u.want.Properties[metadataPathKey]; !isSet && dir != metadataDir {
-		folder := u.want.Location + "/" + strings.TrimSuffix(dir, "/")
+	if _, isSet := u.want.Properties[metadataPathKey]; !isSet {
+		folder := u.want.Location + "/" + strings.TrimSuffix(Dir, "/")
 		u.optional = append(u.optional, object{"action": "set-properties", "updates": object{metadataPathKey: folder}})
 	}
 }

@@ -6,11 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
 )
@@ -191,18 +189,6 @@ func TestClientWritesADateIntoARoundedColumn(t *testing.T) {
 		c.PostRows("schema="+c.SchemaTag("n1", "events"), `{"day":"2026-11-20T00:00:00Z"}`, "status 200")
 		c.PostRows("", `{"day":"2026-12-24T00:00:00Z"}`, "status 200")
 		c.WantEvents("n1", []string{"2026-11-20", "2026-12-23"}, "day")
-	})
-}
-
-func TestColumnRulesWaitForTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, 1, 1)
-		c.Formats["n1"] = catalog.FeatureColumnRules.Format() - 1
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitHealthy("n1")
-		const hourly = "tables: [{name: hourly, columns: [{name: hour, type: timestamp, round: 1h}], primary_key: [hour]}]"
-		c.WantRejection(clustertest.Adding(hourly), "a column's round needs data format 9")
 	})
 }
 

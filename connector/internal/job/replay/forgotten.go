@@ -33,7 +33,7 @@ func (r *Replay) checkDeletes(l *judgedLetter) {
 		r.mayUndoDelete(l, warnings...)
 	case l.revives:
 		r.mayUndoDelete(l, deletedSince(l.table))
-	case r.request.KeepDeleted && !l.outdated && r.System.Catalog.Snapshot().Supports(catalog.FeatureExpiryInApply):
+	case r.request.KeepDeleted && !l.outdated:
 		l.keepDeleted()
 	}
 }

@@ -29,7 +29,6 @@ func (r *Replay) checkNewerRows(l *judgedLetter) {
 	if l.Row == nil || r.request.Overwrite {
 		return
 	}
-	canGuard := r.System.Catalog.Snapshot().Supports(catalog.FeatureOldRecords)
 	isNewer := func(k storedKey) bool { return r.replayed.isNewer(k, l.origin) }
 
 	switch {
@@ -39,11 +38,9 @@ func (r *Replay) checkNewerRows(l *judgedLetter) {
 	case len(l.replaces) == 0:
 		// A higher version needs no check. But only a guarded write counts as the replay's own, and any
 		// other one would keep out a tombstone that follows.
-		if canGuard && len(l.advances) > 0 && !slices.ContainsFunc(l.advances, isNewer) {
+		if len(l.advances) > 0 && !slices.ContainsFunc(l.advances, isNewer) {
 			r.guard(l, l.advances)
 		}
-	case !canGuard:
-		r.warn(fmt.Sprintf("dead letters can overwrite newer rows of table %s until all nodes are upgraded", l.table))
 	case slices.ContainsFunc(l.replaces, isNewer):
 		if l.Op == batch.Delete {
 			r.leftDeletes.add(l.replaces[0].id)

@@ -21,9 +21,6 @@ type storedKey struct {
 
 // findStoredRows asks the tablets what has happened to the keys of the dead letters since their records.
 func (r *Replay) findStoredRows(ctx context.Context, letters []*judgedLetter) error {
-	if !r.System.Catalog.Snapshot().Supports(catalog.FeatureExpiryInApply) {
-		return nil
-	}
 	byTable := map[string][]*judgedLetter{}
 	for _, l := range letters {
 		if l.Row != nil {

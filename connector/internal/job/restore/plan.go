@@ -100,11 +100,7 @@ func (p *plan) noteOriginals() {
 // from the definition what the backup's catalog lacks.
 func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	as, d := p.request.As, p.definition
-	implied := 0 // older formats store the cluster's count for a table that has none of its own
-	if i := slices.IndexFunc(p.Tables, func(t catalog.Table) bool { return t.IsSystem() }); i >= 0 &&
-		p.Format < catalog.FeatureDefaultReplicas.Format() {
-		implied = p.Tables[i].Replicas
-	}
+	implied := p.ImpliedReplicas(p.Format)
 	name := cmp.Or(as, p.request.Table) // "" keeps the names
 	var tables []configs.Table
 	for i := range p.Tables {
@@ -150,11 +146,6 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	d.Tables, d.Connectors = tables, connectors
 	if name != "" {
 		d.Creators = nil // they would create the tables that were not requested
-	}
-	if view.Supports(catalog.FeatureGenerations) { // before findSecrets leaves a connector out
-		for i := range p.Tables {
-			p.Tables[i].Generations = p.Tables[i].AdoptedGenerations(p.Connectors)
-		}
 	}
 	for _, t := range p.Tables {
 		if t.SleepLedger != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
@@ -284,8 +275,6 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	}
 	for i := range c.Tables {
 		c.Tables[i].Lineage = c.Tables[i].LineageIn(p.Cluster)
-		// The table will count as new, but lacks the markers that had expired.
-		c.Tables[i].Provenance = c.Tables[i].ProvenanceAt(p.Format, p.At)
 	}
 	c.Tablets = slices.Clone(c.Tablets)
 	for i := range c.Tablets {

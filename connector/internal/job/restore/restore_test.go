@@ -242,7 +242,7 @@ func TestBackupOfANewerFormatIsRejected(t *testing.T) {
 		c.BackUp(clustertest.Vault)
 		c.Formats["n1"] = catalog.RollingFormat
 		c.ReplaceCluster(1)
-		c.WantNoRestore(api.RestoreRequest{}, "and the cluster 8: finish the upgrade of all nodes")
+		c.WantNoRestore(api.RestoreRequest{}, "and the cluster 10: finish the upgrade of all nodes")
 	})
 }
 

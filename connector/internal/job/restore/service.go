@@ -65,9 +65,6 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 	if err := configs.CheckTableName(q.As); q.As != "" && err != nil {
 		return web.BadRequest("--as: %v", err)
 	}
-	if configs.IsHDFS(q.From) && !s.Catalog.Snapshot().Supports(catalog.FeatureHDFS) { // every node reads the backup
-		return web.BadRequest("a restore from HDFS needs data format %d: finish the upgrade of all nodes", catalog.FeatureHDFS.Format())
-	}
 	v, err := backup.Open(s.Host, q.From)
 	if err != nil {
 		return backup.Failed(err)
@@ -110,6 +107,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	}
 	p.warnOfPurges(view)
 	p.warnOfWrites(view)
+	p.Upgrade(p.Format, p.At) // before findSecrets leaves a connector out
 	p.adapt(directory.Complete(s.Definition.At(view).Config, view).Cluster, view)
 	if err := p.placeCold(s.Definition.At(view).File.Config, s.coldProbe(ctx, p)); err != nil {
 		return nil, err

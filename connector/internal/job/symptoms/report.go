@@ -92,7 +92,7 @@ func (k *Keeper) reportWith(ctx context.Context, choose func(*catalog.Snapshot, 
 	for _, id := range choose(view, all) {
 		if t, exists := view.TableByID(id); !exists {
 			delete(all, id)
-		} else if view.Supports(catalog.FeatureSymptoms) {
+		} else {
 			k.report(ctx, view, t, all.of(id))
 		}
 	}

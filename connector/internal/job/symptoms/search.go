@@ -32,7 +32,7 @@ func (k *Keeper) searchLoop(ctx context.Context) {
 	pausedUntil := map[catalog.TableID]time.Time{}
 	for wait.Sleep(ctx, collectEvery) {
 		view := k.Catalog.Snapshot()
-		if !k.System.Leads() || !view.Supports(catalog.FeatureSymptoms) {
+		if !k.System.Leads() {
 			continue
 		}
 		maps.DeleteFunc(pausedUntil, func(_ catalog.TableID, until time.Time) bool { return time.Now().After(until) })
