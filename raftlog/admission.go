@@ -67,13 +67,13 @@ type credentials struct {
 	used     bool // the directory has been part of a cluster, even if it does not know which
 	history  history
 	position position
-	format   int // Options.Format; 0 from releases up to data format 7
+	format   int // Options.Format
 
 	// What this side knows about the other one:
 	knows     bool     // it is, or was, a member of this side's cluster
 	seen      position // its last known position
 	connected uint64   // token of the run currently connected under its name, or 0
-	lost      bool     // Options.Lost; false from releases up to data format 7
+	lost      bool     // Options.Lost
 }
 
 func (c *credentials) encode() []byte {
@@ -91,25 +91,16 @@ func (c *credentials) encode() []byte {
 	return e.b
 }
 
-// decodeCredentials returns nil for a peer that presents none. It ignores bytes after the last
-// field, so that later releases can add fields.
-func decodeCredentials(b []byte) (*credentials, error) {
-	if len(b) == 0 {
-		return nil, nil
-	}
+// decodeCredentials returns nil if a field is missing, so that an old release is rejected as such. It
+// ignores bytes after the last field, so that later releases can add fields.
+func decodeCredentials(b []byte) *credentials {
 	d := &decoder{b: b}
 	c := &credentials{cluster: ClusterID{ID: d.string(), Created: int64(d.u64())}, used: d.bool(), history: d.history(),
-		position: d.position(), knows: d.bool(), seen: d.position(), connected: d.u64()}
-	if len(d.b) > 0 {
-		c.format = int(d.u32())
-	}
-	if len(d.b) > 0 {
-		c.lost = d.bool()
-	}
+		position: d.position(), knows: d.bool(), seen: d.position(), connected: d.u64(), format: int(d.u32()), lost: d.bool()}
 	if d.err != nil || len(c.history) == 0 {
-		return nil, fmt.Errorf("raftlog: handshake: invalid credentials of %d bytes", len(b))
+		return nil
 	}
-	return c, nil
+	return c
 }
 
 func (c *credentials) token() uint64 { return c.history[len(c.history)-1].token }

@@ -115,12 +115,13 @@ func TestOlderReleaseListens(t *testing.T) {
 	})
 }
 
-func TestFormatInCredentialsIsOptional(t *testing.T) {
+func TestTruncatedCredentialsAreThoseOfAnOlderRelease(t *testing.T) {
 	b := (&credentials{history: history{{2, 21, 9}}, format: 8}).encode()
-	for want, b := range map[int][]byte{8: b, 0: b[:len(b)-5]} { // without format and lost
-		if c, err := decodeCredentials(b); err != nil || c.format != want {
-			t.Errorf("got %+v and %v, want format %d", c, err, want)
-		}
+	if c := decodeCredentials(append(b, "a later field"...)); c == nil || c.format != 8 {
+		t.Errorf("got %+v, want format 8", c)
+	}
+	if c := decodeCredentials(b[:len(b)-5]); c != nil { // without format and lost
+		t.Errorf("got %+v, want none", c)
 	}
 }
 
@@ -186,13 +187,13 @@ func TestIdlePeersStopSavingPositions(t *testing.T) {
 func FuzzCredentials(f *testing.F) {
 	f.Add((&credentials{cluster: ClusterID{"a", 1}, history: history{{1, 2, 3}}, knows: true}).encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := decodeCredentials(b)
+		c := decodeCredentials(b)
 		if c == nil {
 			return
 		}
 		c.objectsTo(c)
-		if again, _ := decodeCredentials(c.encode()); err != nil || again == nil || !bytes.Equal(again.encode(), c.encode()) {
-			t.Errorf("%+v does not survive its encoding: %v", c, err)
+		if again := decodeCredentials(c.encode()); again == nil || !bytes.Equal(again.encode(), c.encode()) {
+			t.Errorf("%+v does not survive its encoding", c)
 		}
 	})
 }

@@ -79,7 +79,7 @@
 // or whose name is not the expected one, rejects the connection with a reason. A welcome carries
 // the listener's credentials in place of the reason, and the dialler then sends its own in a second
 // block. Each side checks the other's credentials, and closes the connection if it rejects them
-// (admission.go). Releases up to data format 5 send no credentials, and are rejected for that.
+// (admission.go). Releases up to data format 7 send no or shorter credentials, and are rejected as too old.
 //
 // Integers are little-endian. A string is a 4-byte length followed by its bytes.
 //
@@ -92,7 +92,7 @@
 //	             payload of the answer:  1 if welcome else 0, strings incarnation, reason
 //	             credentials: cluster id string, created i64, used u8, count u8 and as many positions (the ends of its runs),
 //	             its position; of the other side: member u8, last position seen, token of the connected run u64;
-//	             its newest data format u32, which releases up to data format 7 omit and ignore
+//	             its newest data format u32, and whether it has declared the other side lost u8
 //	             position: run, token, sequence of the WAL u64
 //
 // Frames then flow in both directions. A message consists of a first frame, followed by data frames
@@ -120,8 +120,7 @@
 //	 7    propose: group u64. As kind 263, it may wait for others                               the entry
 //	 8    call: method u8, time limit u64 ns                                                    the body
 //	 9    ping: position, then the report. Its answer: a byte, 1 for a slow disk or 2 for a     -
-//	      starved CPU, then the report if the ping had one. Up to data format 7, there is no
-//	      report, and a zero byte is omitted
+//	      starved CPU, then the report
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
 //	12    read: group, timestamp, the reader's term and applied index u64; answer: position u64 -

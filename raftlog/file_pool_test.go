@@ -34,7 +34,7 @@ func TestFilesShareAConnection(t *testing.T) {
 		if fetch("rows", 10) == first {
 			t.Error("the connection of an unfinished file was reused")
 		}
-		w.nodes[1].stop() // it closes the connection, as an older release does
+		w.nodes[1].stop() // it closes the connection
 		w.nodes[1].up(nil)
 		fetch("rows", 10)
 		time.Sleep(fileIdleMax + time.Second)

@@ -17,7 +17,7 @@ import (
 // A file has a connection to itself, so that it never blocks the groups. The reader requests a
 // group, name and offset. It receives checksummed data frames, and a final frame that marks the
 // file as complete. An interrupted stream is therefore an error, never a short file. After a
-// complete file, the reader may request another. Releases before data format 8 close the connection.
+// complete file, the reader may request another.
 
 // fileBuffer only needs to hold frame headers. Payloads bypass it.
 const fileBuffer = 4 << 10

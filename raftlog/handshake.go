@@ -107,8 +107,8 @@ func greet(conn net.Conn, h hello) (peer admitted, err error) {
 		return peer, fmt.Errorf("%w: %s", errHandshakeRejected, text)
 	}
 	peer.Member = Member{Node: h.to, Incarnation: incarnation}
-	peer.shown, err = decodeCredentials(text)
-	return peer, err
+	peer.shown = decodeCredentials(text)
+	return peer, nil
 }
 
 // introduce performs the dialler's side of a handshake. It sends its credentials only to a peer
@@ -160,11 +160,11 @@ func readCredentials(conn net.Conn) (*credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	return decodeCredentials(d.b)
+	return decodeCredentials(d.b), nil
 }
 
 // answerHello responds to the dialler's first block. A rejection carries a reason, and a welcome
-// carries this node's credentials in the same field, which older releases ignore.
+// carries this node's credentials in the same field.
 func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) {
 	if err := conn.SetDeadline(time.Now().Add(handshakeLimit)); err != nil {
 		return h, nil, err
@@ -198,7 +198,7 @@ func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) 
 	case h.purpose < purposeMessages || h.purpose > purposeHTTP:
 		rejection = fmt.Sprintf("unknown connection purpose %d: the other node may be newer", h.purpose)
 	case h.purpose == purposeHTTP && l.wasTooOld(h.node):
-		// After a welcome, it would see only a reset. Now it gets this node's status from the http address.
+		// After a welcome, it would see only a reset, and could not say why it has no status of this node.
 		rejection = fmt.Sprintf("the nyala on %s is too old for %s", h.node, node)
 	}
 

@@ -61,7 +61,7 @@ type Options struct {
 	Knows func(node, incarnation string) bool
 
 	// Format is the newest data format that this node supports, which it presents to its peers.
-	// FormatMin returns the one that a peer must present; nil means 0, as does a peer that has none.
+	// FormatMin returns the one that a peer must present; nil means 0.
 	Format    int
 	FormatMin func() int
 

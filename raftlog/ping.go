@@ -101,7 +101,7 @@ func (p *peer) ping(l *link) {
 }
 
 // ping responds to a ping. The response has a report too, because this node may be unable to dial
-// the sender. A sender without a report may be an older release, which expects only the condition.
+// the sender.
 func (c *inbound) ping(m *message) {
 	l := c.log
 	d := &decoder{b: m.meta}
@@ -112,11 +112,10 @@ func (c *inbound) ping(m *message) {
 	} else if l.Starved() {
 		condition = pingStarved
 	}
-	m.meta = []byte{condition}
 	if d.err == nil && len(d.b) > 0 {
 		l.passReport(c.from.node, c.from.incarnation, d.b)
-		m.meta = l.appendReport(m.meta)
 	}
+	m.meta = l.appendReport([]byte{condition})
 	c.put(m)
 }
 

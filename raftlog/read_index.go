@@ -33,8 +33,6 @@ type Read struct {
 	Leader string // the node to query if this one has no replica
 	// Untimed means that the leader need not promise the timestamp, which may take a log entry.
 	Untimed bool
-	// Parallel lets this node query the voters while it waits for the leader. It needs data format 8.
-	Parallel bool
 	// Position is the result, or 0 if no leader has confirmed the read. A replica at this position
 	// has all entries that were acknowledged before the call, and all that have a timestamp up to at.
 	Position int64
@@ -49,10 +47,8 @@ const readsMax = 4096
 //
 // The confirmation is that a quorum of the voters, after the call began, was in no later term. The
 // caller's own replica is one of them, so a group of three needs one round trip wherever the read
-// starts. So does a nonvoter or a larger group, with Read.Parallel. raft's VerifyLeader would need
+// starts. So does a nonvoter or a larger group (readInParallel). raft's VerifyLeader would need
 // two, and would queue behind its writes to the disk.
-//
-// Releases before data format 7 close the connection on these requests.
 func (l *Log) ReadIndex(ctx context.Context, at int64, reads []Read) {
 	type result struct {
 		read     int
@@ -102,7 +98,7 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 		done(0)
 		return
 	}
-	if read.Parallel && term != 0 {
+	if term != 0 {
 		if voters := g.voterIDs(); len(voters) > 3 || (len(voters) > 1 && !slices.Contains(voters, l.self)) {
 			g.readInParallel(read.Leader, at, term, voters, done)
 			return

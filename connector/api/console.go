@@ -69,7 +69,7 @@ type NodeSample struct {
 	DiskFree    int64   `json:"disk_free_bytes"`
 	SyncSeconds float64 `json:"sync_seconds,omitempty"` // the slowest fsync of the log; 0 if there was none
 
-	Gets *RequestSample `json:"gets,omitempty"` // absent before 0.5.0
+	Gets *RequestSample `json:"gets,omitempty"`
 	Puts *RequestSample `json:"puts,omitempty"`
 }
 

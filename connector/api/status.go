@@ -406,8 +406,8 @@ type Local struct {
 	PurgeBytes    int64         `json:"purge_bytes,omitempty"`    // of the files that it has yet to rewrite
 	RetainLetters time.Duration `json:"retain_letters,omitempty"` // dead_letters.retain in its file
 
-	Incarnation string   `json:"incarnation,omitempty"` // of its data directory; releases up to 0.6.0 omit it
-	Lacks       []uint64 `json:"lacks,omitempty"`       // the sorted tablets that Node.Missing counts; likewise
+	Incarnation string   `json:"incarnation,omitempty"` // of its data directory
+	Lacks       []uint64 `json:"lacks,omitempty"`       // the sorted tablets that Node.Missing counts
 
 	Node       Node                     `json:"node"`
 	Replicas   map[string]Replica       `json:"replicas"`          // by tablet id
@@ -420,8 +420,8 @@ type Local struct {
 	Rules      int                      `json:"rules,omitempty"`   // the newest decoder rules that it knows; 0 means 1
 	Awake      string                   `json:"awake,omitempty"`   // why tablets that it leads cannot sleep
 	Healing    *Healing                 `json:"healing,omitempty"` // set by the node that leads the catalog
-	Clock      int64                    `json:"clock,omitempty"`   // its clock in microseconds since 1970; 0 from older releases
-	Format     int                      `json:"format,omitempty"`  // the newest data format that it knows; 0 means 1
+	Clock      int64                    `json:"clock,omitempty"`   // its clock in microseconds since 1970
+	Format     int                      `json:"format,omitempty"`  // the newest data format that it knows
 	Spare      []uint64                 `json:"spare,omitempty"`   // reassigned tablets whose files it still has
 	Applied    map[uint64]int64         `json:"applied,omitempty"` // by tablet: bytes of entries since its replica was started
 	Exports    []Export                 `json:"exports,omitempty"` // the exports that it writes
@@ -444,7 +444,6 @@ type Local struct {
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
 	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog
 
-	HasCodes     bool              `json:"has_codes,omitempty"`     // release 0.5.0 ignores the codes of a node without it
 	FailingWork  map[string]string `json:"failing_work,omitempty"`  // by element of Failing: its kind of work, if it has one
 	FailingKafka map[string]string `json:"failing_kafka,omitempty"` // likewise: its Kafka cluster, unless that is the default one
 	Blocked      []BlockedRepair   `json:"blocked,omitempty"`       // Healing.Waits with their causes

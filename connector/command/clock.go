@@ -4,7 +4,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -88,9 +87,6 @@ func timestampOf(ctx context.Context, client *api.Client, text string, parsed in
 	}
 	var clock api.Clock
 	err := client.Get(ctx, "/api/v1/clock", url.Values{"at": {text}}, &clock)
-	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Status == http.StatusNotFound { // an older release
-		return parsed, nil
-	}
 	return clock.At, err
 }
 

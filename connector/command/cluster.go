@@ -133,7 +133,7 @@ func get(ctx context.Context, client *api.Client, path string, out any) (json.Ra
 	return decodeResponse(res, client.Server+" for "+path, out)
 }
 
-// getStatus gets the status with some of its tablets. A node of 0.6.0 lists all.
+// getStatus gets the status with some of its tablets.
 func getStatus(ctx context.Context, client *api.Client, tablets string, out *api.Status) (json.RawMessage, error) {
 	const path = "/api/v1/status"
 	res, err := client.Do(ctx, http.MethodGet, path, url.Values{"tablets": {tablets}}, nil)

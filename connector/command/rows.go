@@ -65,7 +65,7 @@ type rowsResponse struct {
 	io.Closer
 	columns   []schema.Column
 	timestamp int64
-	version   string // of the schema that the server has used; empty from older releases
+	version   string // of the schema that the server has used
 	cursor    string // of the next page
 }
 

@@ -115,10 +115,7 @@ func (p *page) paint(good bool, words string) string {
 func (p *page) verdict(s *api.Status) {
 	state := p.paint(true, "healthy")
 	if !s.Healthy {
-		state = p.paint(false, "not healthy")
-	}
-	if !s.Healthy && s.Severity != "" { // an older node reports none
-		state += ". Severity " + p.paint(false, s.Severity)
+		state = p.paint(false, "not healthy") + ". Severity " + p.paint(false, s.Severity)
 	}
 	fmt.Fprintf(&p.out, "Cluster %s is %s. Durability %s, nyala %s.\n", s.Cluster, state, s.Durability, s.Version)
 	p.sentences("", s.Reasons, s.Problems)
@@ -227,9 +224,6 @@ func (p *page) stuck(connectors []api.Connector) {
 	var list []string
 	for _, c := range connectors {
 		for _, k := range c.Partitions {
-			if k.Code == "" {
-				k.Code, _ = codes.OfReleasedPartition(k.Reason)
-			}
 			paused := k.Code == codes.PausedMemory || k.Code == codes.PausedLog || k.Code == codes.PausedDisk
 			if k.Reason == "" || k.State == api.ConnectorUnassigned || paused { // already shown on the connector's line
 				continue

@@ -87,7 +87,7 @@ type verified struct {
 
 func (p *program) verify(ctx context.Context, client *api.Client, table string, o verifyOptions) error {
 	query := url.Values{"limit": {strconv.Itoa(o.limit)}, "values": {strconv.FormatBool(o.values)}}
-	if o.strict { // older nodes reject the parameter
+	if o.strict {
 		query.Set("strict", "true")
 	}
 	if o.since != "" {

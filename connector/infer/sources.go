@@ -19,8 +19,6 @@ import (
 type Target struct {
 	Source string // its source table
 	Name   string // "" means that it is named after the topic
-	// Undeclared omits the table's source, which releases before 0.5.0 cannot read.
-	Undeclared bool
 }
 
 // defaultTopics are those to which Maxwell and Canal send all tables.
@@ -80,7 +78,7 @@ func (in *inference) drafts(ctx context.Context) (drafts []*draft, warnings []st
 // inferred and every created table gets its guard here.
 func (in *inference) declareSource(ctx context.Context, d *draft, stream *changeStream) error {
 	d.name = in.target.Name
-	if !d.events || in.target.Undeclared || (in.given != nil && in.given.Write != configs.WriteChanges) {
+	if !d.events || (in.given != nil && in.given.Write != configs.WriteChanges) {
 		return nil
 	}
 	var source configs.TableSource

@@ -13,7 +13,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/arrowio"
 	"nyala/connector/rowfile"
-	"nyala/internal/codes"
 	"nyala/store/schema"
 )
 
@@ -146,16 +145,12 @@ func (p *parts) locate(err error) error {
 	if remote == nil || remote.Code != "bad_row" {
 		return err
 	}
-	position, missing := remote.Position, remote.MissingColumn
-	if position == 0 {
-		position, missing = codes.OfReleasedBadRow(remote.Message)
-	}
-	place, ok := p.placeOf(position)
+	place, ok := p.placeOf(remote.Position)
 	if !ok {
 		return err
 	}
 	_, cause, _ := strings.Cut(remote.Message, ": ")
-	return &RowError{Text: fmt.Sprintf("%s %d: %s", p.in.Unit(), place, cause), MissingColumn: missing}
+	return &RowError{Text: fmt.Sprintf("%s %d: %s", p.in.Unit(), place, cause), MissingColumn: remote.MissingColumn}
 }
 
 // placeOf converts a position in the part to one in the file.

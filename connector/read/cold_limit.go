@@ -65,7 +65,7 @@ func (l *coldLimit) report(w http.ResponseWriter) {
 	}
 }
 
-// spendReported counts what another node reports for a tablet. Without a report, as from release 0.6.0, a
+// spendReported counts what another node reports for a tablet. Without a report, a
 // tablet with cold files counts as too much.
 func (l *coldLimit) spendReported(header http.Header, mayBeCold bool) error {
 	if l == nil {

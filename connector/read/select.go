@@ -20,8 +20,6 @@ import (
 
 // ServeSelect is ServeRows for the SQL gateway, whose other statements read the live Iceberg tables. So
 // it reads the instant that such a table would have, which is the last full second.
-//
-// It is a route of its own, because a node of release 0.6.0 must not serve it without these checks.
 func (r *Reader) ServeSelect(w http.ResponseWriter, req *http.Request) error {
 	values := req.URL.Query()
 	q, err := query.ParseRequest(values)

@@ -315,7 +315,7 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		values.Set("markers", "true")
 	}
 	if scan.recurring {
-		values.Set("recurring", "true") // release 0.5.0 ignores it
+		values.Set("recurring", "true")
 	}
 	if wait {
 		values.Set("wait", "true")

@@ -1,47 +1,11 @@
 package codes
 
-// The only file that may match Nyala's own sentences: those that releases send or store without a code.
-//
-// The first part reads what nodes of release 0.4.0 send to a newer nyala command, which may run before
-// they are upgraded. The second part reads stored texts.
+// The only file that may match Nyala's own sentences: those that releases store without a code.
 
 import (
 	"fmt"
-	"regexp"
-	"strconv"
 	"strings"
 )
-
-// OfReleasedPartition returns the code of a partition's reason and, for BadRecord, the offset.
-func OfReleasedPartition(reason string) (code string, offset int64) {
-	if _, err := fmt.Sscanf(reason, "bad record at offset %d:", &offset); err == nil {
-		return BadRecord, offset
-	}
-	switch {
-	case strings.HasPrefix(reason, "paused: disk"):
-		code = PausedDisk
-	case strings.HasPrefix(reason, "paused: memory") && strings.HasSuffix(reason, "their tablets"):
-		code = PausedLog
-	case strings.HasPrefix(reason, "paused: memory"):
-		code = PausedMemory
-	case strings.Contains(reason, ": schema registry "):
-		code = SchemaRegistry
-	}
-	return code, 0
-}
-
-var releasedBadRow = regexp.MustCompile(`^(?:line|row) (\d{1,18}): (?:column (\S+): got no value)?`)
-
-// OfReleasedBadRow returns the line or row that a write rejects, or 0, and the column that it lacks.
-func OfReleasedBadRow(message string) (position int64, missing string) {
-	if m := releasedBadRow.FindStringSubmatch(message); m != nil {
-		position, _ = strconv.ParseInt(m[1], 10, 64)
-		missing = m[2]
-	}
-	return position, missing
-}
-
-// Stored texts.
 
 // runForm follows the code in the reason of a dead letter whose outcome is final only within a run.
 const runForm = " in run %d:"

@@ -1,4 +1,4 @@
-// Package release identifies this build of Nyala, and the releases before it.
+// Package release identifies this build of Nyala.
 package release
 
 import (
@@ -33,10 +33,4 @@ func withCommit(settings []debug.BuildSetting) string {
 		return Number
 	}
 	return Number + "+" + commit + modified
-}
-
-// OfFormat returns the release of a node that reports its newest data format but no version, or ""
-// if no release does that. Release 0.1.0 reports neither.
-func OfFormat(format int) string {
-	return map[int]string{0: "0.1.0", 5: "0.2.0", 6: "0.3.0"}[format]
 }

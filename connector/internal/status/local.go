@@ -203,7 +203,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		Replicas: map[string]api.Replica{}, Connectors: n.ConnectorStatus(), Failures: n.Faults.All(),
 		Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{},
 		Rules: int(n.Rules), Format: n.Format, Clock: n.Clocks.Own().UnixMicro(), Awake: n.Sleepers.Awake(),
-		HasCodes: true, FailingWork: map[string]string{},
+		FailingWork: map[string]string{},
 	}
 	if h := n.Healer.Status(); h != nil {
 		out.Healing = &api.Healing{Changing: h.Changing, Pending: h.Pending, Waits: h.Waits}

@@ -61,7 +61,6 @@ func (s *Builder) merge() {
 	placed := placedOn(s.View, s.Reports.Said)
 	for _, name := range s.Reports.Names {
 		node := s.Reports.Said[name].Node
-		node.Version = versionOf(s.Reports.Said[name])
 		placed.describe(s.View, &node)
 		s.reportNode(&node)
 		s.reportScrub(&node)

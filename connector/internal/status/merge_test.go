@@ -232,12 +232,11 @@ func TestVersionOfEachNode(t *testing.T) {
 	}{
 		{up("0.4.0", 7), "0.4.0", ""},
 		{down, "", ""},
-		{up("", 7), "", ""},
-		{up("", 6), "0.3.0", "the nodes run different releases (0.3.0 on n2; 0.4.0 on n1, n3): finish the upgrade"},
+		{up("0.3.0", 6), "0.3.0", "the nodes run different releases (0.3.0 on n2; 0.4.0 on n1, n3): finish the upgrade"},
 	} {
 		var s Builder
 		for i, l := range []api.Local{up("0.4.0", 7), c.other, up("0.4.0", 7)} {
-			s.Nodes = append(s.Nodes, api.Node{ID: []string{"n1", "n2", "n3"}[i], Version: versionOf(l)})
+			s.Nodes = append(s.Nodes, api.Node{ID: []string{"n1", "n2", "n3"}[i], Version: l.Node.Version})
 		}
 		s.noteMixedReleases()
 		s.conclude()

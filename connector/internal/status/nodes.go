@@ -12,7 +12,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/internal/codes"
-	"nyala/internal/release"
 )
 
 // reportNode reports a node's problems. One that only waits for the cluster's quorum is up.
@@ -88,14 +87,6 @@ func (s *Builder) reportMissingFiles(node *api.Node) {
 		f.Text += ", and is copying them from other nodes"
 	}
 	s.Report(f)
-}
-
-// versionOf returns the version of the node that sent a report, or "" if it is unknown.
-func versionOf(l api.Local) string {
-	if l.Node.Version != "" || l.Node.State == api.StateDown {
-		return l.Node.Version
-	}
-	return release.OfFormat(l.Format)
 }
 
 // noteMixedReleases warns if the nodes are known to run more than one version.

@@ -54,8 +54,6 @@ func (s *Builder) storedReplica(t *catalog.Tablet, r catalog.Replica) api.Replic
 		return have
 	case !runs && lacksFiles:
 		return only(api.ReplicaMissing, "its node has lost its files")
-	case !runs && t.Asleep != nil && report.Node.Missing > len(report.Lacks):
-		return only(api.ReplicaMissing, "its node has lost files, and does not report which")
 	case t.Asleep != nil:
 		return api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead, OldestDead: int64(t.Asleep.OldestDead)}
 	case r.Leaving && isOpening(report.Node): // its node knows already that its successor has taken over

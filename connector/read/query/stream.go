@@ -17,9 +17,9 @@ import (
 //	4  length n of the entry, little endian; 0: the end; 0xffffffff: an error follows
 //	n  an entry of kind Rows (package batch)
 //
-// An error is its text and then its code (package codes), each after a 4-byte length. Release 0.6.0
-// neither sends nor reads the code. A stream that stops without an end or an error was truncated, and
-// the reader returns ErrCut so that a partial result never looks complete.
+// An error is its text and then its code (package codes), each after a 4-byte length. A stream that stops
+// without an end or an error was truncated, and the reader returns ErrCut so that a partial result never
+// looks complete.
 
 const (
 	frameEnd   = 0

@@ -180,7 +180,7 @@ func (s *Standins) compare(ctx context.Context, c *comparison) {
 	c.readers, c.isLacked = readers, isLacked
 }
 
-// readersOf returns the other nodes that can read an object now. A node of release 0.6.0 is never among them.
+// readersOf returns the other nodes that can read an object now.
 func (s *Standins) readersOf(ctx context.Context, location string) (readers []string) {
 	var others []string
 	for _, n := range s.client.options.Catalog().Nodes {

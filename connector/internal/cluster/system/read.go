@@ -23,8 +23,7 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 		if id == catalog.CurrentView {
 			group = ID
 		}
-		reads[i] = raftlog.Read{Group: group, Leader: s.LikelyLeader(catalog.TabletID(group)), Untimed: id == catalog.CurrentView,
-			Parallel: true}
+		reads[i] = raftlog.Read{Group: group, Leader: s.LikelyLeader(catalog.TabletID(group)), Untimed: id == catalog.CurrentView}
 	}
 	log.ReadIndex(ctx, at, reads)
 	for i, read := range reads {

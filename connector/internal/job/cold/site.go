@@ -95,12 +95,8 @@ func (s *Service) describeCopy(view *catalog.Snapshot, known *catalog.ColdStore)
 		s.site(view), known.To, known.Home)
 }
 
-// encodeNote returns the content of a file in the directory owner: a line of text, and the writer's site. The
-// nodes of data format 9 compare the entire content of a claim, so their files have no site.
+// encodeNote returns the content of a file in the directory owner: a line of text, and the writer's site.
 func encodeNote(text string, site *catalog.ColdSite) []byte {
-	if site == nil {
-		return []byte(text)
-	}
 	encoded, _ := json.Marshal(site) // it has only strings and a number
 	return fmt.Appendf(nil, "%s\n%s\n", text, encoded)
 }
@@ -109,7 +105,7 @@ func encodeNote(text string, site *catalog.ColdSite) []byte {
 type note struct {
 	exists bool
 	text   string
-	site   *catalog.ColdSite // nil if the file has none
+	site   *catalog.ColdSite // nil in a file of data format 9
 }
 
 func parseNote(content []byte) note {

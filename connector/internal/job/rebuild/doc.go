@@ -9,8 +9,8 @@
 //     cut has taken long, another pass comes first.
 //  5. A final pass follows, and one catalog command swaps the tables and resumes all writes.
 //
-// A direct write that has waited for long may end its pause. The rebuild then returns to step 4. Below
-// data format 10, direct writes are rejected from the beginning instead.
+// A direct write that has waited for long may end its pause. The rebuild then returns to step 4. A rebuild
+// that a release before 0.7.0 has begun rejects direct writes from the beginning instead.
 //
 // After each pass, the hidden table has exactly the converted rows of the old one as of the pass's
 // timestamp. Rows that collide under the new key would break that, so both tables are counted.
