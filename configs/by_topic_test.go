@@ -60,7 +60,7 @@ func TestCreateTablesKeys(t *testing.T) {
 	const creates = `table: "{topic}", topics_regex: '^pg', create_tables: true`
 	for connector, want := range map[string]string{
 		creates: "create_tables: true\n    max_tables: 500\n",
-		`table: "{topic}", topics_regex: '^shop', create_tables: true, edition: 2, time_zone: UTC`: "time_zone: UTC",
+		`table: "{topic}", topics_regex: '^shop', create_tables: true, time_zone: UTC`: "time_zone: UTC",
 		creates + `, format: csv`:                                    "does not accept create_tables",
 		creates + `, max_tables: 0`:                                  "a number of tables",
 		`table: "{topic}", topics: [1st], create_tables: true`:       "create_tables: has no effect without topics_regex",

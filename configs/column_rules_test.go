@@ -20,7 +20,7 @@ tables:
       - {name: plan, type: string, nullable: true, from: props.plan}
       - {name: written_at, type: timestamp, set: write_time}
     primary_key: [hour]
-connectors: [{name: c, edition: 2, topics: [t], table: t, write: merge, add: {day: timestamp}}]
+connectors: [{name: c, topics: [t], table: t, write: merge, add: {day: timestamp}}]
 `
 
 func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {

@@ -77,7 +77,7 @@ func (c *connectorSettings) read(known tables) {
 	c.readTableName(known)
 	c.readKeys()
 	c.checkKafka()
-	c.checkTranslated()
+	c.checkEdition()
 	c.checkDeadLetterTopic()
 	c.checkStartOffsets()
 	c.readFields()

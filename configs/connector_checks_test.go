@@ -21,7 +21,7 @@ tables:
   - {name: preset, type: json, nullable: true, default: "{}"}
   - {name: extra, type: json, nullable: true}
 connectors:
-- {name: c, topics: [t], table: t, edition: 2, %s}
+- {name: c, topics: [t], table: t, %s}
 `
 	for settings, want := range map[string]string{
 		rescuing:                                    "",
@@ -47,7 +47,7 @@ connectors:
 const typedNested = "nested: typed"
 
 func TestTypedNestedNeedsEvolve(t *testing.T) {
-	if _, err := Parse("n.yaml", []byte(fileWithFormat("", "edition: 2, "+typedNested)), nil, nil); !strings.Contains(fmt.Sprint(err),
+	if _, err := Parse("n.yaml", []byte(fileWithFormat("", typedNested)), nil, nil); !strings.Contains(fmt.Sprint(err),
 		"only evolve adds columns") {
 		t.Errorf("got %v", err)
 	}

@@ -1,6 +1,6 @@
 package configs
 
-// A connector's settings: their fields, their keys in the file, their values, and the edition.
+// A connector's settings: their fields, their keys in the file, and their values.
 
 import (
 	"regexp"
@@ -13,7 +13,7 @@ import (
 // Connector ingests topics into one table.
 type Connector struct {
 	Name              string
-	Edition           int      // 1 or 2; 0 if not set, which means 1
+	Edition           int      // 0 if not set; see old_edition.go
 	Kafka             string   // a name in Config.KafkaClusters; "" means Config.Kafka
 	Topics            []string // nil when TopicsRegex is set
 	TopicsRegex       string   // "" when Topics is set
@@ -30,6 +30,8 @@ type Connector struct {
 	TimestampUnit     TimestampUnit
 	TimeZone          string // for times without a zone, such as Europe/Berlin; "" if not set
 	EmptyAsNull       bool
+	Nulls             Nulls    // "" if not set, which means NullsKeep
+	Bytes             Bytes    // "" if not set, which means BytesText
 	Decimals          Decimals // "" if not set
 	CSV               CSV
 	Envelope          Envelope
@@ -94,6 +96,8 @@ func (k *Connector) keySpecs() []keySpec {
 		optionalKey("rescue", &k.Rescue, parseText),
 		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
+		optionalKey("nulls", &k.Nulls, choice(NullsKeep, NullsDefault)),
+		optionalKey("bytes", &k.Bytes, choice(BytesText, BytesBase64)).only(format.HasBytes()),
 		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(format.Delimited),
 		k.Envelope.keySpec().only(format.Envelopes),
 		sectionKey("hbase", k.HBase.keySpecs(), !format.Cells).only(format.Cells),
@@ -154,6 +158,24 @@ const (
 	WriteInsert  Write = "insert"
 	WriteChanges Write = "changes"
 	WriteMerge   Write = "merge"
+)
+
+// Nulls determines what a record's null becomes in a nullable column that has a default.
+type Nulls string
+
+// The values of nulls.
+const (
+	NullsKeep    Nulls = "keep"
+	NullsDefault Nulls = "default"
+)
+
+// Bytes determines how a field of bytes fills a string column, and a field of text a binary column.
+type Bytes string
+
+// With BytesText, the column takes the same bytes. With BytesBase64, the text is base64.
+const (
+	BytesText   Bytes = "text"
+	BytesBase64 Bytes = "base64"
 )
 
 // TimestampUnit is the unit of a number that is read into a timestamp column.
@@ -257,20 +279,4 @@ func (a Add) String() string {
 		return timePrefix + a.Header
 	}
 	return string(a.From)
-}
-
-// Editions, with which a connector opts in to results that differ from a release's documented
-// behavior.
-
-// NewestEdition is the edition that new connectors should use.
-const NewestEdition = 2
-
-func parseEdition(v yamldoc.Value) (int, error) {
-	switch v.Text {
-	case "1":
-		return 1, nil
-	case "2":
-		return 2, nil
-	}
-	return 0, yamldoc.Got(v, "1 or 2")
 }

@@ -111,6 +111,25 @@ func ParseStoredDefinition(text string) (*Config, error) {
 	return r.result(c)
 }
 
+// ParseShownDefinition reads the tables and connectors that ShownDefinition wrote. Their secrets are
+// placeholders.
+func ParseShownDefinition(text string) (*Config, error) {
+	r, root := parseStored(text)
+	c := &Config{}
+	if root == nil {
+		return r.result(c)
+	}
+
+	for _, k := range root.Get("connectors").List() {
+		if secret := k.Get("hash_secret"); secret != nil {
+			secret.Text = strings.Repeat("x", hashSecretBytesMin)
+		}
+	}
+	root.Entries = slices.DeleteFunc(root.Entries, func(e yamldoc.Entry) bool { return e.Key.Text != "tables" && e.Key.Text != "connectors" })
+	r.readDefinition(r.section(root, "", "", root.At), c)
+	return r.result(c)
+}
+
 // parseStored parses a stored definition. Its nodes have no lines, because no user has that text.
 func parseStored(text string) (*reader, *yamldoc.Node) {
 	r, root := parseFile(storedName, []byte(text), nil, nil)

@@ -61,7 +61,7 @@ func TestSubmissionHasOnlyTheDefinitionAndItsReferences(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "a.avsc"), []byte(`"long"`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const connector = `[{name: z, topics: ["${env:TOPIC}"], table: shop_b, format: avro, schema_file: a.avsc, edition: 2}]`
+	const connector = `[{name: z, topics: ["${env:TOPIC}"], table: shop_b, format: avro, schema_file: a.avsc}]`
 	for _, text := range []string{
 		nodeSections + "connectors: " + connector,
 		"connectors: " + connector + "\nkafka:\n  sasl:\n    password: hunter2${env:PASSWORD}\n" + smallest,
@@ -72,7 +72,7 @@ func TestSubmissionHasOnlyTheDefinitionAndItsReferences(t *testing.T) {
 			s.Cluster != "c" {
 			t.Fatalf("%s: sent %s without %v: %v", text, sent, omitted, err)
 		}
-		s.Add = true // the stored history has no effect, which edition 2 would make an error
+		s.Add = true
 		c, err := s.Resolve(mustParse(t, nodeSections+shop), acceptAll)
 		if err != nil || c.Connectors[1].Schema.Text != `"long"` || c.Connectors[1].Topics[0] != "TOPIC" || len(c.Tables) != 2 {
 			t.Errorf("%s: got %+v, %v", text, c, err)

@@ -40,9 +40,7 @@
 //
 // # Settings without effect
 //
-// A setting that would have no effect is an error in a file that uses edition or key_format. In
-// other files it is only a warning, because released versions accept those files. no_effect.go
-// detects such settings.
+// A setting that would have no effect is an error. no_effect.go detects such settings.
 //
 // # Paths
 //

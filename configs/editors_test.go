@@ -172,7 +172,7 @@ func TestVersionsThatAreNotInCommitOrderGetAWarning(t *testing.T) {
 	for path, want := range map[string]int{"source.ts_ms": 1, "source.pos": 1, "source.lsn": 0} {
 		file := head + "tables: [{name: t, columns: [{name: id, type: int64}, {name: v, type: int64}], " +
 			"primary_key: [id], version_column: v}]\n" +
-			"connectors: [{name: c, edition: 2, table: t, topics: [t], format: debezium-json, fields: {v: " + path + "}}]\n"
+			"connectors: [{name: c, table: t, topics: [t], format: debezium-json, fields: {v: " + path + "}}]\n"
 		var warnings []Fault
 		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) })); faults != nil ||
 			len(warnings) != want {

@@ -108,7 +108,7 @@ const (
 )
 
 // checkDebezium sets the default of write to changes, and rejects settings that would produce an
-// incorrect table. With edition 2, insert keeps a history of all events.
+// incorrect table. Insert keeps a history of all events.
 func (c *connectorSettings) checkDebezium() {
 	if !c.isDebezium() && !c.Envelope.isSet() {
 		return
@@ -117,11 +117,11 @@ func (c *connectorSettings) checkDebezium() {
 	if c.Envelope.isSet() {
 		source = "an envelope"
 	}
-	if history := c.Write == WriteInsert && c.Edition >= 2; !history {
-		if n := c.Node("write"); n != nil && (n.Text == string(WriteUpsert) || n.Text == string(WriteInsert) || c.Write == WriteMerge) {
+	if c.Write != WriteInsert {
+		if n := c.Node("write"); n != nil && (n.Text == string(WriteUpsert) || c.Write == WriteMerge) {
 			c.Report(n.At, c.Object("write"),
 				yamldoc.Problemf("got %s, but %s has updates and deletes", n.Text, source).
-					WithHint("set write: changes, or remove it; with edition: 2, write: insert keeps each event as a row"))
+					WithHint("set write: changes, or remove it; write: insert keeps each event as a row"))
 		}
 		c.Write = WriteChanges
 	}

@@ -31,22 +31,9 @@ const (
 // format returns the properties of the connector's format.
 func (k *Connector) format() *recordformat.Format { return recordformat.Of(k.Format) }
 
-// Translated reports whether the connector's records are rewritten as any number of JSON rows. Such
-// a connector needs data format 7, and always has edition 2.
+// Translated reports whether the connector's records are rewritten as any number of JSON rows.
 func (k *Connector) Translated() bool {
 	return k.format().Translated || k.Envelope.isSet()
-}
-
-// checkTranslated must run after the keys are read.
-func (c *connectorSettings) checkTranslated() {
-	if !c.Translated() {
-		return
-	}
-	if c.Edition == 1 {
-		c.Report(c.Node("edition").At, c.Object("edition"),
-			yamldoc.Problem{Message: "got 1, but these records need edition 2", Hint: "remove it"})
-	}
-	c.Edition = NewestEdition
 }
 
 func (f Format) defaultUnit() TimestampUnit {
@@ -186,8 +173,8 @@ func (c *connectorSettings) checkKeyFormat() {
 	}
 	bare := c.KeyFormat == KeyBinary || c.KeyFormat == KeyText
 	switch {
-	case c.format().InlineSchemas:
-		c.notOfFormat("key_format")
+	case c.format().InlineSchemas && c.KeyFormat != KeyText:
+		fault(fmt.Sprintf("got %s, but the keys of %s are JSON", c.KeyFormat, c.Format), "remove it, or write text for the key's entire text")
 	case c.KeySchema.Text != "":
 		fault("got both key_format and a key_schema, want one of them", "")
 	case !bare && c.format().Encoding != recordformat.Encoding(c.KeyFormat):

@@ -3,7 +3,6 @@ package configs
 // Detection of settings that are valid but have no effect in their context.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,9 +10,9 @@ import (
 	"nyala/store/schema"
 )
 
-// ineffectiveSetting is a setting that has no effect. Releases accepted most of these, so one is an
-// error only in a file that uses a key that no release supports. A default value is never reported,
-// because Config.Print writes defaults.
+// ineffectiveSetting is a setting that has no effect. It is an error, unless the cluster's stored
+// definition has it already: that must stay readable, and open to changes of its other parts. A default
+// value is never reported, because Config.Print writes defaults.
 type ineffectiveSetting struct {
 	at     yamldoc.Position
 	object string
@@ -40,10 +39,8 @@ func (r *reader) reportIneffective(known tables, connectors []*connectorSettings
 		found = append(found, known.byName[name].ineffectiveSource(connectors)...)
 		found = append(found, known.byName[name].ineffectiveVersion(connectors)...)
 	}
-	strict := false
 	ofTables := map[*section][][]ineffectiveSetting{} // one element of connectors may expand to several
 	for _, c := range connectors {
-		strict = strict || c.Edition != 0 || c.KeyFormat != "" || c.Rows != "" || c.Decimals != ""
 		ofTables[c.section] = append(ofTables[c.section], c.ineffectiveSettings())
 	}
 	for _, c := range connectors {
@@ -55,13 +52,29 @@ func (r *reader) reportIneffective(known tables, connectors []*connectorSettings
 		}
 		delete(ofTables, c.section)
 	}
+	r.ineffective = found
 	for _, s := range found {
-		if strict && !s.harmless && s.at.File != storedName {
+		if !s.harmless && !r.isStored(s) {
 			r.Report(s.at, s.object, s.why)
 		} else {
 			r.warn(s.at, "warning: "+s.object, s.why)
 		}
 	}
+}
+
+// isStored reports whether the cluster's definition has a setting without effect already.
+func (r *reader) isStored(s ineffectiveSetting) bool {
+	isSame := func(stored ineffectiveSetting) bool { return stored.object == s.object && stored.why == s.why }
+	return s.at.File == storedName || (r.tolerated != nil && slices.ContainsFunc(r.tolerated(), isSame))
+}
+
+// ineffectiveSettings lists those of a cluster's definition.
+func (c *Config) ineffectiveSettings() []ineffectiveSetting {
+	r, root := parseStored(c.StoredDefinition())
+	if root != nil {
+		r.readDefinition(r.section(root, "", "", root.At), &Config{})
+	}
+	return r.ineffective
 }
 
 func (t *tableSettings) ineffectiveSettings() (list []ineffectiveSetting) {
@@ -84,7 +97,7 @@ func (t *tableSettings) ineffectiveSettings() (list []ineffectiveSetting) {
 }
 
 // ineffectiveVersion reports a version that no record is compared with, because each has a key of its own. It is
-// only a warning, because releases accepted it in every edition, and direct writes still compare it.
+// only a warning, because direct writes still compare it.
 func (t *tableSettings) ineffectiveVersion(all []*connectorSettings) []ineffectiveSetting {
 	offset := ""
 	for _, c := range all {
@@ -204,34 +217,11 @@ func (c *connectorSettings) ineffectiveForFormat() (list []ineffectiveSetting) {
 		list = append(list, c.ineffective("on_truncate", "with write: insert, a truncation is stored as a row like any other event",
 			"remove it"))
 	}
-	if c.isDebezium() && c.Edition < 2 {
-		list = append(list, c.ineffectiveKeyZones()...)
-	}
 	return list
 }
 
 func (c *connectorSettings) isDebezium() bool {
 	return c.format().Debezium
-}
-
-// ineffectiveKeyZones lists the zones set for primary key columns. Edition 1 applies them only to
-// text.
-func (c *connectorSettings) ineffectiveKeyZones() (list []ineffectiveSetting) {
-	for _, name := range c.table.PrimaryKey {
-		key := "time_zone"
-		if c.fields[name].Zone != "" {
-			key = "fields"
-		} else if c.TimeZone == "" {
-			continue
-		}
-		if _, ofValue := c.valuePath(name); ofValue && c.table.columns[name].Type.kind() == schema.Timestamp {
-			s := c.ineffective(key, fmt.Sprintf("in edition 1, a DATETIME in primary key column %s is read as UTC", name),
-				"edition: 2 applies the zone, which changes the rows' keys")
-			s.harmless = true
-			list = append(list, s)
-		}
-	}
-	return list
 }
 
 // ineffectiveFields lists the paths in fields that can never match.

@@ -15,9 +15,7 @@ connectors:
 - {name: c, topics: [a, b], %s}
 `
 
-// TestIdleSettingsAreWarningsUnlessTheFileIsNew relies on the fact that no release accepts a file
-// with an edition.
-func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
+func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 	const debezium = "table: a, format: debezium-json, "
 	for _, c := range []struct {
 		table, connector string
@@ -55,18 +53,16 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 		{"", "table: a, fields: {card: id}, hash_columns: [card], hash_secret: 0123456789abcdef", "id keeps the field of card", true},
 		{"", "table: a, drop_fields: [cvv]", "no column reads this field", true},
 	} {
-		for _, edition := range []string{"", "edition: 2, "} {
-			var warnings []Fault
-			file := fmt.Sprintf(ineffectiveFile, c.table, edition+c.connector)
-			_, faults := testEnv{}.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) }))
-			message, other := warnings, []Fault(faults)
-			if edition != "" && !c.harmless {
-				message, other = other, message
-			}
-			named := len(message) == 1 && message[0].Line > 0 && strings.Contains(message[0].Error(), c.want)
-			if len(other) > 0 || c.want == "" && len(message) > 0 || c.want != "" && !named {
-				t.Errorf("%s %s%s: got the warnings %v and the faults %v, want %q", c.table, edition, c.connector, warnings, faults, c.want)
-			}
+		var warnings []Fault
+		file := fmt.Sprintf(ineffectiveFile, c.table, c.connector)
+		_, faults := testEnv{}.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) }))
+		message, other := []Fault(faults), warnings
+		if c.harmless {
+			message, other = other, message
+		}
+		named := len(message) == 1 && message[0].Line > 0 && strings.Contains(message[0].Error(), c.want)
+		if len(other) > 0 || c.want == "" && len(message) > 0 || c.want != "" && !named {
+			t.Errorf("%s %s: got the warnings %v and the faults %v, want %q", c.table, c.connector, warnings, faults, c.want)
 		}
 	}
 }
@@ -76,7 +72,7 @@ func TestKeyFormatMustFitTheConnector(t *testing.T) {
 		"table: a, key_format: binary":                                   "keys are read only for tombstones and for add",
 		"table: b, key_format: binary, write: changes":                   "a tombstone needs id and at",
 		"table: a, key_format: avro, write: changes":                     "need values in the same format",
-		"table: a, key_format: text, format: debezium-json":              "does not accept key_format",
+		"table: a, key_format: binary, format: debezium-json":            "the keys of debezium-json are JSON",
 		`table: a, key_format: text, format: avro, key_schema: '"long"'`: "want one of them",
 	} {
 		_, faults := testEnv{}.parse(t, "nyala.yaml", fmt.Sprintf(ineffectiveFile, "", settings))
@@ -86,18 +82,18 @@ func TestKeyFormatMustFitTheConnector(t *testing.T) {
 	}
 }
 
-var keyed = fmt.Sprintf(ineffectiveFile, "", "table: a, edition: 2, key_format: binary, write: changes")
+var keyed = fmt.Sprintf(ineffectiveFile, "", "table: a, key_format: binary, write: changes")
 
-func TestEditionAndKeyFormatArePrinted(t *testing.T) {
+func TestKeyFormatIsPrinted(t *testing.T) {
 	c, faults := testEnv{}.parse(t, "nyala.yaml", keyed)
-	if faults != nil || c.Connectors[0].Edition != 2 || c.Connectors[0].KeyFormat != KeyBinary {
+	if faults != nil || c.Connectors[0].KeyFormat != KeyBinary {
 		t.Fatalf("got %+v, %v", c, faults)
 	}
 	checkPrintsAgain(t, testEnv{}, "nyala.yaml", c)
 }
 
 func TestOnTruncateIsIdleInAHistory(t *testing.T) {
-	file := fmt.Sprintf(ineffectiveFile, "", "table: a, edition: 2, format: debezium-json, write: insert, on_truncate: skip")
+	file := fmt.Sprintf(ineffectiveFile, "", "table: a, format: debezium-json, write: insert, on_truncate: skip")
 	if _, faults := (testEnv{}).parse(t, "nyala.yaml", file); len(faults) != 1 ||
 		!strings.Contains(faults[0].Message, "on_truncate: has no effect") {
 		t.Errorf("got %v", faults)

@@ -184,6 +184,9 @@ func (p *printer) connector(k Connector) {
 		if p.stored && key.name == "hash_secret" {
 			key.yaml = scalarText(k.HashSecret.Reveal())
 		}
+		if p.portable && key.name == "edition" && k.Edition != LastEdition { // a user could not apply it again
+			continue
+		}
 		if !key.omit {
 			p.line(1, lead+key.name+": "+key.yaml)
 			lead = "  "

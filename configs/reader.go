@@ -24,6 +24,10 @@ type reader struct {
 	running    []Connector         // those of the definition that the Submission changes
 	kafkas     map[string]*Kafka   // those of the file by name, valid or not; nil skips the checks against them
 
+	ineffective []ineffectiveSetting // those of the text; set by reportIneffective
+	// tolerated returns those of the definition that the Submission changes. It is nil for other texts.
+	tolerated func() []ineffectiveSetting
+
 	defaultMemory int64 // set by MemoryLimit; 0 means defaultMemoryBytes
 
 	onDisk bool // set by Load

@@ -10,7 +10,7 @@ import (
 const withSource = `tables:
   - {name: t, created_from: db, created_as: db_shop_t, source: {table: shop.t, key: [id], shared: true, labels: true},
      columns: [{name: id, type: int64}], primary_key: [id]}
-connectors: [{name: all, topics_regex: '^db$', table: "{topic}", create_tables: true, edition: 2,
+connectors: [{name: all, topics_regex: '^db$', table: "{topic}", create_tables: true,
               envelope: {like: canal, before_prefix: BI_}}]
 `
 

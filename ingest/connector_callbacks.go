@@ -185,6 +185,11 @@ func (h callbackHost) BeginTruncation(ctx context.Context, source offsets.Source
 // Mirrors implements Host.
 func (h callbackHost) Mirrors() Mirrors { return h.options.Mirrors }
 
+// Undecodable implements Host.
+func (callbackHost) Undecodable(context.Context, offsets.Source, offsets.Range, func(int64)) error {
+	return nil
+}
+
 // UnknownSchemas implements Host.
 func (h callbackHost) UnknownSchemas(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error {
 	if h.options.UnknownSchemas == nil {

@@ -78,6 +78,8 @@ type Host interface {
 	UnknownSchemas(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// Overflows is like UnknownSchemas, for the dead letters with the code Overflow.
 	Overflows(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// Undecodable is like UnknownSchemas, for the dead letters of DecodeStage.
+	Undecodable(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// DeadLetters is like UnknownSchemas, for all dead letters. It is called only below EarlierRuns.
 	DeadLetters(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// EarlierRuns returns the offset from which no earlier run has decided a record of a source.
@@ -177,6 +179,11 @@ func (BaseHost) UnknownSchemas(context.Context, offsets.Source, offsets.Range, f
 
 // Overflows visits nothing.
 func (BaseHost) Overflows(context.Context, offsets.Source, offsets.Range, func(int64)) error {
+	return nil
+}
+
+// Undecodable visits nothing.
+func (BaseHost) Undecodable(context.Context, offsets.Source, offsets.Range, func(int64)) error {
 	return nil
 }
 

@@ -58,6 +58,9 @@ type SettingsVersions struct {
 	// Generations returns those of the table's logs. If it is nil, or kept is false, all offsets are
 	// stored as they are.
 	Generations func() (logs generation.Logs, kept bool)
+	// Window has, for each source, the offset from which this decoder has decided the records of an
+	// older decoder's settings again.
+	Window map[offsets.Source]int64
 }
 
 // SettingsVersion is one version of the settings.
@@ -68,6 +71,8 @@ type SettingsVersion struct {
 	Schema  *schema.Schema // schema for decoding; nil: the layout's
 	// offset where the version starts; 0 for an unlisted source
 	From map[offsets.Source]int64
+	// OfOlderDecoder is set if an older release may have given its records other outcomes.
+	OfOlderDecoder bool
 }
 
 // schema returns the schema for decoding. All schemas of a table route a row to the same tablet.

@@ -40,9 +40,10 @@ type worker struct {
 	partitioning  partitioning
 	rescued       []decode.Rescued // from the current chunk; countChunk resets it
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
-	unknown    offsetSet
-	rewound    offsetSet // dead letters of earlier runs; nil: not read yet
-	overflowed offsetSet // records that tablets rejected before; nil: not read yet
+	unknown         offsetSet
+	rejectedByOlder offsetSet // likewise, those that an older decoder rejected
+	rewound         offsetSet // dead letters of earlier runs; nil: not read yet
+	overflowed      offsetSet // records that tablets rejected before; nil: not read yet
 }
 
 // run is the owner's goroutine. session.close waits for it.
@@ -147,6 +148,9 @@ func (w *worker) mayStartChunk(first *kgo.Record) bool {
 // recallLetters reads the dead letters that decide the outcome of records from an offset on.
 func (w *worker) recallLetters(offset int64) error {
 	if err := w.recallUnknown(offset); err != nil {
+		return err
+	}
+	if err := w.recallOlder(offset); err != nil {
 		return err
 	}
 	if err := w.recallRewound(offset); err != nil {
@@ -418,12 +422,15 @@ func (w *worker) addRecord(c *chunk, record *kgo.Record, index int32) (failed fa
 	}
 
 	// A record that is already a dead letter must not also become a row, although its sum may fit by
-	// this time, or the registry may have its schema.
+	// this time, the registry may have its schema, or the decoder may be a newer one.
 	if w.overflowed.has(record.Offset) {
 		return w.rejectRecord(record, &overflowedBefore), nil
 	}
 	if w.unknown.has(record.Offset) {
 		return w.rejectRecord(record, &wasUnknown), nil
+	}
+	if w.rejectedByOlder.has(record.Offset) {
+		return w.rejectRecord(record, &rejectedByOlder), nil
 	}
 
 	op, why := w.converter.Convert(record, c.rows)

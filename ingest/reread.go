@@ -53,7 +53,8 @@ type RereadSource struct {
 
 	// The records of Wanted that were rejected for an unknown schema; nil: not read yet. It is a
 	// pointer so that the struct stays comparable.
-	unknown *offsetSet
+	unknown         *offsetSet
+	rejectedByOlder *offsetSet // likewise, those that an older decoder rejected
 }
 
 // Rereader reads previously ingested records again, and converts them to rows as ingestion does. It

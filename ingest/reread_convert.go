@@ -35,6 +35,9 @@ type Reread struct {
 	// Truncations are the offsets of records that delete all rows of their Scopes.
 	Truncations []int64
 	Scopes      []batch.Scope
+	// OlderBelow is the offset below which only an older release's decoder has decided these records, so
+	// that their stored outcomes may differ. It is 0 if there are no such records.
+	OlderBelow int64
 
 	chunk *rereadConverter
 }
@@ -64,22 +67,23 @@ func (r *Reread) Refused(rows []int) batch.Batch {
 
 // rereadConverter turns records into a Reread. It reuses its memory.
 type rereadConverter struct {
-	options    *RereadOptions
-	versions   *SettingsVersions
-	converters []*converter   // by settings version; nil where the settings cannot be read
-	unusable   []error        // by settings version: why there is no converter
-	unknown    offsetSet      // the records of the current source that were rejected for an unknown schema
-	schema     *schema.Schema // the schema of rows
-	source     offsets.Source
-	records    []*kgo.Record
-	rows       *batch.Builder
-	letters    *batch.Builder
-	rejected   *batch.Builder
-	offsets    []int64
-	from       []int32 // per row: its record
-	ops        []batch.Op
-	formers    formerRows
-	out        Reread
+	options         *RereadOptions
+	versions        *SettingsVersions
+	converters      []*converter   // by settings version; nil where the settings cannot be read
+	unusable        []error        // by settings version: why there is no converter
+	unknown         offsetSet      // the records of the current source that were rejected for an unknown schema
+	rejectedByOlder offsetSet      // those that an older decoder has rejected
+	schema          *schema.Schema // the schema of rows
+	source          offsets.Source
+	records         []*kgo.Record
+	rows            *batch.Builder
+	letters         *batch.Builder
+	rejected        *batch.Builder
+	offsets         []int64
+	from            []int32 // per row: its record
+	ops             []batch.Op
+	formers         formerRows
+	out             Reread
 }
 
 func (c *rereadConverter) init(o *RereadOptions) error {
@@ -146,6 +150,9 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	if err := c.recallUnknown(ctx, s, version); err != nil {
 		return 0, err
 	}
+	if err := c.recallOlder(ctx, s, version); err != nil {
+		return 0, err
+	}
 	generationEnd, err := converter.useGeneration(c.versions, s.Source, first)
 	if err != nil {
 		return 0, fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
@@ -191,6 +198,7 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	// A column that the version lacks gets its default or null, as in the table.
 	rows := c.rows.View()
 	c.out.Span.Next = next
+	c.out.OlderBelow = c.versions.olderBelow(s.Source, version, next)
 	c.out.Rows = *FillWritten(&rows, c.ops, c.options.Schema.Columns)
 	c.out.Letters = c.letters.View()
 	c.out.Offsets = c.offsets
@@ -223,6 +231,10 @@ func (c *rereadConverter) addRecord(ctx context.Context, converter *converter, i
 	c.out.Records++
 	if c.unknown.has(record.Offset) {
 		appendDeadLetter(c.letters, c.source, record, &wasUnknown)
+		return nil
+	}
+	if c.rejectedByOlder.has(record.Offset) {
+		appendDeadLetter(c.letters, c.source, record, &rejectedByOlder)
 		return nil
 	}
 

@@ -14,6 +14,7 @@ type Definition struct {
 	Revision uint64 `json:"revision"` // 0 before the first; Text is then from the node's file
 	Text     string `json:"text"`
 	Newest   uint64 `json:"newest,omitempty"` // set if Revision is an earlier one
+	Format   int    `json:"format,omitempty"` // the cluster's data format; releases up to 0.7.0 omit it
 }
 
 // Revision is an element of GET /api/v1/definition/revisions.

@@ -71,7 +71,7 @@ type Verification struct {
 	Cluster   string `json:"cluster"`
 	Timestamp int64  `json:"timestamp"`         // of the table's snapshot, in microseconds since 1970
 	Rebuilt   bool   `json:"rebuilt,omitempty"` // records from before the rebuild are not compared
-	Exact     bool   `json:"exact"`             // no difference, apart from ByHand
+	Exact     bool   `json:"exact"`             // no difference, apart from ByHand and OlderRelease
 	Complete  bool   `json:"complete"`          // and everything could be checked
 	// DeletesExpired means that versioned deletes may have left the history. The older rows that they
 	// would have kept out count as not checkable.
@@ -89,6 +89,10 @@ type Verification struct {
 	Open         int64            `json:"open"`              // records in flight, which may or may not be in the table
 	Seconds      float64          `json:"seconds"`
 	Sources      []VerifiedSource `json:"sources"`
+
+	// OlderRelease counts the rows and dead letters that differ from records which only an older release has
+	// decoded. That release gave some records other outcomes.
+	OlderRelease int64 `json:"older_release,omitempty"`
 
 	// LostRows counts the rows that nyala unsafe drop-rowset has given up. They explain differences, but excuse none.
 	LostRows int64 `json:"lost_rows,omitempty"`

@@ -251,6 +251,8 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 			c.addDeletedGap(&next, Skip{Move: Move{Position: end}, First: lowered})
 		}
 
+		next.Window = next.Window.rewound(&next, source, lowered, c.now)
+
 		if lowered < next.Versions[0].beginning(source) {
 			// The versions for the records below were forgotten. Use the oldest remaining one for
 			// them, which is better than losing the rows.

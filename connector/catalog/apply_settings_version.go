@@ -163,6 +163,9 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 	if c.view().Supports(featureOldRecords) {
 		next.Former = old.formerAfterChange(c.now, starts)
 	}
+	if c.view().Supports(FeatureOneDecoder) && !IsOfThisDecoder(old.InForce().Settings) {
+		next.Window = c.windowBelow(old, starts)
+	}
 	next.Coming = nil
 	next.Cutting = false
 	next.Unread = nil

@@ -335,6 +335,9 @@ type Connector struct {
 	// Former are the settings that it had before the active ones, oldest first. They are recorded from format
 	// 10 on (former_settings.go).
 	Former []FormerSettings `json:"former,omitempty"`
+	// Window has the records that two decoders may have decided. A settings version that follows one of an
+	// older decoder sets it, and a recovery extends it (decoder.go).
+	Window Window `json:"window,omitzero"`
 	// Reread are the checkpoints from before a recovery, sorted by source. Records below them were
 	// already processed once, and are being read again.
 	Reread []Position `json:"reread,omitempty"`

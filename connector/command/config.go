@@ -4,7 +4,6 @@ package command
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,10 +16,11 @@ func (p *program) configCommand() *cobra.Command {
 		Use:   "check FILE",
 		Short: "Report all errors in a configuration file",
 		Long: `Reports every error in a configuration file with its line and column, and suggests the closest valid
-name. Also warns about settings that have no effect or may be unintended. Starts nothing. The exit
+name. Also warns about settings that may be unintended. Starts nothing. The exit
 status is 0 if the file is valid, and 2 if it is not.
 
-With --server or --config, it also checks that the cluster can follow the file, as nyala apply does.`,
+With --server or --config, it also checks that the cluster can follow the file, as nyala apply does.
+If the cluster has yet to be upgraded to this binary, it lists what the upgrade changes for it.`,
 		Args: arguments("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := configs.Load(args[0], control.DecodingChecks(),
@@ -31,7 +31,6 @@ With --server or --config, it also checks that the cluster can follow the file, 
 			if err := p.checkAccessFiles(args[0], c); err != nil {
 				return err
 			}
-			p.recommendEdition(c)
 			fmt.Fprintf(p.stderr, "%s is valid: cluster %s with %s, %s, %s\n", args[0], c.Cluster.Name,
 				plural(len(c.Cluster.Nodes), "node"), plural(len(c.Tables), "table"),
 				plural(len(c.Connectors)+len(c.Creators), "connector"))
@@ -61,22 +60,4 @@ With --server or --config, it also checks that the cluster can follow the file, 
 	}
 	return onlyCommands(&cobra.Command{Use: "config", Short: "Check, print or infer a configuration, or show the cluster's"}, check,
 		printing, p.inferCommand(), p.pullCommand(), p.historyCommand())
-}
-
-// recommendEdition lists the connectors that do not set an edition.
-func (p *program) recommendEdition(c *configs.Config) {
-	var names []string
-	for _, k := range c.Connectors {
-		if k.Edition == 0 {
-			names = append(names, k.Name)
-		}
-	}
-	if len(names) > 0 {
-		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). "+
-			"It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
-			"Read \"Editions\" in docs/reference/configuration.md before you change a connector that has written rows; "+
-			"edition: 1 keeps its "+
-			"behavior.\n\n",
-			configs.NewestEdition, plural(len(names), "connector"), strings.Join(names, ", "))
-	}
 }

@@ -71,19 +71,24 @@ func (p *program) checkWithCluster(ctx context.Context, client *api.Client, args
 	if err != nil {
 		return err
 	}
+
+	var file *configs.Config
+	var invalid error
 	if len(omitted) > 0 && args[0] != "-" {
-		c, err := configs.Load(args[0], control.DecodingChecks())
-		if err == nil {
-			err = p.checkAccessFiles(args[0], c)
-		}
-		if err != nil {
-			return err
-		}
-		if !c.HasDefinition() {
-			fmt.Fprintf(p.stderr, "%s is valid, and has no definition to compare with the cluster's\n", args[0])
-			return nil
+		if file, invalid = configs.Load(args[0], control.DecodingChecks()); invalid == nil {
+			invalid = p.checkAccessFiles(args[0], file)
 		}
 	}
+
+	// A file that only this release rejects is one more change, and must not hide the others.
+	if err := cmp.Or(invalid, p.listUpgradeChanges(ctx, client, file)); err != nil {
+		return err
+	}
+	if file != nil && !file.HasDefinition() {
+		fmt.Fprintf(p.stderr, "%s is valid, and has no definition to compare with the cluster's\n", args[0])
+		return nil
+	}
+
 	plan, err := p.submit(ctx, client, api.ApplyRequest{Submission: in, DryRun: true})
 	if err == nil {
 		p.showPlan(p.stdout, plan)

@@ -219,6 +219,7 @@ func (p *program) printVerified(v verified) error {
 		{v.LostTablets, "tablets were lost, so the table may lack rows that Kafka does not have: see nyala gaps"},
 		{v.ReorderedTablets, "tablets were refilled from several partitions, so a row may have older values than before: see nyala gaps"},
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
+		{v.OlderRelease, "rows or dead letters differ from records that an older release has decoded: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
 		{v.NotCheckable - v.uncheckedTotals(), "rows or dead letters could not be checked: Kafka has deleted their records" +
 			v.ifRebuilt(", or they predate the rebuild") + v.ifDeletesExpired(", or a newer delete may have left the history")},
@@ -286,6 +287,7 @@ func (p *program) printTotalReasons(format string, rows map[string]int64) {
 // singular rewrites the lines above for a count of one.
 var singular = strings.NewReplacer("offsets have", "offset has", "offsets precede", "offset precedes", "offsets are", "offset is",
 	"records were", "record was", "records belong to ranges", "record belongs to a range", "rows differ", "row differs",
+	"rows or dead letters differ from records", "row or dead letter differs from a record",
 	"dead letters are", "dead letter is", "rows or dead letters", "row or dead letter", "their records", "its record",
 	"they predate", "it predates", "rows keep", "row keeps", "rows have", "row has", "tablets were", "tablet was", "were not", "was not")
 
@@ -306,6 +308,8 @@ func (v verified) words() string {
 		return "no total could be checked"
 	case v.NothingChecked:
 		return "nothing could be checked"
+	case v.OlderRelease > 0:
+		return "exact, except for records of an older release"
 	case v.ReorderedTablets > 0:
 		return "exact, except for the order of partitions in a refill"
 	case v.uncheckedTotals() > 0 && v.ByHand > 0:

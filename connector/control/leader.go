@@ -219,8 +219,7 @@ func planAgreed(wanted catalog.Wanted, view *catalog.Snapshot, times catalog.Tim
 
 	// Commands are held back only after that, because a second plan would bring them back.
 	candidates := append(forUndefined, afterLeftOut(leftOut, planned)...)
-	agreed, settingsErrs := nodes.agreed(candidates, Fingerprint(view.Definition.Newest().Text))
-	errs = append(errs, settingsErrs...)
+	agreed := nodes.agreed(candidates, Fingerprint(view.Definition.Newest().Text))
 
 	// A newer format may allow further commands, so it is raised first and alone.
 	if supported := nodes.format(view.Format, catalog.NewestFormat); supported > view.Format {

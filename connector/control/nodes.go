@@ -3,14 +3,11 @@ package control
 // The nodes' reports of what they run, and whether they agree.
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
 
@@ -38,68 +35,36 @@ func (n Nodes) AllHave(has func(api.Local) bool) bool {
 	return len(up) > (len(n.Names)-n.Awaited)/2 && !slices.ContainsFunc(up, func(name string) bool { return !has(n.Said[name]) })
 }
 
-// needsAgreement reports whether agreed may hold back or change a command.
+// needsAgreement reports whether agreed may hold back a command.
 func needsAgreement(c catalog.Command) bool {
 	switch c.(type) {
-	case catalog.ChangeSettings, catalog.ChangeTable, catalog.CreateTable, catalog.SetReplicas, catalog.SetConnector, catalog.SetRemoved:
+	case catalog.ChangeSettings, catalog.ChangeTable, catalog.CreateTable, catalog.SetReplicas, catalog.SetRemoved:
 		return true
 	}
 	return false
 }
 
 // agreed drops the commands that must wait for other nodes. running is the digest of the revision.
-// New settings and columns wait until all nodes run it with the same decoding rules. A new connector
-// does not wait; it starts with rules that every node supports. Replica counts wait for agreement
-// on cluster.replicas, which is in the nodes' files.
-func (n Nodes) agreed(commands []catalog.Command, running string) (agreed []catalog.Command, errs []error) {
-	oldest, newest := n.rules()
+// New settings and columns wait until all nodes run it. Replica counts wait for agreement on
+// cluster.replicas, which is in the nodes' files.
+func (n Nodes) agreed(commands []catalog.Command, running string) (agreed []catalog.Command) {
 	for _, c := range commands {
 		ok := true
 		switch command := c.(type) {
 		case catalog.ChangeSettings, catalog.ChangeTable:
-			ok = oldest == newest && n.AllHave(func(l api.Local) bool { return l.Running == running })
+			ok = n.AllHave(func(l api.Local) bool { return l.Running == running })
 		case catalog.CreateTable:
 			ok = n.mayCreate(command)
 		case catalog.SetReplicas:
 			ok = n.haveReplicas(command)
 		case catalog.SetRemoved:
 			ok = !command.Removed || n.AllHave(func(l api.Local) bool { return l.Connectors[command.Connector].State == "" })
-		case catalog.SetConnector:
-			var err error
-			if command.Settings, err = n.readableSettings(command.Settings); err != nil {
-				errs = append(errs, fmt.Errorf("connector: settings of %s: %w", command.Name, err))
-				continue
-			}
-			c = command
 		}
 		if ok {
 			agreed = append(agreed, c)
 		}
 	}
-	return agreed, errs
-}
-
-// readableSettings returns the same settings with decoding rules that all nodes support. The
-// connector gets the newest rules once all nodes support them, as an ordinary new settings version.
-func (n Nodes) readableSettings(text string) (string, error) {
-	var s settings
-	if err := json.Unmarshal([]byte(text), &s); err != nil {
-		return "", err
-	}
-	known, _ := n.rules()
-	return s.text(max(known, s.oldestRules()))
-}
-
-// rules returns the newest decoding rules that all nodes support, and the newest that any supports.
-func (n Nodes) rules() (all, any decode.Rules) {
-	for _, name := range n.up() {
-		r := rulesOfNode(n.Said[name])
-		if all == 0 {
-			all, any = r, r
-		}
-		all, any = min(all, r), max(any, r)
-	}
-	return max(all, decode.FirstRules), max(any, decode.FirstRules)
+	return agreed
 }
 
 // format returns the format to which the catalog may be raised: the newest that this binary and all
@@ -114,22 +79,6 @@ func (n Nodes) format(current, newest int) int {
 		newest = min(newest, n.Said[name].Format) // 0 if it is down
 	}
 	return max(current, newest)
-}
-
-// rulesOfNode returns the newest decoding rules that a node supports. Binaries of data format 1 do
-// not report them.
-func rulesOfNode(l api.Local) decode.Rules { return max(decode.Rules(l.Rules), decode.FirstRules) }
-
-// byRules splits the nodes that are up by whether they support a version of the decoding rules.
-func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
-	for _, name := range n.up() {
-		if rulesOfNode(n.Said[name]) < rules {
-			older = append(older, name)
-		} else {
-			newer = append(newer, name)
-		}
-	}
-	return older, newer
 }
 
 // DefinitionOf returns a fingerprint of a table as a configuration file defines it, without the

@@ -15,7 +15,6 @@ import (
 type nodeReport struct {
 	state   string
 	running string // the digest of its revision
-	rules   int
 	format  int
 }
 
@@ -23,7 +22,7 @@ func nodesOf(list ...nodeReport) Nodes {
 	n := Nodes{Said: map[string]api.Local{}}
 	for i, s := range list {
 		name := []string{"n1", "n2", "n3"}[i]
-		l := api.Local{Node: api.Node{ID: name, State: api.StateUp}, Rules: s.rules, Format: s.format,
+		l := api.Local{Node: api.Node{ID: name, State: api.StateUp}, Format: s.format,
 			Running: s.running, Connectors: map[string]api.NodeConnector{"app": {State: api.ConnectorRunning}}}
 		if s.state != "" {
 			l = api.Local{Node: api.Node{ID: name, State: s.state}}
@@ -46,7 +45,7 @@ func columns(count int) *schema.Schema {
 
 func TestAgreed(t *testing.T) {
 	down := nodeReport{state: api.StateDown}
-	old, fresh := nodeReport{running: "old", rules: 2}, nodeReport{running: "new", rules: 2}
+	old, fresh := nodeReport{running: "old"}, nodeReport{running: "new"}
 	settings, table := catalog.ChangeSettings{Connector: "app"}, catalog.ChangeTable{Table: "events"}
 	mixed := nodesOf(fresh, fresh)
 	for i, name := range mixed.Names {
@@ -61,7 +60,6 @@ func TestAgreed(t *testing.T) {
 	}{
 		"all run the revision":              {nodesOf(fresh, fresh, fresh), settings, true},
 		"one runs an older one":             {nodesOf(fresh, fresh, old), table, false},
-		"one has older rules":               {nodesOf(fresh, fresh, nodeReport{running: "new"}), settings, false},
 		"one is down":                       {nodesOf(fresh, fresh, down), table, true},
 		"no quorum is up":                   {nodesOf(fresh, down, down), settings, false},
 		"retention needs no agreement":      {nodesOf(old, down, down), catalog.SetRetain{}, true},
@@ -70,38 +68,10 @@ func TestAgreed(t *testing.T) {
 		"the removed connector still runs":  {nodesOf(fresh), catalog.SetRemoved{Connector: "app", Removed: true}, false},
 		"the removed connector has stopped": {nodesOf(fresh), catalog.SetRemoved{Connector: "other", Removed: true}, true},
 	} {
-		got, errs := c.nodes.agreed([]catalog.Command{c.command}, "new")
-		if (len(got) == 1) != c.wantAgree || len(errs) > 0 {
-			t.Errorf("%s: got %v, %v, want it to run: %v", name, got, errs, c.wantAgree)
+		got := c.nodes.agreed([]catalog.Command{c.command}, "new")
+		if (len(got) == 1) != c.wantAgree {
+			t.Errorf("%s: got %v, want it to run: %v", name, got, c.wantAgree)
 		}
-	}
-}
-
-// TestNewConnectorInUpgrade gives a new connector the newest rules that all nodes know, and those
-// that its settings need.
-func TestNewConnectorInUpgrade(t *testing.T) {
-	for name, c := range map[string]struct {
-		nodes    Nodes
-		settings string
-		want     string
-	}{
-		"all nodes are new":      {nodesOf(nodeReport{rules: 2}, nodeReport{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
-		"one runs data format 1": {nodesOf(nodeReport{rules: 2}, nodeReport{}), `{"format":"json","past":7,"rules":2}`, ""},
-		"the settings need the newest rules": {nodesOf(nodeReport{rules: 2}, nodeReport{}), `{"format":"json","time_zone":"UTC","rules":2}`,
-			`"rules":2`},
-	} {
-		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}}, "")
-		if len(errs) > 0 || len(got) != 1 {
-			t.Fatalf("%s: got %v, %v", name, got, errs)
-		}
-		text := got[0].(catalog.SetConnector).Settings
-		if c.want == "" && (strings.Contains(text, "rules") || strings.Contains(text, "past")) || !strings.Contains(text, c.want) {
-			t.Errorf("%s: got %s, want %s", name, text, c.want)
-		}
-	}
-	_, errs := nodesOf(nodeReport{}).agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: "{"}}, "")
-	if len(errs) != 1 || !strings.Contains(errs[0].Error(), "settings of app") {
-		t.Errorf("damaged settings: got %v", errs)
 	}
 }
 
@@ -135,46 +105,13 @@ func TestFormatOfAll(t *testing.T) {
 }
 
 func TestSettingsWait(t *testing.T) {
-	version := func(settings string) *catalog.Connector {
-		return &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: settings}}}
+	c := &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: "{}"}}}
+	if got := SettingsWait(c); got != "" {
+		t.Errorf("nothing is pending: got %q", got)
 	}
-	pending := version("{}")
-	pending.Coming = &catalog.ComingSettings{Version: 2}
-	for name, c := range map[string]struct {
-		nodes Nodes
-		of    *catalog.Connector
-		want  string
-	}{
-		"nothing is pending":   {nodesOf(nodeReport{}, nodeReport{}), version("{}"), ""},
-		"a version is pending": {nodesOf(nodeReport{}, nodeReport{}), pending, "are changing to version 2"},
-		"an older nyala runs on n2 and n3": {nodesOf(nodeReport{rules: 2}, nodeReport{}, nodeReport{}), version("{}"),
-			"waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
-		"an older nyala cannot read them": {nodesOf(nodeReport{rules: 2}, nodeReport{}), version(`{"rules":2}`), ""},
-	} {
-		if got := c.nodes.SettingsWait(c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestOutdated(t *testing.T) {
-	c := &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: `{"rules":2}`}}}
-	for want, nodes := range map[string]Nodes{
-		"":                                    nodesOf(nodeReport{rules: 2}, nodeReport{rules: 2}),
-		"n2 cannot decode its records":        nodesOf(nodeReport{rules: 2}, nodeReport{}),
-		"newer nyala that runs on n1, n3":     nodesOf(nodeReport{rules: 2}, nodeReport{}, nodeReport{rules: 3}),
-		"restart n1, n2 with the newer nyala": nodesOf(nodeReport{}, nodeReport{rules: 1}),
-	} {
-		if got := nodes.Outdated(c); want == "" && got != "" || !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-	reads := nodesOf(nodeReport{rules: 2}, nodeReport{})
-	n2 := reads.Said["n2"]
-	n2.Connectors = nil
-	reads.Said["n2"] = n2
-	if got := reads.Outdated(c); got != "" {
-		t.Errorf("n2 does not read it: got %q", got)
+	c.Coming = &catalog.ComingSettings{Version: 2}
+	if got := SettingsWait(c); !strings.Contains(got, "are changing to version 2") {
+		t.Errorf("a version is pending: got %q", got)
 	}
 }
 

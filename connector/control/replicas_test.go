@@ -37,7 +37,7 @@ func TestReplicasAgreed(t *testing.T) {
 			"`replicas` differs between the nodes (5 on n1, n3; 3 on n2): it keeps 3 until all have the same configuration"},
 		{copies(5, -1, -1), 5, false, "it has 3 replicas, and will soon have 5"},
 	} {
-		got, _ := c.nodes.agreed([]catalog.Command{catalog.SetReplicas{Table: "events", Replicas: 5}}, "")
+		got := c.nodes.agreed([]catalog.Command{catalog.SetReplicas{Table: "events", Replicas: 5}}, "")
 		if (len(got) == 1) != c.wantAgree {
 			t.Errorf("%q: got %v", c.want, got)
 		}

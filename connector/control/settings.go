@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -20,10 +19,9 @@ import (
 	"nyala/ingest/transform"
 	"nyala/internal/generation"
 	"nyala/internal/mirror"
-	"nyala/internal/protobundle"
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/offsets"
+	"nyala/offsets/assert"
 	"nyala/store/batch"
 )
 
@@ -47,42 +45,11 @@ type settings struct {
 	Past   int64 `json:"past,omitempty"`
 	Future int64 `json:"future,omitempty"`
 	// Late is the policy for records whose range was dropped. "" skips them.
-	Late  configs.Late `json:"late,omitempty"`
-	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
-	recordSettings
-	format6Settings
-	Rescue     string                `json:"rescue,omitempty"`     // needs format 7 and decode.FourthRules
-	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
-	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
-	HBase      decode.HBase          `json:"hbase,omitzero"`       // likewise
-	Translated bool                  `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
+	Late configs.Late `json:"late,omitempty"`
+	// Rules is the version of the decoder that has decided the records: catalog.DecoderVersion, or an
+	// older one. The decoder never sees it, and a higher number only makes a new settings version.
+	Rules int `json:"rules,omitempty"`
 
-	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
-
-	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted without rule.DerivedColumns
-	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted without rule.HashedCopies
-	Source       mirror.Source         `json:"source,omitzero"`         // the table's; needs format 8 and decode.FifthRules
-
-	Expiry ingest.ColumnBounds   `json:"expiry,omitzero"`  // omitted without rule.ExpiryBounds
-	Bounds []ingest.ColumnBounds `json:"bounds,omitempty"` // of columnBounds; omitted without rule.ColumnBounds
-
-	Counted []string `json:"counted,omitempty"` // the columns with merge: count, which needs format 10
-}
-
-// format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
-// while it has its default.
-type format6Settings struct {
-	Edition   int               `json:"edition,omitempty"`
-	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
-	Rows      string            `json:"rows,omitempty"`
-	Decimals  configs.Decimals  `json:"decimals,omitempty"`
-	// DroppedColumns are set only if unknown fields have an effect, or are rescued.
-	DroppedColumns []string `json:"dropped_columns,omitempty"`
-}
-
-// recordSettings need format 5. Each is omitted from the text while it has its
-// default.
-type recordSettings struct {
 	CSV         decode.CSV        `json:"csv,omitzero"`
 	CloudEvents bool              `json:"cloudevents,omitempty"`
 	Where       string            `json:"where,omitempty"`
@@ -97,6 +64,44 @@ type recordSettings struct {
 	Schema    string `json:"schema,omitempty"`
 	KeySchema string `json:"key_schema,omitempty"`
 	Message   string `json:"message,omitempty"`
+
+	Edition   int               `json:"edition,omitempty"` // configs.LastEdition, or 0 (old_settings.go)
+	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
+	Rows      string            `json:"rows,omitempty"`
+	Decimals  configs.Decimals  `json:"decimals,omitempty"`
+	// DroppedColumns are set only if unknown fields have an effect, or are rescued.
+	DroppedColumns []string `json:"dropped_columns,omitempty"`
+
+	Rescue     string                `json:"rescue,omitempty"`
+	Nested     configs.Nested        `json:"nested,omitempty"` // empty for json
+	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`
+	HBase      decode.HBase          `json:"hbase,omitzero"`
+	Translated bool                  `json:"translated,omitempty"` // see configs.Connector.Translated
+
+	LengthPrefixed bool `json:"length_prefixed,omitempty"`
+
+	OtherRescues []rescueLayout `json:"other_rescues,omitempty"`
+	TableHashes  []tableHash    `json:"table_hashes,omitempty"`
+	Source       mirror.Source  `json:"source,omitzero"` // the table's
+
+	Expiry ingest.ColumnBounds   `json:"expiry,omitzero"`
+	Bounds []ingest.ColumnBounds `json:"bounds,omitempty"` // of columnBounds
+
+	Counted []string `json:"counted,omitempty"` // the columns with merge: count
+
+	Nulls configs.Nulls `json:"nulls,omitempty"` // empty for keep
+	Bytes configs.Bytes `json:"bytes,omitempty"` // empty for text
+	// Inherited names the keys that come from edition 1, and that the definition lacks (old_settings.go).
+	Inherited []string `json:"inherited,omitempty"`
+}
+
+// rescueLayout is decode.RescueLayout, as the catalog stores it.
+type rescueLayout struct {
+	Column  string            `json:"column"`
+	Format  string            `json:"format,omitempty"`
+	Edition int               `json:"edition,omitempty"` // as in settings
+	Fields  map[string]string `json:"fields,omitempty"`
+	Added   []string          `json:"added,omitempty"`
 }
 
 // timeForm is a column's time format, if that differs from the connector's.
@@ -109,70 +114,11 @@ type timeForm struct {
 var errNewerSettings = errors.New(
 	"a newer nyala wrote them: restart this node with the nyala that the others run; until then its partitions wait")
 
-// needsRecords reports whether a node without format 5 would reject the settings, or
-// misread them by treating every format as JSON.
-func (s *settings) needsRecords() bool {
-	added, err := json.Marshal(s.recordSettings)
-	//nyala:allow formats release 0.1.0 had only json
-	return err != nil || string(added) != "{}" || s.Format != "" && s.Format != configs.FormatJSON ||
-		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
-}
-
-// needsFormat6 reports whether a node without format 6 would reject the settings.
-func (s *settings) needsFormat6() bool {
-	if protobundle.Is(s.Schema+s.KeySchema) || slices.Contains(slices.Collect(maps.Values(s.Add)), string(configs.AddType)) {
-		return true
-	}
-	added, err := json.Marshal(s.format6Settings)
-	return err != nil || string(added) != "{}" || s.CSV.NoQuotes || s.Write == configs.WriteMerge
-}
-
-// oldestRules returns the oldest decoding rules that support everything that the settings use.
-func (s *settings) oldestRules() decode.Rules {
-	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" || s.HBase.HasLayout() || len(s.HBase.Unsigned) > 0 {
-		return decode.FifthRules
-	}
-	for _, source := range s.Add {
-		if strings.HasPrefix(source, decode.TimePrefix) {
-			return decode.FourthRules
-		}
-	}
-	if s.Rescue != "" || s.Nested != "" || s.Translated || s.LengthPrefixed || strings.Contains(s.Rows, decode.EachElement+".") {
-		return decode.FourthRules
-	}
-	if s.needsFormat6() {
-		return decode.ThirdRules
-	}
-	if s.TimeZone != "" || len(s.Times) > 0 || s.EmptyAsNull || s.needsRecords() {
-		return decode.SecondRules
-	}
-	return decode.FirstRules
-}
-
-// text returns the settings as the catalog stores them, with the given decoding rules. Data format
-// 1 has neither rules nor bounds, so the text for the first rules omits them.
-func (s settings) text(rules decode.Rules) (string, error) {
-	s.Rules = rules
-	if rules < decode.Rules(rule.ColumnBounds) {
-		s.Bounds = nil
-	}
-	if rules < decode.Rules(rule.ExpiryBounds) {
-		s.Expiry = ingest.ColumnBounds{}
-	}
-	if rules < decode.Rules(rule.DerivedColumns) {
-		s.OtherRescues = nil
-	}
-	if rules < decode.Rules(rule.HashedCopies) {
-		s.TableHashes = nil
-	}
-	if rules == decode.FirstRules {
-		s.Rules, s.Past, s.Future = 0, 0, 0
-	}
+// text returns the settings as the catalog stores them.
+func (s *settings) text() string {
 	text, err := json.Marshal(s)
-	if err != nil {
-		return "", fmt.Errorf("connector: text of settings: %w", err)
-	}
-	return string(text), nil
+	assert.That(err == nil, "connector: text of settings: %v", err)
+	return string(text)
 }
 
 // settingsOf sorts the lists whose order has no meaning, because another text is a new version.
@@ -182,13 +128,12 @@ func settingsOf(k configs.Connector) settings {
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull, Rescue: k.Rescue,
 		Envelope: decode.ChangeEnvelope(k.Envelope), LengthPrefixed: k.LengthPrefixed,
-		recordSettings: recordSettings{
-			CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
-			DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
-			HashSecret: []byte(k.HashSecret.Reveal()), OnTruncate: k.OnTruncate,
-			Schema: k.Schema.Text, KeySchema: k.KeySchema.Text, Message: k.Message,
-		},
-		format6Settings: format6Settings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
+		CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
+		DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
+		HashSecret: []byte(k.HashSecret.Reveal()), OnTruncate: k.OnTruncate,
+		Schema: k.Schema.Text, KeySchema: k.KeySchema.Text, Message: k.Message,
+		KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals,
+		Rules: catalog.DecoderVersion, Edition: configs.LastEdition,
 	}
 	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text)), Qualifier: keyParts(k.HBase.Qualifier),
 		RowKey: keyParts(k.HBase.RowKey), Encoding: k.HBase.Encoding, Unsigned: slices.Sorted(slices.Values(k.HBase.Unsigned))}
@@ -199,8 +144,11 @@ func settingsOf(k configs.Connector) settings {
 	if s.Translated {
 		s.Rows = decode.WholeValue
 	}
-	if k.Edition > 1 {
-		s.Edition = k.Edition
+	if k.Nulls != configs.NullsKeep {
+		s.Nulls = k.Nulls
+	}
+	if k.Bytes != configs.BytesText {
+		s.Bytes = k.Bytes
 	}
 	for _, c := range k.Constants {
 		s.Constants[c.Column] = c.Text
@@ -232,26 +180,31 @@ func keyParts(parts []configs.KeyPart) (out []decode.KeyPart) {
 	return out
 }
 
-// parseSettings parses settings as the catalog stores them. newest is the newest decoding rules
-// that this node supports. The error is errNewerSettings if the settings need more.
-func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
+// parseSettings parses settings as the catalog stores them. The error is errNewerSettings.
+func parseSettings(text string) (settings, error) {
 	var s settings
 	d := json.NewDecoder(strings.NewReader(text))
 	d.DisallowUnknownFields() // ignoring a newer release's setting would decode records differently
 	if err := d.Decode(&s); err != nil {
-		return ingest.Settings{}, fmt.Errorf("%w (%w)", errNewerSettings, err)
+		return settings{}, fmt.Errorf("%w (%w)", errNewerSettings, err)
 	}
-	if s.Rules > newest {
-		return ingest.Settings{}, fmt.Errorf("%w (they need version %d of the decoder's rules, and this binary supports up to version %d)",
-			errNewerSettings, s.Rules, newest)
+	if s.Rules > catalog.DecoderVersion {
+		return settings{}, fmt.Errorf("%w (they need version %d of the decoder, and this binary has version %d)",
+			errNewerSettings, s.Rules, catalog.DecoderVersion)
 	}
+	return s, nil
+}
+
+// forIngest converts the settings for package ingest.
+func (s *settings) forIngest() ingest.Settings {
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
 		Expiry: s.Expiry, Bounds: s.Bounds,
 		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
 			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{
-			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
+			Edition: 2,
+			Changes: s.Write == configs.WriteChanges, NullIsDefault: s.Nulls == configs.NullsDefault, Base64: s.Bytes == configs.BytesBase64,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
 			Decimals: string(s.Decimals), Rescue: s.Rescue, HBase: s.HBase, TypedNested: s.Nested == configs.NestedTyped,
@@ -259,7 +212,6 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message, LengthPrefixed: s.LengthPrefixed},
 			DroppedColumns:      s.DroppedColumns,
-			OtherRescues:        s.OtherRescues,
 			Source:              s.Source,
 			Counted:             s.Counted,
 		},
@@ -270,6 +222,9 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	//nyala:allow formats the default is passed as the empty name
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
+	}
+	for _, l := range s.OtherRescues {
+		out.OtherRescues = append(out.OtherRescues, decode.RescueLayout{Column: l.Column, Format: l.Format, Fields: l.Fields, Added: l.Added})
 	}
 	for _, h := range s.TableHashes {
 		out.Transforms.TableHashes = append(out.Transforms.TableHashes,
@@ -294,32 +249,39 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	} else if s.Write == configs.WriteMerge {
 		out.Op = batch.Merge
 	}
-	return out, nil
+	return out
 }
 
 // ParseSettings parses settings as the catalog stores them. They include the default bounds, which the caller
 // must remove with ApplyingBounds if it converts records.
 func ParseSettings(text string) (ingest.Settings, error) {
-	return parseSettings(text, decode.NewestRules)
+	s, err := parseSettings(text)
+	if err != nil {
+		return ingest.Settings{}, err
+	}
+	s.inherit(s.inheritance(nil))
+	return s.forIngest(), nil
 }
 
-// SettingsVersions converts a connector's settings versions for package ingest. newest is the
-// newest decoding rules that this node supports. A version that the node cannot read blocks only
-// the records that it applies to.
-func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rules) *ingest.SettingsVersions {
-	out := &ingest.SettingsVersions{Version: c.InForce().Version, Paused: c.Desired != catalog.Running}
+// SettingsVersions converts a connector's settings versions for package ingest. A version that the
+// node cannot read blocks only the records that it applies to.
+func SettingsVersions(c *catalog.Connector, t *catalog.Table) *ingest.SettingsVersions {
+	out := &ingest.SettingsVersions{Version: c.InForce().Version, Paused: c.Desired != catalog.Running, Window: c.WindowStarts()}
 	out.Generations = func() (generation.Logs, bool) { return t.Generations, len(t.Generations) > 0 }
-	for _, v := range c.Versions {
-		s, err := parseSettings(v.Settings, newest)
-		if err != nil {
-			err = fmt.Errorf("settings version %d is unknown here: %w", v.Version, err)
-		}
-		s.Bounds = ApplyingBounds(s.Bounds, t.HasDefaultBounds)
-		from := map[offsets.Source]int64{}
+	for i, v := range c.Versions {
+		version := ingest.SettingsVersion{Schema: t.SchemaAt(v.Schema), From: map[offsets.Source]int64{}}
 		for _, p := range v.From {
-			from[offsets.Source{Connector: c.Name, Topic: p.Topic, Partition: p.Partition}] = p.Next
+			version.From[p.Source(c.Name)] = p.Next
 		}
-		out.Each = append(out.Each, ingest.SettingsVersion{Settings: s, Unknown: err, Schema: t.SchemaAt(v.Schema), From: from})
+
+		if s, err := parseSettings(v.Settings); err != nil {
+			version.Unknown = fmt.Errorf("settings version %d is unknown here: %w", v.Version, err)
+		} else {
+			version.OfOlderDecoder = s.mayDecideOtherwise(version.Schema)
+			version.Settings = s.translated(version.Schema, c.Versions[i:]).forIngest()
+			version.Settings.Bounds = ApplyingBounds(version.Settings.Bounds, t.HasDefaultBounds)
+		}
+		out.Each = append(out.Each, version)
 	}
 	return out
 }
@@ -330,29 +292,6 @@ var truncations = map[configs.OnTruncate]ingest.Truncations{configs.TruncateAppl
 var timestampUnits = map[configs.TimestampUnit]decode.Unit{
 	configs.Seconds: decode.Seconds, configs.Milliseconds: decode.Milliseconds,
 	configs.Microseconds: decode.Microseconds, configs.Nanoseconds: decode.Nanoseconds,
-}
-
-// RulesOf returns the decoding rules that the settings name, even if this node cannot read the rest
-// of them.
-func RulesOf(text string) decode.Rules {
-	var s struct {
-		Rules decode.Rules `json:"rules"`
-	}
-	if err := json.Unmarshal([]byte(text), &s); err != nil {
-		return decode.FirstRules
-	}
-	return max(s.Rules, decode.FirstRules)
-}
-
-// SameSettings reports whether the wanted settings differ from the active ones at most in their
-// decoding rules, which change with an upgrade.
-func SameSettings(active, wanted string) bool {
-	var s settings
-	if active == wanted || json.Unmarshal([]byte(wanted), &s) != nil {
-		return active == wanted
-	}
-	text, err := s.text(RulesOf(active))
-	return err == nil && text == active
 }
 
 // Fingerprint returns a short hash of settings, which nodes exchange to compare their configuration

@@ -43,14 +43,8 @@ func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
 	}
 	own := settingsOf(k)
 	own.Counted = countedColumns(t)
-	text, err := own.text(decode.NewestRules)
-	if err != nil {
-		return "format", err
-	}
-	s, err := parseSettings(text, decode.NewestRules)
-	if err == nil {
-		err = s.Check(table)
-	}
+	s := own.forIngest()
+	err = s.Check(table)
 	if err == nil {
 		return "", nil
 	}

@@ -118,7 +118,6 @@ var effectFormats = map[string]struct {
 // effectSettings has values for each connector key that affects decoding. A value is prefixed by
 // the other settings that it needs, as "key: value | ".
 var effectSettings = map[string][]string{
-	"edition":          {"add: {other: key, id: offset} | 2"},
 	"schema":           {`'{"type":"map","values":"long"}'`, "'message R {}'"},
 	"schema_file":      {"map.avsc"},
 	"key_schema":       {`'"long"'`, `write: changes | '"long"'`, `write: changes | 'message K { optional int64 id = 1; }'`},
@@ -170,6 +169,7 @@ var notOfRecords = []string{
 	"create_tables", "max_tables", "skip_tables",
 	"name", "topics", "topics_regex", "consumer_group", "kafka", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
+	"nulls", "bytes", // TestStoredKeys in package convert has them in every format
 	"nested", // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
 	// TestOutcomesOfEvents in package envelope has these.
 	"envelope.like", "envelope.op", "envelope.row", "envelope.before", "envelope.key", "envelope.types", "envelope.table", "envelope.only",
@@ -248,11 +248,11 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 	if err != nil {
 		return warnings, err.Error(), ""
 	}
-	wanted, err := Wanted(c, decode.NewestRules)
+	wanted, err := Wanted(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := parseSettings(wanted.Connectors[0].Settings, decode.NewestRules)
+	s, err := ParseSettings(wanted.Connectors[0].Settings)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,8 +317,8 @@ func TestEverySettingTakesEffectOrIsNamedInEveryFormat(t *testing.T) {
 				name, _, _ := strings.Cut(key, ".")
 				switch idle := strings.Contains(warnings, "has no effect") && warnings != warnedBefore; {
 				case faults != "" || isDefault:
-				case format == "influx" && (key == "edition" || settings["on_unknown_field"] == "dead_letter"):
-					// It always has edition 2, and its measurement is an unknown field.
+				case format == "influx" && settings["on_unknown_field"] == "dead_letter":
+					// Its measurement is an unknown field.
 				case after == before && !strings.Contains(warnings, name):
 					t.Errorf("%s: %s: %s changes nothing, and config check does not name it", format, key, value)
 				case after != before && idle && key == "drop_fields":

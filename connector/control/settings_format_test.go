@@ -16,11 +16,9 @@ func TestSettingsKeepTheGivenSchemas(t *testing.T) {
 		{Format: configs.FormatAvro, KeyFormat: "avro"},
 		{Format: configs.FormatAvro, Schema: configs.GivenSchema{Text: `{"a"}`}, KeySchema: configs.GivenSchema{Text: `"long"`}},
 	} {
-		text, err := settingsOf(k).text(decode.NewestRules)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if s, err := parseSettings(text, decode.NewestRules); err != nil ||
+		own := settingsOf(k)
+		text := own.text()
+		if s, err := ParseSettings(text); err != nil ||
 			s.Given != (decode.Given{Value: k.Schema.Text, Key: k.KeySchema.Text}) {
 			t.Errorf("%s: got %+v, %v", text, s.Given, err)
 		}

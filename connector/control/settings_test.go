@@ -12,19 +12,16 @@ import (
 	"nyala/store/batch"
 )
 
-// TestSettingsText checks the text of settings against what ingest derives from it. The first is
-// exactly what earlier releases wrote, because any other text would change every connector's
-// settings.
+// TestSettingsText checks the text of settings against what ingest derives from it.
 func TestSettingsText(t *testing.T) {
 	plain := configs.Connector{
 		Name: "events", Table: "events", Format: configs.FormatJSON, Write: configs.WriteInsert, TimestampUnit: configs.Milliseconds,
 		OnUnknownField: configs.UnknownFieldIgnore, Fields: []configs.Field{{Column: "event_time", Path: "ts"}},
 		Add: []configs.Add{{Column: "at", From: configs.AddOffset}},
 	}
-	newer := func(s ingest.Settings) ingest.Settings { s.Rules = 2; return s }
 	text := `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts"},"add":{"at":"offset"}`
 	want := ingest.Settings{Options: decode.Options{
-		Fields: map[string]string{"event_time": "ts"}, Add: map[string]string{"at": "offset"}, Rules: decode.FirstRules, Op: batch.Insert,
+		Fields: map[string]string{"event_time": "ts"}, Add: map[string]string{"at": "offset"}, Edition: 2, Op: batch.Insert,
 	}}
 	times, wantTimes := plain, want
 	times.TimeZone, times.EmptyAsNull = "Europe/Berlin", true
@@ -37,23 +34,21 @@ func TestSettingsText(t *testing.T) {
 	wantTimes.Times = map[string]decode.TimeForm{"event_time": {Unit: decode.Microseconds, Zone: "Europe/Berlin"},
 		"seen": {Unit: decode.Milliseconds, Zone: "+02:00"}}
 	for _, c := range []struct {
-		of    configs.Connector
-		rules decode.Rules
-		text  string
-		want  ingest.Settings
+		of   configs.Connector
+		text string
+		want ingest.Settings
 	}{
-		{plain, 1, text + `}`, want},
-		{plain, 2, text + `,"rules":2}`, newer(want)},
-		{times, 2, `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts","same":"same","seen":"seen"},"add":{"at":"offset"},` +
-			`"time_zone":"Europe/Berlin","times":{"event_time":{"unit":"us"},"seen":{"zone":"+02:00"}},"empty_as_null":true,"rules":2}`,
-			newer(wantTimes)},
+		{plain, text + `,"rules":7,"edition":2}`, want},
+		{times, `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts","same":"same","seen":"seen"},"add":{"at":"offset"},` +
+			`"time_zone":"Europe/Berlin","times":{"event_time":{"unit":"us"},"seen":{"zone":"+02:00"}},"empty_as_null":true,"rules":7,"edition":2}`,
+			wantTimes},
 	} {
-		specs, err := wantedConnectors(&configs.Config{Connectors: []configs.Connector{c.of}}, c.rules)
-		if err != nil || specs[0].Settings != c.text {
-			t.Errorf("got %+v, %v, want the text %s", specs, err, c.text)
+		specs := wantedConnectors(&configs.Config{Connectors: []configs.Connector{c.of}})
+		if specs[0].Settings != c.text {
+			t.Errorf("got %+v, want the text %s", specs, c.text)
 			continue
 		}
-		if got, err := parseSettings(specs[0].Settings, 2); err != nil || !reflect.DeepEqual(got, c.want) {
+		if got, err := ParseSettings(specs[0].Settings); err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("got %+v, %v, want %+v", got, err, c.want)
 		}
 	}
@@ -61,8 +56,8 @@ func TestSettingsText(t *testing.T) {
 
 // TestNewerSettings: settings that need a newer nyala are rejected, with a remedy.
 func TestNewerSettings(t *testing.T) {
-	for _, text := range []string{`{"format":"json","rules":3}`, `{"format":"json","rules":2,"what":1}`} {
-		if _, err := parseSettings(text, 2); !errors.Is(err, errNewerSettings) ||
+	for _, text := range []string{`{"format":"json","rules":8}`, `{"format":"json","rules":7,"what":1}`} {
+		if _, err := ParseSettings(text); !errors.Is(err, errNewerSettings) ||
 			!strings.Contains(err.Error(), "restart this node with the nyala that the others run") {
 			t.Errorf("%s: got %v", text, err)
 		}

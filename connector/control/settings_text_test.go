@@ -1,15 +1,12 @@
 package control
 
 import (
-	"encoding/json"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"nyala/configs"
-	"nyala/ingest/decode"
 )
 
 const goldenFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
@@ -26,16 +23,14 @@ connectors:
   `
 
 // TestVersionedTextIsFrozen pins the text of every setting. Nodes store and compare the text, so
-// never change an expectation here. The cases with rules 1 and 2 are what release 0.2.0 writes.
+// never change an expectation here. Without nulls and bytes, these are the texts of release 0.7.0.
 func TestVersionedTextIsFrozen(t *testing.T) {
 	const bounds = `"past":172800000000,"future":3600000000,"late":"dead_letter",`
 	for _, c := range []struct {
-		rules          decode.Rules
 		settings, want string
 	}{
-		{1, "", `{"format":"json","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore","late":"dead_letter"}`},
-		{2, "", `{"format":"json","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds + `"rules":2}`},
-		{2, `format: csv
+		{"", `{"format":"json","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds + `"rules":7}`},
+		{`format: csv
   write: insert
   timestamp_unit: s
   time_zone: Asia/Tokyo
@@ -52,30 +47,33 @@ func TestVersionedTextIsFrozen(t *testing.T) {
   hash_secret: 0123456789abcdef`,
 			`{"format":"csv","write":"insert","timestamp_unit":"s","on_unknown_field":"evolve","fields":{"at":"at","id":"x.y"},` +
 				`"add":{"b":"headers.h"},"time_zone":"Asia/Tokyo","times":{"at":{"unit":"ns","zone":"+02:00"}},"empty_as_null":true,` +
-				bounds + `"rules":2,"csv":{"separator":"\t","header":true,"names":["z","id"],"null_text":"-"},"cloudevents":true,` +
+				bounds + `"rules":7,"csv":{"separator":"\t","header":true,"names":["z","id"],"null_text":"-"},"cloudevents":true,` +
 				`"where":"id \u003e 1","drop_fields":["p","q"],"constants":{"c":"7"},"hash_columns":["a","b"],` +
 				`"hash_secret":"MDEyMzQ1Njc4OWFiY2RlZg=="}`},
-		{2, "format: csv", `{"format":"csv","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
-			`"rules":2,"csv":{"separator":","}}`},
-		{2, "format: debezium-json\n  fields: {at: {unit: ms}}",
+		{"format: csv", `{"format":"csv","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
+			`"rules":7,"csv":{"separator":","}}`},
+		{"format: debezium-json\n  fields: {at: {unit: ms}}",
 			`{"format":"debezium-json","write":"changes","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"at":"at"},` +
-				`"times":{"at":{"unit":"ms"}},` + bounds + `"rules":2}`},
-		{2, "format: debezium-avro\n  on_truncate: skip\n  schema: '{}'\n  constants: {c: 7}",
+				`"times":{"at":{"unit":"ms"}},` + bounds + `"rules":7}`},
+		{"format: debezium-avro\n  on_truncate: skip\n  schema: '{}'\n  constants: {c: 7}",
 			`{"format":"debezium-avro","write":"changes","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
-				`"rules":2,"constants":{"c":"7"},"on_truncate":"skip","schema":"{}"}`},
-		{2, "format: protobuf\n  schema: message V {}\n  key_schema: message K {}\n  message: V",
+				`"rules":7,"constants":{"c":"7"},"on_truncate":"skip","schema":"{}"}`},
+		{"format: protobuf\n  schema: message V {}\n  key_schema: message K {}\n  message: V",
 			`{"format":"protobuf","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
-				`"rules":2,"schema":"message V {}","key_schema":"message K {}","message":"V"}`},
-		{3, "edition: 2\n  key_format: text\n  add: {id: key}\n  where: id = 1",
+				`"rules":7,"schema":"message V {}","key_schema":"message K {}","message":"V"}`},
+		{"edition: 2\n  key_format: text\n  add: {id: key}\n  where: id = 1",
 			`{"format":"json","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore","add":{"id":"key"},` + bounds +
-				`"rules":3,"where":"id = 1","edition":2,"key_format":"text"}`},
+				`"rules":7,"where":"id = 1","edition":2,"key_format":"text"}`},
+		{"edition: 2\n  format: debezium-json\n  nulls: default\n  bytes: base64",
+			`{"format":"debezium-json","write":"changes","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
+				`"rules":7,"edition":2,"nulls":"default","bytes":"base64"}`},
 	} {
 		config, err := configs.Parse("n.yaml", []byte(goldenFile+c.settings), nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := wantedConnectors(config, c.rules); err != nil || got[0].Settings != c.want {
-			t.Errorf("%s:\ngot  %v, %v\nwant %s", c.settings, got, err, c.want)
+		if got := textOfFormat10(config, config.Connectors[0]); got != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", c.settings, got, c.want)
 		}
 	}
 }
@@ -84,6 +82,7 @@ func TestVersionedTextIsFrozen(t *testing.T) {
 var unversioned = []string{
 	"Connector.Name", "Connector.Table", // the catalog stores them next to the text
 	"Connector.Kafka", "Connector.Topics", "Connector.TopicsRegex", "Connector.Watches", "Connector.ConsumerGroup", // what is read
+	"Connector.Edition",                                   // it only matters for what an older connector inherits
 	"Connector.Creation",                                  // which tables exist
 	"Connector.StartFrom", "Connector.OnOffsetOutOfRange", // where reading starts
 	"Connector.OnBadRecord", "Connector.DeadLetterTopic", // what follows a verdict
@@ -135,88 +134,13 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 	all.Connector.Add = []configs.Add{{From: configs.AddHeader}}
 	text := func() string {
 		config := &configs.Config{Connectors: []configs.Connector{all.Connector}, Tables: []configs.Table{{Range: &all.Range}}}
-		specs, err := wantedConnectors(config, decode.NewestRules)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return specs[0].Settings
+		return wantedConnectors(config)[0].Settings
 	}
 	visitFields("", reflect.ValueOf(&all).Elem(), func(path string, v reflect.Value) {
 		before := text()
 		defer change(t, path, v)()
 		if text() == before {
 			t.Errorf("%s does not change the versioned text: add it to settings.go, or to unversioned if it affects no verdict", path)
-		}
-	})
-}
-
-// releasedSettings is what release 0.5.0 can read of the versioned text. Only a release extends
-// it.
-type releasedSettings struct {
-	Format, Write, Late, Where, Schema, Message, Rows string
-	Fields, Add, Constants, Past, Future, CloudEvents any
-	Rescue, Nested, Translated                        any
-	Edition, Decimals, Source                         any
-
-	Rules int
-	HBase struct {
-		Table, Text, Encoding, Unsigned, Qualifier any
-		RowKey                                     any `json:"row_key"`
-	}
-	Envelope struct {
-		Like, Op, Row, Before, Key, Types, Table, Only, Upsert, Merge, Delete, Truncate, Skip any
-		BeforePrefix                                                                          any `json:"before_prefix"`
-	}
-	Times map[string]struct{ Unit, Zone string }
-	CSV   struct {
-		Separator, Header, Names any
-		NullText                 any `json:"null_text"`
-		NoQuotes                 any `json:"no_quotes"`
-	}
-	TimestampUnit  any `json:"timestamp_unit"`
-	OnUnknownField any `json:"on_unknown_field"`
-	TimeZone       any `json:"time_zone"`
-	EmptyAsNull    any `json:"empty_as_null"`
-	DropFields     any `json:"drop_fields"`
-	HashColumns    any `json:"hash_columns"`
-	HashSecret     any `json:"hash_secret"`
-	OnTruncate     any `json:"on_truncate"`
-	KeySchema      any `json:"key_schema"`
-	KeyFormat      any `json:"key_format"`
-	DroppedColumns any `json:"dropped_columns"`
-	LengthPrefixed any `json:"length_prefixed"`
-	OtherRescues   any `json:"other_rescues"`
-	TableHashes    any `json:"table_hashes"`
-}
-
-// A node of 0.5.0 rejects a key that it does not know, and takes an unknown write for upsert.
-func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
-	var all struct{ Connector configs.Connector }
-	check := func(what string) {
-		s := settingsOf(all.Connector)
-		text, err := s.text(decode.FifthRules)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var old releasedSettings
-		d := json.NewDecoder(strings.NewReader(text))
-		d.DisallowUnknownFields()
-		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes", "merge"}, old.Write)
-		if newer := s.oldestRules() > decode.FifthRules; newer == known {
-			t.Errorf("%s: 0.5.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
-		}
-	}
-	_, err := configs.Parse("n.yaml", []byte(goldenFile+"write: '?'"), nil, nil)
-	_, writes, _ := strings.Cut(strings.Split(fmt.Sprint(err), "\n")[0], "want ")
-	for _, write := range strings.Fields(strings.NewReplacer(",", "", " or ", " ").Replace(writes)) {
-		all.Connector.Write = configs.Write(write)
-		check("write: " + write)
-	}
-	all.Connector.Write = configs.WriteUpsert
-	visitFields("", reflect.ValueOf(&all).Elem(), func(path string, v reflect.Value) {
-		if path != "Connector.Write" {
-			defer change(t, path, v)()
-			check(path)
 		}
 	})
 }

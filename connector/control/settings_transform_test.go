@@ -8,7 +8,6 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/ingest/decode"
 )
 
 const ordersFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
@@ -60,9 +59,9 @@ func TestEachTransformIsPartOfTheSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := settingsOf(c.Connectors[0])
-		text, err := s.text(decode.NewestRules)
-		if err != nil || seen[text] || s.needsRecords() != (line != "") {
-			t.Errorf("%s: got %s, %v", line, text, err)
+		text := s.text()
+		if seen[text] {
+			t.Errorf("%s: got %s", line, text)
 		}
 		seen[text] = true
 		var dump strings.Builder

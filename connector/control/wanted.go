@@ -11,27 +11,25 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/mirror"
 	"nyala/store/schema"
 )
 
-// Wanted returns the tables and connectors that the configuration declares. New records are decoded
-// with the given rules.
-func Wanted(c *configs.Config, rules decode.Rules) (catalog.Wanted, error) {
+// Wanted returns the tables and connectors that the configuration declares. For a running cluster, pass
+// the result through WantedAt.
+func Wanted(c *configs.Config) (catalog.Wanted, error) {
 	tables, err := wantedTables(c)
 	if err != nil {
 		return catalog.Wanted{}, err
 	}
-	connectors, err := wantedConnectors(c, rules)
-	w := catalog.Wanted{Tables: tables, Connectors: connectors, Archives: map[string][]string{}, LettersExpire: c.DeadLetters.Retain > 0}
+	w := catalog.Wanted{Tables: tables, Connectors: wantedConnectors(c), Archives: map[string][]string{}, LettersExpire: c.DeadLetters.Retain > 0}
 	w.BackupsExpire = len(c.Backups) > 0
 	for _, e := range c.Exports {
 		if e.KeepDropped || (e.By != "" && hasRetain(tables, e.Table)) {
 			w.Archives[e.Table] = append(w.Archives[e.Table], e.Location())
 		}
 	}
-	return w, err
+	return w, nil
 }
 
 // hasRetain reports whether a table drops its old ranges. Its Parquet folders are then an archive.
@@ -134,59 +132,61 @@ func countedColumns(t configs.Table) (names []string) {
 	return names
 }
 
-func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.ConnectorSpec, error) {
-	var specs []catalog.ConnectorSpec
+func wantedConnectors(c *configs.Config) (specs []catalog.ConnectorSpec) {
 	for _, k := range c.Connectors {
-		s := settingsOf(k)
-		s.TableHashes = tableHashes(k, c.Connectors)
-		i := slices.IndexFunc(c.Tables, func(t configs.Table) bool { return t.Name == k.Table })
-		if i >= 0 && c.Tables[i].Range != nil {
-			r := c.Tables[i].Range
-			s.Past, s.Future, s.Late = r.Past, r.Future, lateOf(r)
-		}
-		if i >= 0 {
-			s.Expiry = expiryBounds(c.Tables[i])
-			s.Bounds = columnBounds(&c.Tables[i])
-			s.Counted = countedColumns(c.Tables[i])
-		}
-		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter ||
-			k.Rescue != "") {
-			s.DroppedColumns = c.Tables[i].DroppedColumns
-		}
-		s.OtherRescues = otherRescues(c, k)
-		if i >= 0 && k.ReadsChangeEvents() {
-			s.Source = mirror.Source(c.Tables[i].Source)
-		}
-		text, err := s.text(rules)
-		if err != nil {
-			return nil, err
-		}
-		specs = append(specs, catalog.ConnectorSpec{Name: k.Name, Table: k.Table, Settings: text})
+		s := settingsIn(c, k)
+		specs = append(specs, catalog.ConnectorSpec{Name: k.Name, Table: k.Table, Settings: s.text()})
 	}
-	return specs, nil
+	return specs
+}
+
+// settingsIn returns a connector's settings, with those that follow from its table and from the table's
+// other connectors.
+func settingsIn(c *configs.Config, k configs.Connector) settings {
+	s := settingsOf(k)
+	s.TableHashes = tableHashes(k, c.Connectors)
+	s.OtherRescues = otherRescues(c, k, rescueLayoutOf)
+
+	i := slices.IndexFunc(c.Tables, func(t configs.Table) bool { return t.Name == k.Table })
+	if i < 0 {
+		return s
+	}
+	table := &c.Tables[i]
+	if r := table.Range; r != nil {
+		s.Past, s.Future, s.Late = r.Past, r.Future, lateOf(r)
+	}
+	s.Expiry = expiryBounds(*table)
+	s.Bounds = columnBounds(table)
+	s.Counted = countedColumns(*table)
+	if k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter || k.Rescue != "" {
+		s.DroppedColumns = table.DroppedColumns
+	}
+	if k.ReadsChangeEvents() {
+		s.Source = mirror.Source(table.Source)
+	}
+	return s
 }
 
 // otherRescues returns the distinct layouts in which the other connectors of k's table rescue values.
-func otherRescues(c *configs.Config, k configs.Connector) (layouts []decode.RescueLayout) {
-	byText := map[string]decode.RescueLayout{}
+func otherRescues(c *configs.Config, k configs.Connector, layoutOf func(configs.Connector) rescueLayout) (layouts []rescueLayout) {
+	byText := map[string]rescueLayout{}
 	for i := range c.Connectors {
 		if other := &c.Connectors[i]; other.Table == k.Table && other.Rescue != "" {
-			layout := rescueLayout(*other)
+			layout := layoutOf(*other)
 			byText[fmt.Sprint(layout)] = layout
 		}
 	}
-	delete(byText, fmt.Sprint(rescueLayout(k)))
+	delete(byText, fmt.Sprint(layoutOf(k)))
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		layouts = append(layouts, byText[text])
 	}
 	return layouts
 }
 
-func rescueLayout(k configs.Connector) decode.RescueLayout {
+func rescueLayoutOf(k configs.Connector) rescueLayout {
 	s := settingsOf(k)
 	maps.Copy(s.Add, s.Constants)
-	o := decode.Options{Rescue: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields, Add: s.Add}
-	return o.RescueLayout()
+	return rescueLayout{Column: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields, Added: slices.Sorted(maps.Keys(s.Add))}
 }
 
 // MayRescue reports whether stored settings may have rescue. It is much faster than parsing them.

@@ -239,7 +239,6 @@ func (p *page) column(before string, c *schema.Column, more, after, why string) 
 
 func (d *draft) connector(p *page, name string) {
 	p.line(fmt.Sprintf("connectors:\n  - name: %s\n    topics: [%s]\n    table: %[1]s", name, configs.Written(d.topic)), "")
-	p.line(fmt.Sprint("    edition: ", configs.NewestEdition), "")
 	p.line("    format: "+string(d.format), d.formatWhy)
 	for _, setting := range d.settings {
 		p.line("    "+setting, "")

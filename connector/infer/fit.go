@@ -74,7 +74,7 @@ func (in *inference) decodeAsGiven(trial *configs.Connector) {
 		return
 	}
 	k := *in.given
-	k.Name, k.Table, k.Edition, k.Fields, k.Add, k.Rows = trial.Name, trial.Table, trial.Edition, trial.Fields, trial.Add, trial.Rows
+	k.Name, k.Table, k.Fields, k.Add, k.Rows = trial.Name, trial.Table, trial.Fields, trial.Add, trial.Rows
 	k.Write, k.OnUnknownField, k.Rescue, k.Nested = trial.Write, trial.OnUnknownField, trial.Rescue, trial.Nested
 	k.KeyFormat, k.TimeZone = cmp.Or(k.KeyFormat, trial.KeyFormat), cmp.Or(k.TimeZone, trial.TimeZone)
 	k.Transforms = configs.Transforms{CloudEvents: k.CloudEvents}

@@ -14,7 +14,7 @@ import (
 func wantTable(t *testing.T, s *ingest.Sample, schemas *registry.Client, settings string, words ...string) {
 	t.Helper()
 	c, err := configs.ParseStoredDefinition(
-		`connectors: [{name: all, edition: 2, topics_regex: ".", table: "{topic}", create_tables: true, ` + settings + "}]")
+		`connectors: [{name: all, topics_regex: ".", table: "{topic}", create_tables: true, ` + settings + "}]")
 	if err != nil {
 		t.Fatal(err)
 	}

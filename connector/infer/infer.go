@@ -193,11 +193,11 @@ func settingsOf(sections string, edits ...func(*configs.Connector)) (*ingest.Set
 
 // firstSettings returns the settings of a configuration with one table and its connector.
 func firstSettings(c *configs.Config) (*ingest.SettingsVersion, error) {
-	w, err := control.Wanted(c, decode.NewestRules)
+	w, err := control.Wanted(c)
 	if err != nil {
 		return nil, err
 	}
 	k := &catalog.Connector{Versions: []catalog.SettingsVersion{{Version: 1, Schema: 1, Settings: w.Connectors[0].Settings}}}
 	t := &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1], HasDefaultBounds: true}
-	return &control.SettingsVersions(k, t, decode.NewestRules).Each[0], nil
+	return &control.SettingsVersions(k, t).Each[0], nil
 }

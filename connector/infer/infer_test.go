@@ -262,7 +262,7 @@ func TestSourceTablesStayApart(t *testing.T) {
 	const wrapped = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":` + routed + `}`
 	const key = "primary_key: [id, source_db, source_table]"
 	a, b := " => "+eventOf("c", "after", "a", `{"id":1}`), " => "+eventOf("c", "after", "b", `{"id":1}`)
-	wantWords(t, sampleOf(routed+a), nil, key, "source_table: source.table", "edition: 2")
+	wantWords(t, sampleOf(routed+a), nil, key, "source_table: source.table")
 	wantWords(t, sampleOf(wrapped+a, wrapped+" => "), nil, key, "accepts 2 of")
 	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+b, `{"id":1} => `), nil, key, "accepts 3 of")
 	wantWords(t, sampleOf(`{"id":1}`+a, `{"id":1}`+a), nil, "primary_key: [id]")

@@ -21,7 +21,7 @@ func (r *Run) conclude() {
 	emptyWindow := v.Window != nil && v.Records == 0
 	leftOut := v.NotCheckable+v.Open+v.Unread > 0 || v.Window == nil && recordsGone || emptyWindow
 	noTotal := r.combines && totals == 0 && v.NotCheckable > 0
-	noneDiffers := v.Differences+v.ByHand == 0
+	noneDiffers := v.Differences+v.ByHand+v.OlderRelease == 0
 	v.NothingChecked = noneDiffers && (matched == 0 && leftOut || noTotal)
 	v.Complete = v.Complete && !v.NothingChecked
 }

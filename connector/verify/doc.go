@@ -41,6 +41,9 @@
 // A row whose time was below a cutoff of the table's expiry may be absent, or lack its earlier records
 // (expiry.go).
 //
+// A record that only an older release has decoded may differ, and is counted separately
+// (old_decoder.go).
+//
 // Data is read a second time only if there are differences. The table is then scanned again for
 // their keys, and their records are fetched from Kafka, so that the report can name the record and
 // the column.

@@ -117,6 +117,7 @@ type Run struct {
 	combines  bool    // a column has a merge rule
 	totals    *totals // nil without such a column, and with a window
 	overflows overflows
+	older     olderRecords
 	expiry    expiry
 	highest   batch.Version // of the records of the key that is being judged
 
@@ -299,6 +300,7 @@ func (r *Run) Do(ctx context.Context, difference func(*api.Difference) error) (*
 			return nil, err
 		}
 	}
+	r.judgeUnattributed()
 	if err := r.locate(ctx, difference); err != nil {
 		return nil, err
 	}
@@ -330,7 +332,7 @@ func (r *Run) finish() *api.Verification {
 	v.DeletesExpired = r.rules().expired && slices.ContainsFunc(r.evidence, func(e evidence) bool { return e.deletes })
 	v.Exact = v.Differences == 0
 	waiting := r.addUnread(v)
-	v.Complete = v.Exact && !waiting && v.NotCheckable == 0 && v.ByHand == 0 && v.DeletedLetters == 0
+	v.Complete = v.Exact && !waiting && v.NotCheckable == 0 && v.ByHand == 0 && v.OlderRelease == 0 && v.DeletedLetters == 0
 	if r.window != nil {
 		v.Window, v.Complete = &r.window.VerifiedWindow, false
 	}
@@ -339,9 +341,13 @@ func (r *Run) finish() *api.Verification {
 	return v
 }
 
-// differ counts a difference. It keeps the first ones, which are looked up and listed.
+// differ counts a difference, unless an older release's decoder may explain it. It keeps the first
+// ones, which are looked up and listed.
 func (r *Run) differ(f found) {
 	f.run, f.offset = splitOffset(f.offset)
+	if r.deferToOlder(f) {
+		return
+	}
 	r.result.Differences++
 	r.result.Kinds[f.kind]++
 	if len(r.found) < r.o.Limit {
@@ -467,6 +473,7 @@ func (r *Run) readRecords(ctx context.Context, reader *ingest.Rereader, of func(
 			return nil
 		}
 		s.records += int64(in.Records)
+		r.older.note(int(i), s, in)
 		r.result.Outcomes.Filtered += int64(in.Skipped)
 		r.result.Outcomes.DeadLetters += int64(in.Letters.Rows)
 		r.result.Outcomes.Deletes += int64(len(in.Truncations))

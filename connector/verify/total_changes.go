@@ -44,6 +44,7 @@ func (s *Server) compareChanges(ctx context.Context, first *Run, o Options, diff
 		found := &second.result
 		*v.TotalChanges = second.summarizeChanges()
 		v.Differences, v.ByHand = v.Differences+found.Differences, max(v.ByHand, found.ByHand) // both may count the same rows
+		v.OlderRelease = max(v.OlderRelease, found.OlderRelease)
 		for kind, n := range found.Kinds {
 			v.Kinds[kind] += n
 		}
@@ -52,7 +53,7 @@ func (s *Server) compareChanges(ctx context.Context, first *Run, o Options, diff
 		v.TotalChanges.Error = strings.TrimPrefix(err.Error(), "verify: ")
 	}
 	v.Exact = v.Differences == 0
-	v.Complete = v.Complete && v.Exact && v.ByHand == 0
+	v.Complete = v.Complete && v.Exact && v.ByHand == 0 && v.OlderRelease == 0
 	v.Seconds += time.Since(began).Seconds()
 	first.conclude()
 	return nil
@@ -89,6 +90,7 @@ func (s *Server) runInterval(ctx context.Context, first *Run, o Options, differe
 	if err := checkRuns(s.Reader.Node.Catalog(), o.Connectors); err != nil { // a later run replaces dead letters
 		return nil, err
 	}
+	r.judgeUnattributed()
 	return r, r.locate(ctx, difference)
 }
 

@@ -9,7 +9,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -58,5 +57,5 @@ func followColumns(settings *ingest.Settings, s *schema.Schema) {
 		}
 	}
 	settings.Transforms.Hash, settings.Transforms.TableHashes = hashed, nil
-	settings.Schema, settings.Rules = s, decode.NewestRules
+	settings.Schema = s
 }

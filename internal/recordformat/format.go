@@ -89,6 +89,9 @@ func Names[Name ~string]() (names []Name) {
 // NeedsSchema reports whether records are unreadable without a registered or configured schema.
 func (f *Format) NeedsSchema() bool { return f.Encoding == Avro || f.Encoding == Protobuf }
 
+// HasBytes reports whether a schema can say that a field has bytes, and not text.
+func (f *Format) HasBytes() bool { return f.NeedsSchema() || f.Debezium }
+
 // PlainJSON reports whether records are JSON whose fields have no special meaning.
 func (f *Format) PlainJSON() bool { return f.Encoding == JSON && !f.Debezium }
 

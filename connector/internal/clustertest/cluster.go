@@ -25,7 +25,6 @@ import (
 	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/ingest/decode"
 	"nyala/raftlog"
 	"nyala/raftlog/simnet"
 	"nyala/store/vfs"
@@ -37,7 +36,6 @@ type Cluster struct {
 	T            *testing.T
 	Config       *configs.Config
 	Configs      map[string]*configs.Config // per-node configuration overrides
-	Rules        map[string]decode.Rules    // the newest rules of nodes that run an older nyala
 	Formats      map[string]int             // the newest data formats that such nodes report
 	Net          *simnet.Network
 	KafkaNetwork kfake.VirtualNetwork
@@ -106,7 +104,7 @@ func NewOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka 
 
 	c := &Cluster{
 		T: t, Seed: seed, Rand: rand.New(rand.NewPCG(seed, 1)), Net: simnet.New(seed), Log: slog.DiscardHandler,
-		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Rules: map[string]decode.Rules{}, Formats: map[string]int{},
+		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Formats: map[string]int{},
 		Disks: map[string]*Disk{}, Wires: map[string]*Wire{}, Clocks: map[string]*clock{},
 		Flush: node.FlushOptions{Bytes: 64 << 10, Age: 10 * time.Second},
 	}
@@ -158,7 +156,7 @@ func (c *Cluster) TryStart(id string) error {
 		Config: config, Node: id, FS: c.Files(id), Dial: c.Dial(id), Entropy: c.Entropy(), Now: c.Clocks[id].Now,
 		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(c.DNS.byName(addr)).Listen(), nil },
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
-		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
+		Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
 		ExtraFeature: c.ExtraFeature, WrapCold: c.wrapCold(id), DialDestination: c.dialDestination, ExportCheapBytes: c.ExportCheapBytes,
 	})

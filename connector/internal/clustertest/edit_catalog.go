@@ -5,8 +5,10 @@ package clustertest
 import (
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"nyala/connector/catalog"
 	"nyala/offsets"
@@ -43,6 +45,27 @@ func (c *Cluster) SetFormat8(id string) {
 	})
 }
 
+// MoveCheckpoints sets all checkpoints of a stopped node's catalog to an offset, as if it had crashed
+// before it could raise them, or had read further.
+func (c *Cluster) MoveCheckpoints(id string, next int64) {
+	c.T.Helper()
+	c.editCatalogFile(id, func(_ *catalog.Snapshot, checkpoints *offsets.Checkpoints) {
+		for source := range checkpoints.Clone().All() {
+			checkpoints.Lower(source, next)
+			checkpoints.Raise(source, next)
+		}
+	})
+}
+
+// OlderDecoder changes the connectors of a catalog as if an older version of the decoder had read them.
+func OlderDecoder(s *catalog.Snapshot, version int) {
+	for _, k := range s.Connectors {
+		for i, v := range k.Versions {
+			k.Versions[i].Settings = strings.Replace(v.Settings, fmt.Sprint(`"rules":`, catalog.DecoderVersion), fmt.Sprint(`"rules":`, version), 1)
+		}
+	}
+}
+
 // editCatalogFile rewrites the file that catalog/doc.go specifies.
 func (c *Cluster) editCatalogFile(id string, edit func(*catalog.Snapshot, *offsets.Checkpoints)) {
 	c.T.Helper()
@@ -51,11 +74,11 @@ func (c *Cluster) editCatalogFile(id string, edit func(*catalog.Snapshot, *offse
 	c.Must(err)
 	start := 56 + le.Uint32(b[40:])
 	end := start + le.Uint32(b[44:])
+
 	var s catalog.Snapshot
 	c.Must(json.Unmarshal(b[start:end], &s))
 	checkpoints, err := offsets.ParseCheckpoints(b[end:])
 	c.Must(err)
-
 	edit(&s, checkpoints)
 
 	state, err := json.Marshal(&s)

@@ -105,7 +105,7 @@ func (c *Cluster) WantExact(id, table string, rows int64) *Verification {
 
 // Checked reports whether a verification is complete, apart from the records that are unread.
 func Checked(r *api.Verification) bool {
-	return r.Complete || r.Unread > 0 && r.Exact && r.NotCheckable+r.ByHand+r.DeletedLetters == 0
+	return r.Complete || r.Unread > 0 && r.Exact && r.NotCheckable+r.ByHand+r.OlderRelease+r.DeletedLetters == 0
 }
 
 // List formats the differences as text: kind, key, position, columns.

@@ -24,8 +24,17 @@ func (h *instanceHost) UnknownSchemas(ctx context.Context, s offsets.Source, in 
 
 // Overflows implements ingest.Host.
 func (h *instanceHost) Overflows(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	return h.set.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
+	return h.set.eachLetter(ctx, s, in, "reason", func(offset int64, reason []byte) {
 		if code, _ := codes.OfDeadLetter(string(reason)); code == ingest.Overflow {
+			visit(offset)
+		}
+	})
+}
+
+// Undecodable implements ingest.Host.
+func (h *instanceHost) Undecodable(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return h.set.eachLetter(ctx, s, in, "stage", func(offset int64, stage []byte) {
+		if string(stage) == ingest.DecodeStage {
 			visit(offset)
 		}
 	})
@@ -33,22 +42,22 @@ func (h *instanceHost) Overflows(ctx context.Context, s offsets.Source, in offse
 
 // DeadLetters implements ingest.Host.
 func (h *instanceHost) DeadLetters(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	return h.set.eachLetter(ctx, s, in, func(offset int64, _ []byte) { visit(offset) })
+	return h.set.eachLetter(ctx, s, in, "stage", func(offset int64, _ []byte) { visit(offset) })
 }
 
 // eachUnknownSchema visits the dead letters of the records whose schema a run did not find.
 func (s *Set) eachUnknownSchema(ctx context.Context, run uint32, source offsets.Source, in offsets.Range, visit func(offset int64)) error {
-	return s.eachLetter(ctx, source, in, func(offset int64, reason []byte) {
+	return s.eachLetter(ctx, source, in, "reason", func(offset int64, reason []byte) {
 		if ingest.LackedSchema(string(reason), run) {
 			visit(offset)
 		}
 	})
 }
 
-// eachLetter reads nyala.dead_letters.
-func (s *Set) eachLetter(ctx context.Context, source offsets.Source, in offsets.Range,
-	visit func(offset int64, reason []byte)) error {
-	rows, err := s.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", "reason"}, Where: []string{
+// eachLetter reads one column of text from nyala.dead_letters.
+func (s *Set) eachLetter(ctx context.Context, source offsets.Source, in offsets.Range, column string,
+	visit func(offset int64, text []byte)) error {
+	rows, err := s.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: []string{"offset", column}, Where: []string{
 		"topic_id = '" + read.TopicID(source.Topic) + "'",
 		fmt.Sprintf("partition = %d", source.Partition), fmt.Sprintf("offset >= %d", in.First), fmt.Sprintf("offset < %d", in.Next),
 		"connector = '" + strings.ReplaceAll(source.Connector, "'", "''") + "'",

@@ -52,8 +52,9 @@ func (s *Set) newHost(c configs.Connector, view *catalog.Snapshot, incarnation u
 		incarnation: incarnation,
 		run:         view.RunOf(c.Name),
 		router:      s.Router.Bind(view, c.Table),
-		settings:    &settingsVersions{catalog: s.Catalog, connector: c.Name, incarnation: incarnation, rules: s.Rules},
-		accounts:    record,
+		settings: &settingsVersions{catalog: s.Catalog, connector: c.Name, incarnation: incarnation,
+			hasRegistry: control.HasRegistry(s.Definition.Now().Config, c)},
+		accounts: record,
 		positions: position.Record{System: s.System, Reader: s.Reader, Connector: c.Name, Incarnation: incarnation,
 			KafkaName: c.Kafka, KafkaOf: s.kafkaOf},
 		mirrors:   &mirrors{accounts: record, config: s.Definition.Now().Config},
@@ -182,8 +183,9 @@ func (h *endedRunHost) SettingsVersions() (*ingest.SettingsVersions, error) {
 	k, _ := h.view.Connector(h.connector)
 	t, _ := h.view.Table(k.Table)
 	then := *k
+	then.Run = h.run.Run
 	then.Versions = h.run.Versions
-	return control.SettingsVersions(&then, t, h.set.Rules), nil
+	return control.SettingsVersions(&then, t), nil
 }
 
 // UnknownSchemas implements ingest.Host.

@@ -4,6 +4,7 @@ package connectors
 // it decodes each record.
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -11,7 +12,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
 	"nyala/internal/generation"
 )
@@ -97,8 +97,8 @@ func (s *Set) OptionsInRun(o ingest.Options, view *catalog.Snapshot, run catalog
 type settingsVersions struct {
 	catalog     *catalog.Catalog
 	connector   string
-	incarnation uint32       // of the connector
-	rules       decode.Rules // the newest decoder rules that this node knows
+	incarnation uint32 // of the connector
+	hasRegistry bool
 	last        atomic.Pointer[convertedVersions]
 }
 
@@ -129,7 +129,10 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 	if !ok {
 		return nil, fmt.Errorf("connector: connector %s writes table %s, which is not in the catalog", s.connector, c.Table)
 	}
-	versions := control.SettingsVersions(c, t, s.rules)
+	versions := control.SettingsVersions(c, t)
+	if why := control.NeedsConsent(c, t, s.hasRegistry); why != "" {
+		return nil, errors.New(why)
+	}
 	// A new topic changes the table, but not the connector by which the versions are cached.
 	versions.Generations = func() (generation.Logs, bool) { return s.catalog.Snapshot().GenerationsOf(s.connector), true }
 	s.last.Store(&convertedVersions{c, versions})

@@ -20,7 +20,6 @@ import (
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/status/history"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
 )
 
@@ -54,10 +53,9 @@ type Options struct {
 	Faults       *control.Faults
 	Metrics      *status.Metrics
 	Peaks        *history.Peaks
-	Withdrawn    func() bool  // reports whether the node leaves its partitions to the others
-	CanDrain     func() bool  // reports whether a withdrawn node can still write what it has read
-	Rules        decode.Rules // the newest version of the decoder's rules that the node knows
-	RecordsBytes int64        // the memory for fetched records, which all connectors share
+	Withdrawn    func() bool // reports whether the node leaves its partitions to the others
+	CanDrain     func() bool // reports whether a withdrawn node can still write what it has read
+	RecordsBytes int64       // the memory for fetched records, which all connectors share
 
 	// Only tests set these two.
 	Heartbeat time.Duration // the consumer groups' heartbeat interval; 0 means the default
@@ -115,7 +113,7 @@ func (s *Set) Isolate(why error) {
 }
 
 // Reconcile runs the connectors of a definition, and no others. It reports whether all are running.
-func (s *Set) Reconcile(ctx context.Context, view *catalog.Snapshot, d *definition.Definition) bool {
+func (s *Set) Reconcile(ctx context.Context, view *catalog.Snapshot, d *definition.Running) bool {
 	if why := s.isolated.Load(); why != nil {
 		s.abandon(ctx, *why, false)
 		return false
@@ -125,8 +123,8 @@ func (s *Set) Reconcile(ctx context.Context, view *catalog.Snapshot, d *definiti
 		s.Faults.Clear(status.ConnectorFault)
 		return true // the other nodes run the definition
 	}
-	if s.settingsOf != d {
-		s.settingsOf, s.settings = d, map[string]string{}
+	if s.settingsOf != d.Definition {
+		s.settingsOf, s.settings = d.Definition, map[string]string{}
 		for _, c := range d.Config.Connectors {
 			s.settings[c.Name] = startSettings(c)
 		}
@@ -134,7 +132,8 @@ func (s *Set) Reconcile(ctx context.Context, view *catalog.Snapshot, d *definiti
 	s.retire(ctx, view)
 	running := s.All()
 	for _, c := range d.Config.Connectors {
-		// A new topic must not be decoded with the settings that its revision replaces.
+		// A new topic must not be decoded with the settings that its revision replaces, and no record
+		// with those of an older decoder that the leader is about to replace.
 		if running[c.Name] != nil || definition.HasSettings(d.Wanted, view, c.Name) {
 			s.follow(view, c, running[c.Name], len(d.Config.Connectors))
 		}

@@ -12,7 +12,7 @@ import (
 func TestTombstoneOfAnOutdatedDeleteKeepsTheNewerRow(t *testing.T) {
 	const definition = `tables:
   - {name: events, columns: [{name: id, type: int64}, {name: lsn, type: int64}], primary_key: [id], version_column: lsn}
-connectors: [{name: app, edition: 2, topics: [app], table: events, format: debezium-json, fields: {lsn: source.lsn}}]
+connectors: [{name: app, topics: [app], table: events, format: debezium-json, fields: {lsn: source.lsn}}]
 `
 	tombstone := func(id int) *kgo.Record { return &kgo.Record{Key: fmt.Appendf(nil, `{"id":%d}`, id)} }
 	event := func(op, image string, id, lsn int) *kgo.Record {

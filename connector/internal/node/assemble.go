@@ -97,7 +97,7 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 		Metrics: n.Metrics, Definition: n.Definition,
 	}
 	n.Connectors = connectors.New(n.Host, connectors.Options{
-		Faults: n.Faults, Metrics: n.Metrics, Peaks: peaks, Withdrawn: n.withdrawn, CanDrain: n.canDrain, Rules: n.rules(),
+		Faults: n.Faults, Metrics: n.Metrics, Peaks: peaks, Withdrawn: n.withdrawn, CanDrain: n.canDrain,
 		RecordsBytes: divideMemory(o.Config.Node.MemoryBytes).records, Heartbeat: o.Heartbeat, Crowd: o.Crowd,
 	})
 	n.OptionsOf = n.Connectors.OptionsOf
@@ -106,7 +106,7 @@ func (n *Node) assembleWrites(peaks *history.Peaks) {
 		Public: n.ExportPlaces(), Private: n.BackupPlaces(), Cold: n.Cold,
 	}
 	n.Rereads = &reread.Checker{
-		Tablets: reread.Tablets{Reader: n.Reader, Replicas: n.Replicas}, System: n.System, OptionsOf: n.OptionsOf, Rules: n.rules(),
+		Tablets: reread.Tablets{Reader: n.Reader, Replicas: n.Replicas}, System: n.System, OptionsOf: n.OptionsOf,
 	}
 	n.Changes = &definition.Server{
 		Rereads: n.Rereads,
@@ -154,7 +154,7 @@ func (n *Node) assembleStatus(peaks *history.Peaks) *history.Recorder {
 	o, config, nodes := n.options, n.options.Config, n.Directory
 	n.Local = status.NewLocal(status.LocalOptions{
 		DroppedLines: o.DroppedLines, Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes, Resolver: n.resolver,
-		Self: n.Self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
+		Self: n.Self, Config: config, Definition: n.Definition, Format: cmp.Or(o.Format, catalog.NewestFormat),
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.Space, Clocks: n.Clocks, Reader: n.Reader, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.Failures, Guard: n.Guard, Features: n.Cluster.Features,

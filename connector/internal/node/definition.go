@@ -45,7 +45,7 @@ func (n *Node) runDefinition(ctx context.Context) {
 				p.FollowDefinition(running)
 			}
 		}
-		if allRunning := n.Connectors.Reconcile(ctx, view, running.Definition); allRunning {
+		if allRunning := n.Connectors.Reconcile(ctx, view, running); allRunning {
 			if previous := n.Local.Revision.Swap(revision); previous != revision {
 				n.Logger.Info("definition running", "revision", revision, "from_file", running.Definition == running.File)
 			}

@@ -38,7 +38,6 @@ import (
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/status/history"
 	"nyala/connector/verify"
-	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
 	"nyala/internal/release"
 	"nyala/internal/wait"
@@ -74,7 +73,6 @@ type Options struct {
 	// Only tests set the fields below.
 
 	versionsKept int                // settings versions to keep per connector; 0 means the default
-	Rules        decode.Rules       // the newest version of the decoder's rules that the node knows; 0 means the newest
 	Format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
 	Reached      func(point string) // called at each failpoint that a package's Points lists
 	SleepAfter   time.Duration      // idle time before a tablet whose range has passed sleeps; 0 means the default
@@ -183,7 +181,7 @@ func Start(o Options) (*Node, error) {
 		data: newDataDirectory(&o, self, nodes, log), opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
 	}
 	view := func() *catalog.Snapshot { return n.Catalog.Snapshot() }
-	if n.Definition, err = definition.NewKeeper(o.Node, o.Config, n.rules(), view); err != nil {
+	if n.Definition, err = definition.NewKeeper(o.Node, o.Config, view); err != nil {
 		return nil, err
 	}
 	n.Context, n.cancel = context.WithCancelCause(context.Background())
@@ -394,4 +392,3 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 }
 
 // rules returns the newest version of the decoder's rules that this node knows.
-func (n *Node) rules() decode.Rules { return cmp.Or(n.options.Rules, decode.NewestRules) }

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"pgregory.net/rapid"
+
+	"nyala/internal/recordformat"
 )
 
 // object is a JSON object or a section of a definition.
@@ -60,7 +62,7 @@ type definition struct {
 	formatSettings object
 	keyLayout      *keyLayout // of HBase's row keys
 	write, unknown string
-	edition        int
+	nulls          string
 	zone           bool   // times without one are at +02:00
 	lostTopic      bool   // the connector no longer reads the topic old
 	site           string // the connector's Kafka cluster, if that has failovers
@@ -108,7 +110,7 @@ func pick[T any](t *rapid.T, label string, from ...T) T {
 func drawDefinition(t *rapid.T) definition {
 	f := formats[pick(t, "format", "json", "json", "hbase", "envelope", "maxwell", "debezium-json", "csv", "avro", "protobuf")]
 	d := definition{nodes: pick(t, "nodes", 1, 3), table: "events", buckets: pick(t, "buckets", 1, 2), format: f, on: map[option]bool{}}
-	d.write, d.edition, d.unknown = pick(t, "write", f.writes...), pick(t, "edition", 2, 1), pick(t, "on_unknown_field", f.unknown...)
+	d.write, d.nulls, d.unknown = pick(t, "write", f.writes...), pick(t, "nulls", "keep", "default"), pick(t, "on_unknown_field", f.unknown...)
 	d.versions = f.byCell || d.write != "insert" && chance(t, 3, "version_column")
 	d.cells = f.byCell || d.versions && chance(t, 2, "cell_versions")
 	d.on[optRescue] = !d.cells && !chance(t, 4, "no rescue")
@@ -132,9 +134,6 @@ func drawDefinition(t *rapid.T) definition {
 	d.formatSettings = f.settings(t, &d)
 	if f.byCell {
 		d.chooseKeyLayout()
-	}
-	if f.byCell || d.formatSettings["envelope"] != nil {
-		d.edition = 2
 	}
 	return d
 }
@@ -198,7 +197,7 @@ func (d definition) clone() definition {
 func (d *definition) sections() object {
 	connectors := []any{d.connectorSection()}
 	if d.on[optSecondConnector] {
-		second := object{"name": "second", "topics": []any{"second"}, "table": d.table, "write": "merge", "edition": 2}
+		second := object{"name": "second", "topics": []any{"second"}, "table": d.table, "write": "merge"}
 		fields := object{}
 		for _, c := range d.declared() {
 			fields[c.name] = "other." + c.path
@@ -213,7 +212,7 @@ func (d *definition) sections() object {
 		connectors = append(connectors, second)
 	}
 	if d.on[optCreateTables] {
-		connectors = append(connectors, object{"name": "db", "edition": 2, "topics_regex": `^db\..*$`, "table": "{topic}",
+		connectors = append(connectors, object{"name": "db", "topics_regex": `^db\..*$`, "table": "{topic}",
 			"create_tables": true, "max_tables": 5, "skip_tables": []any{"db_skipped"}, "format": "debezium-json"})
 	}
 	table := d.tableSection()
@@ -328,8 +327,11 @@ func (d *definition) columnSection(c column) object {
 }
 
 func (d *definition) connectorSection() object {
-	k := object{"name": "app", "table": d.table, "edition": d.edition, "write": d.write, "on_unknown_field": d.unknown}
+	k := object{"name": "app", "table": d.table, "nulls": d.nulls, "write": d.write, "on_unknown_field": d.unknown}
 	maps.Copy(k, d.formatSettings)
+	if d.nulls == "default" && recordformat.Of(fmt.Sprint(k["format"])).HasBytes() {
+		k["bytes"] = "base64"
+	}
 	topics := sourceTopics
 	if d.lostTopic {
 		topics = topics[:1]

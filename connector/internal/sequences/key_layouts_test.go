@@ -39,12 +39,12 @@ var (
 	}
 )
 
-// chooseKeyLayout uses the draw of the edition, of which the format has only one, and of a Bloom filter.
+// chooseKeyLayout uses the draw of nulls, which HBase's cells cannot be, and of a Bloom filter.
 func (d *definition) chooseKeyLayout() {
 	switch {
 	case d.on[optBloom]:
 		d.useQualifiers()
-	case d.edition == 2:
+	case d.nulls == "keep":
 		d.keyLayout = &plainKeys
 	case d.buckets == 1:
 		d.keyLayout, d.ranges = &textKeys, "day"

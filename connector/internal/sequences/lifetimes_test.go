@@ -69,7 +69,7 @@ func (s *lifetimes) definition(onUnknownField string) string {
 	columns := []any{object{"name": "id", "type": "int64"}, seen, n, object{"name": "text", "type": "string", "nullable": true}}
 	table := object{"name": "events", "primary_key": []any{"id"}, "hash": object{"buckets": 1}, "history": "1d",
 		"expire": object{"column": "seen", "after": rowsExpireAfter.String()}}
-	connector := object{"name": "app", "edition": 2, "topics": []any{"app"}, "table": "events", "on_unknown_field": onUnknownField}
+	connector := object{"name": "app", "topics": []any{"app"}, "table": "events", "on_unknown_field": onUnknownField}
 	if s.versioned() {
 		table["version_column"], connector["write"] = "n", "changes"
 	} else {

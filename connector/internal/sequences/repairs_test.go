@@ -86,7 +86,7 @@ func (o *operator) definition() string {
 	}
 	return fmt.Sprintf(`tables:
   - {name: events, columns: [{name: id, type: int64}, {name: at, type: timestamp}, {name: n, type: %s}], primary_key: [%s]}
-connectors: [{name: %s, edition: 2, topics: [app], table: events, timestamp_unit: %s, %s}]
+connectors: [{name: %s, topics: [app], table: events, timestamp_unit: %s, %s}]
 `, widths[o.width], key, o.connector, o.unit, o.startFrom)
 }
 

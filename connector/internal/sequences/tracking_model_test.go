@@ -162,7 +162,7 @@ func (s *tracking) sections() object {
 	if s.renamed {
 		fields["attributes"] = "props"
 	}
-	return object{"tables": []any{table}, "connectors": []any{object{"name": "app", "edition": 2, "topics": []any{"app"}, "table": "events",
+	return object{"tables": []any{table}, "connectors": []any{object{"name": "app", "topics": []any{"app"}, "table": "events",
 		"write": s.write, "fields": fields, "constants": object{"events": 1}, "where": "$.client.bot is null"}}}
 }
 

@@ -14,7 +14,7 @@ import (
 // their first file. The oracles are the same.
 
 // prepareApplies selects half of the seeds that do not start with older rules.
-func (s *simulation) prepareApplies() { s.online = !s.old() && s.Seed/2%2 == 0 }
+func (s *simulation) prepareApplies() { s.online = s.Seed/2%2 == 0 }
 
 // applyOnline submits the newest definition, and may cut a node's power while it activates. The
 // request may fail or have an unknown outcome, so finishApplies repeats it.

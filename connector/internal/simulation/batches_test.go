@@ -49,7 +49,7 @@ connectors: [{name: batches, topics: [batches], table: batches, rows: data, fiel
 // release.
 func (s *simulation) prepareBatches() {
 	rng := rand.New(rand.NewPCG(s.Seed, 33))
-	if s.old() || rng.IntN(4) != 0 {
+	if rng.IntN(4) != 0 {
 		return
 	}
 	config, op := batchesConfig, ""

@@ -14,7 +14,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 	"nyala/offsets"
 )
 
@@ -112,11 +111,12 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 	if !ok || c.Coming != nil {
 		return fmt.Errorf("%s: its settings change on %s", st.connector, id)
 	}
-	wanted, err := control.Wanted(cmp.Or(s.newest, s.Config), decode.NewestRules)
+	config := cmp.Or(s.newest, s.Config)
+	wanted, err := control.Wanted(config)
 	if err != nil {
 		return err
 	}
-	for _, spec := range wanted.Connectors {
+	for _, spec := range control.WantedAt(config, wanted, view).Connectors {
 		if spec.Name == c.Name && spec.Settings != c.InForce().Settings && !s.isRestored() {
 			return fmt.Errorf("%s: %s is in force on %s, want %s", c.Name, c.InForce().Settings, id, spec.Settings)
 		}

@@ -39,7 +39,7 @@ connectors: [{name: documents, topics: [documents], table: documents, write: mer
 
 // prepareDocuments adds the table to two in seven of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareDocuments() {
-	if s.old() || s.Seed%7 != 3 && s.Seed%7 != 4 {
+	if s.Seed%7 != 3 && s.Seed%7 != 4 {
 		return
 	}
 	more, err := configs.ParseStoredDefinition(documentsDefinition)

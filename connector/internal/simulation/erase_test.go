@@ -42,7 +42,7 @@ func emailOf(person int) string { return fmt.Sprintf("user%02d@erased.io", perso
 // prepareErasures adds the table to the seeds with small log segments, which are quick to search.
 func (s *simulation) prepareErasures() {
 	rng := rand.New(rand.NewPCG(s.Seed, 3404))
-	if s.old() || s.Segment == 0 {
+	if s.Segment == 0 {
 		return
 	}
 	text := strings.NewReplacer(seekTable, peopleTable, "columns: [{", "columns: [{name: email, type: string}, {").Replace(seekConfig)

@@ -20,7 +20,7 @@ var eventsLine = regexp.MustCompile(`(?m)^events: (.+)$`)
 func (s *simulation) noteFeatures() {
 	minutes, _ := hasMinutes(s.Seed)
 	for feature, has := range map[string]bool{
-		"older release": s.old(), "access": s.Security != nil, "replays": s.replaying != nil, "batches": s.batches != nil,
+		"older release": s.upgrades(), "access": s.Security != nil, "replays": s.replaying != nil, "batches": s.batches != nil,
 		"one-minute ranges": minutes, "standby nodes": s.Crowd > 0, "five nodes": len(s.IDs()) == 5,
 	} {
 		if has {

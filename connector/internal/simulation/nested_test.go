@@ -37,7 +37,7 @@ tables:
 
 // prepareNested selects a third of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareNested() {
-	if s.old() || s.Seed%3 != (s.Seed/3+1)%3 {
+	if s.Seed%3 != (s.Seed/3+1)%3 {
 		return
 	}
 	s.Happened("nested")

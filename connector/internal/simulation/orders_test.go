@@ -82,7 +82,7 @@ exports:
 
 // prepareOrders adds the table to two thirds of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareOrders() {
-	if s.old() || rand.New(rand.NewPCG(s.Seed, 6)).IntN(3) == 0 {
+	if rand.New(rand.NewPCG(s.Seed, 6)).IntN(3) == 0 {
 		return
 	}
 	more, err := configs.Parse("orders.yaml", []byte(ordersConfig), nil, nil)

@@ -79,7 +79,7 @@ func (s *simulation) latestTime(nodes []string) time.Time {
 // prepareLoss ends the work whose models cannot follow a loss of history. It reports whether the seed can have one
 // now. The node left must keep its disk.
 func (s *simulation) prepareLoss(left string) bool {
-	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
+	if s.wiped || s.healing || !s.healthyAgain() {
 		return false
 	}
 	s.finishIncrements() // a recovery cancels their sources

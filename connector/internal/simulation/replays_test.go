@@ -171,7 +171,7 @@ func (s *simulation) isTooOld(l letter) bool {
 
 // takes reports whether a settings version accepts an odd record.
 func takes(t *catalog.Table, d catalog.SettingsVersion, key int64) bool {
-	return rulesTake(d, key) && (strings.Contains(d.Settings, `"on_unknown_field":"ignore"`) || columnsOf(t, d) >= 2 && !alwaysUnknown(key))
+	return strings.Contains(d.Settings, `"on_unknown_field":"ignore"`) || (columnsOf(t, d) >= 2 && !alwaysUnknown(key))
 }
 
 // retaken lists the settings versions with which a replay may have accepted a record that its own

@@ -55,7 +55,7 @@ var seekEvents = []string{"exact cut", "rewind", "skip", "seek past a sleeping t
 
 // prepareSeeks adds the table to half of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareSeeks() {
-	if s.old() || rand.New(rand.NewPCG(s.Seed, 11)).IntN(2) == 0 {
+	if rand.New(rand.NewPCG(s.Seed, 11)).IntN(2) == 0 {
 		return
 	}
 	more, err := configs.Parse("moved.yaml", []byte(seekConfig), nil, nil)

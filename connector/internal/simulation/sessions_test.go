@@ -44,7 +44,7 @@ connectors: [{name: sessions, topics: [sessions], table: sessions, write: merge,
 
 // prepareSessions adds the table to two in eleven of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareSessions() {
-	if s.old() || s.Seed%11 < 9 {
+	if s.Seed%11 < 9 {
 		return
 	}
 	more, err := configs.ParseStoredDefinition(fmt.Sprintf(sessionsDefinition, sessionTimeout))

@@ -254,7 +254,7 @@ func (t *topic) value(rng *rand.Rand, key int64) []byte {
 	at := t.millis(key)
 	unique := rng.Uint64()
 	text := fmt.Sprintf("event %d %x", key, unique)
-	text = fmt.Sprintf(`{"id":%d,"at":%s,%s"text":%q}`, key, t.written(key, at), t.partsField(key, text), text)
+	text = fmt.Sprintf(`{"id":%d,"at":%d,%s"text":%q}`, key, at, t.partsField(key, text), text)
 	if spaces := spacings[unique%uint64(len(spacings))]; spaces != nil {
 		text = spaces.Replace(text)
 	}
@@ -283,11 +283,7 @@ func (t *topic) millis(key int64) int64 {
 
 // isBefore reports whether a key's rows are older than a time in microseconds.
 func (t *topic) isBefore(key, bound int64) bool {
-	at := t.millis(key)
-	if t.formOf(key) == oldForm {
-		at = oldFormNumber // the rules that accept it read it as milliseconds
-	}
-	return at*1000 < bound
+	return t.millis(key)*1000 < bound
 }
 
 // isTooOld reports whether retention has dropped a key's rows. A read at an earlier timestamp still

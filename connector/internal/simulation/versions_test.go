@@ -50,15 +50,13 @@ tables:
 connectors: [{name: versioned, topics: [versioned], table: versioned, write: changes}]
 `
 
-// prepareVersioned adds the table to a third of the seeds whose nodes do not start with an older
-// release.
+// prepareVersioned adds the table to a third of the seeds.
 func (s *simulation) prepareVersioned() {
-	if s.old() || s.Seed%3 != s.Seed/3%3 {
+	if s.Seed%3 != s.Seed/3%3 {
 		return
 	}
 	config, byCell := versionedConfig, s.Seed/9%3 == 1
-	hasLayouts := byCell && !s.old() // the first rules cannot read their keys
-	definition, byQualifier := clustertest.HBaseDefinition, hasLayouts && s.Seed%4 == 0
+	definition, byQualifier := clustertest.HBaseDefinition, byCell && s.Seed%4 == 0
 	if byQualifier {
 		definition = clustertest.QualifierDefinition
 	}
@@ -66,7 +64,7 @@ func (s *simulation) prepareVersioned() {
 		config = config[:strings.Index(config, "tables:")] + strings.NewReplacer("events", versionedTable, "app", versionedTable,
 			"buckets: 2", "buckets: 1").Replace(definition)
 	}
-	splitKeys := hasLayouts && s.Seed%2 == 1
+	splitKeys := byCell && s.Seed%2 == 1
 	if splitKeys {
 		config = clustertest.WithPhoenixKeys(config)
 		s.Happened("row key layout")

@@ -132,11 +132,11 @@ func (n *Cluster) Status(ctx context.Context) api.Status { return n.status(ctx, 
 func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	view := n.Catalog.Snapshot()
 	running := n.Definition.At(view)
-	d := running.Definition
+	d, wanted := running.Definition, running.Wanted
 	if len(view.Definition.Revisions) == 0 { // the file says what the cluster still lacks
-		d = running.File
+		d, wanted = running.File, running.File.WantedAt(view)
 	}
-	s := Builder{Config: d.Config, Wanted: d.Wanted, View: view, self: n.Node, features: n.Features}
+	s := Builder{Config: d.Config, Wanted: wanted, View: view, self: n.Node, features: n.Features}
 	s.Reports, s.checkpoints = n.nodes(ctx, brief), n.Catalog.Checkpoints()
 	s.Version, s.Times = n.Version, n.Clocks.Times()
 	s.merge()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/control"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/read"
 	"nyala/ingest"
@@ -132,12 +133,10 @@ func (s *Builder) mergeConnectors() {
 		}
 		s.reportConnector(&m, c.TopicsRegex)
 		if known, ok := s.View.Connector(c.Name); ok {
-			if outdated := s.Reports.Outdated(known); outdated != "" {
-				s.UnhealthyOf(OfConnector(c.Name), "connector %s: %s", c.Name, outdated)
-			}
+			s.reportOlderDecoder(c, known)
 			s.reportLosses(known)
 			m.Decision = known.InForce().Version
-			if wait := s.Reports.SettingsWait(known); wait != "" {
+			if wait := control.SettingsWait(known); wait != "" {
 				s.WarnOf(OfConnector(c.Name), "connector %s: %s", c.Name, wait)
 				m.Reason = cmp.Or(m.Reason, wait)
 			}

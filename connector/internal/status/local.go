@@ -26,7 +26,6 @@ import (
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/read"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/codes"
 	"nyala/raftlog"
 	"nyala/store"
@@ -40,9 +39,8 @@ type LocalOptions struct {
 	Version    string
 	Config     *configs.Config
 	Definition *definition.Keeper
-	Rules      decode.Rules // the newest version of the decoder's rules that the node knows
-	Format     int          // the newest data format that it knows
-	Machine    fs.FS        // the machine's root directory; may be nil
+	Format     int   // the newest data format that it knows
+	Machine    fs.FS // the machine's root directory; may be nil
 
 	DroppedLines func() (lines int64, last time.Time) // of the log; may be nil
 
@@ -202,7 +200,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out := api.Local{
 		Replicas: map[string]api.Replica{}, Connectors: n.ConnectorStatus(), Failures: n.Faults.All(),
 		Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{},
-		Rules: int(n.Rules), Format: n.Format, Clock: n.Clocks.Own().UnixMicro(), Awake: n.Sleepers.Awake(),
+		Rules: catalog.DecoderVersion, Format: n.Format, Clock: n.Clocks.Own().UnixMicro(), Awake: n.Sleepers.Awake(),
 		FailingWork: map[string]string{},
 	}
 	if h := n.Healer.Status(); h != nil {

@@ -137,7 +137,7 @@ func (s *Builder) mergeTables() {
 	for _, table := range s.View.Tables {
 		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table),
 			Cold: describeCold(table.Cold)}
-		for _, what := range []string{s.Reports.ColumnsWait(s.Wanted.Tables, table), s.Reports.ReplicasWait(s.View, table)} {
+		for _, what := range []string{control.ColumnsWait(table), s.Reports.ReplicasWait(s.View, table)} {
 			if what != "" {
 				s.WarnOf(OfTable(table.Name), "table %s: %s", table.Name, what)
 			}

@@ -185,10 +185,12 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		unreadable, kafkaNotes := checkNodesHaveKafka(base.Config, next, func() control.Nodes { return s.Nodes(ctx) })
 		undone = append(undone, unreadable...)
 		plan.Warnings = slices.Concat(plan.Warnings, kafkaNotes, moveWarnings(base.Config, next))
-		wanted, err := control.Wanted(next, s.rules)
+		wanted, err := control.Wanted(next)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}
 		}
+		wanted = control.WantedAt(next, wanted, view)
+		undone = append(undone, inheritanceRejections(base.Config, next, view)...)
 		if no := renameRejections(base.Config, wanted, view); no != nil {
 			return append(undone, no...)
 		}
@@ -261,7 +263,7 @@ func checkStorable(text string) error {
 func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Definition, c catalog.Revise) (catalog.Result, error) {
 	var fence catalog.Fenced
 	if c.Drop == "" {
-		_, c.Renames = view.Renamed(s.fromRevision(base, c.Revision).Wanted)
+		_, c.Renames = view.Renamed(s.fromRevision(base, c.Revision).declared)
 		fence.Layout = view.Layout()
 	}
 	if base == s.At(view).File { // the leader may not have recorded it yet

@@ -40,7 +40,7 @@ func haveFile(nodes control.Nodes, file *Definition) bool {
 // outdatedDrops rejects a file that may list a column in dropped_columns only because the file is
 // older than the column. Unlike nyala apply, a restart shows no plan.
 func outdatedDrops(file *Definition, view *catalog.Snapshot) (list []configs.Rejection) {
-	for _, spec := range file.Wanted.Tables {
+	for _, spec := range file.declared.Tables {
 		t, exists := view.Table(spec.Name)
 		for _, name := range spec.Former().Dropped {
 			if !exists {

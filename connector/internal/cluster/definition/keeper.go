@@ -11,13 +11,11 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/ingest/decode"
 )
 
 // Keeper provides the definition that a node runs. It is safe for concurrent use.
 type Keeper struct {
 	node    string
-	rules   decode.Rules
 	catalog func() *catalog.Snapshot
 	mu      struct {
 		sync.Mutex
@@ -32,26 +30,32 @@ type Keeper struct {
 
 // Definition is one definition in the forms that a node needs. It is immutable.
 type Definition struct {
-	Config  *configs.Config // the node's file, with this definition
-	Wanted  catalog.Wanted
-	Exports []configs.Export // those of Config that this node may write
-	Digest  string           // of text; "" for a file without a definition
-	text    string           // as the catalog stores it
-	errors  []string         // what this node cannot run of it
+	Config   *configs.Config  // the node's file, with this definition
+	declared catalog.Wanted   // before control.WantedAt
+	Exports  []configs.Export // those of Config that this node may write
+	Digest   string           // of text; "" for a file without a definition
+	text     string           // as the catalog stores it
+	errors   []string         // what this node cannot run of it
+}
+
+// WantedAt returns what the leader would plan from the definition under a view.
+func (d *Definition) WantedAt(view *catalog.Snapshot) catalog.Wanted {
+	return control.WantedAt(d.Config, d.declared, view)
 }
 
 // Running is what a node runs under one view of the catalog. It is immutable.
 type Running struct {
-	*Definition             // the newest revision; empty before the first
-	File        *Definition // the same as Definition if the file has that revision
-	Proposes    bool        // File becomes the next revision once all nodes have it
-	Errors      []string    // they make the cluster unhealthy
+	*Definition                // the newest revision; empty before the first
+	File        *Definition    // the same as Definition if the file has that revision
+	Wanted      catalog.Wanted // what the leader plans from Definition
+	Proposes    bool           // File becomes the next revision once all nodes have it
+	Errors      []string       // they make the cluster unhealthy
 	Notes       []string
 }
 
 // NewKeeper returns a Keeper for a node's file.
-func NewKeeper(node string, file *configs.Config, rules decode.Rules, view func() *catalog.Snapshot) (*Keeper, error) {
-	k := &Keeper{node: node, rules: rules, catalog: view}
+func NewKeeper(node string, file *configs.Config, view func() *catalog.Snapshot) (*Keeper, error) {
+	k := &Keeper{node: node, catalog: view}
 	return k, k.SetFile(file)
 }
 
@@ -80,7 +84,7 @@ func (k *Keeper) fromFile(c *configs.Config) (_ *Definition, err error) {
 	if c.HasDefinition() {
 		file.Digest = control.Fingerprint(file.text)
 	}
-	file.Wanted, err = control.Wanted(c, k.rules)
+	file.declared, err = control.Wanted(c)
 	return file, err
 }
 
@@ -108,7 +112,9 @@ func (k *Keeper) At(view *catalog.Snapshot) *Running {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !view.SameExceptWriters(k.mu.view) {
-		k.mu.view, k.mu.running = view, k.chooseLocked(view)
+		r := k.chooseLocked(view)
+		r.Wanted = r.WantedAt(view)
+		k.mu.view, k.mu.running = view, r
 	}
 	return k.mu.running
 }
@@ -125,7 +131,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 		k.mu.stored = k.fromRevision(file, newest)
 	}
 	r := &Running{Definition: k.mu.stored, File: file, Errors: k.mu.stored.errors}
-	_, badConditions := checkConditions(r.Config, file.Config, file.Wanted, view)
+	_, badConditions := checkConditions(r.Config, file.Config, file.declared, view)
 	switch {
 	case file.Digest == "" || file.Digest == d.Files:
 	case newest.Number > 0 && d.Files != r.Digest, view.Rebuild != nil, view.Restore != nil:
@@ -138,7 +144,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 	case newest.Number == 0 && badConditions == nil: // there is nothing else to run, and the leader reports what the tables cannot follow
 		r.Proposes = true
 	default:
-		no := slices.Concat(badConditions, rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view),
+		no := slices.Concat(badConditions, rejections(file.declared, view, k.mu.fitting), outdatedDrops(file, view),
 			sumRejections(file.Config, view), creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config))
 		if len(no) > 0 {
 			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
@@ -163,7 +169,7 @@ func (k *Keeper) fromRevision(file *Definition, r catalog.Revision) *Definition 
 		stored, err = configs.ParseStoredDefinition(r.Text)
 	}
 	if err == nil {
-		d.Wanted, err = control.Wanted(file.Config.WithDefinition(stored), k.rules)
+		d.declared, err = control.Wanted(file.Config.WithDefinition(stored))
 	}
 	if err != nil {
 		d.errors = []string{fmt.Sprintf("it cannot read revision %d of the definition, and runs no connectors or exports: %v",

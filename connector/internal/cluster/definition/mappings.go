@@ -115,7 +115,7 @@ func originRejections(spec catalog.TableSpec, t *catalog.Table, view *catalog.Sn
 }
 
 func truncatesBy(k *catalog.Connector, t *catalog.Table, column schema.ColumnID) bool {
-	for _, v := range control.SettingsVersions(k, t, decode.NewestRules).Each {
+	for _, v := range control.SettingsVersions(k, t).Each {
 		o, then := v.Settings.Options, v.Schema.PositionOf(column)
 		o.Schema = v.Schema
 		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever

@@ -3,10 +3,40 @@ package definition
 // The keys of a definition that nodes of the previous release could not read.
 
 import (
+	"slices"
+
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/internal/recordformat"
 )
 
-// formatRejections rejects each such key until the upgrade is complete. Every key that exists so far is
-// of catalog.RollingFormat.
-func formatRejections(*configs.Config, *catalog.Snapshot) []configs.Rejection { return nil }
+// formatRejections rejects, until the upgrade is complete, what a node of 0.7.0 could not read, or would
+// read as edition 1.
+func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []configs.Rejection) {
+	if view.Supports(catalog.FeatureOneDecoder) {
+		return nil
+	}
+	for _, k := range slices.Concat(next.Connectors, next.Creators) {
+		known, exists := view.Connector(k.Name)
+		hasEdition := k.Edition == configs.LastEdition
+		what := ""
+		switch {
+		case k.Nulls != "":
+			what = "the key nulls"
+		case k.Bytes != "":
+			what = "the key bytes"
+		case k.KeyFormat != "" && recordformat.Of(k.Format).InlineSchemas:
+			what = "key_format for " + string(k.Format)
+		case !hasEdition && k.ReadsChangeEvents() && k.Write == configs.WriteInsert:
+			what = "write: insert for change events"
+		case !hasEdition && exists && control.HasLastEdition(known.InForce().Settings):
+			what = "the removal of edition: 2"
+		default:
+			continue
+		}
+		list = append(list, reject([]string{"connectors", next.WrittenName(k)}, "finish the upgrade of all nodes",
+			"connector %s: %s needs data format %d", k.Name, what, catalog.FeatureOneDecoder.Format()))
+	}
+	return list
+}

@@ -82,6 +82,6 @@ func HasSettings(w catalog.Wanted, view *catalog.Snapshot, connector string) boo
 	t, _ := view.Table(k.Table)
 	return slices.ContainsFunc(w.Tables, func(spec catalog.TableSpec) bool { return spec.Name == k.Table && hasColumns(t, spec) }) &&
 		slices.ContainsFunc(w.Connectors, func(spec catalog.ConnectorSpec) bool {
-			return spec.Name == k.Name && control.SameSettings(k.InForce().Settings, spec.Settings)
+			return spec.Name == k.Name && k.InForce().Settings == spec.Settings
 		})
 }

@@ -67,7 +67,7 @@ func (s *Server) ServeDefinition(w http.ResponseWriter, r *http.Request) error {
 	if err := d.readable(); err != nil {
 		return err
 	}
-	out := api.Definition{Revision: chosen.Number, Text: d.Config.ShownDefinition()}
+	out := api.Definition{Revision: chosen.Number, Text: d.Config.ShownDefinition(), Format: view.Format}
 	if newest := view.Definition.Newest().Number; newest != chosen.Number {
 		out.Newest = newest
 	}

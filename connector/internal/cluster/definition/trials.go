@@ -50,12 +50,12 @@ func (s *Server) tryConnectors(ctx context.Context, base *Definition, text strin
 // changedConnectors lists the connectors that are new, or get other topics, settings or columns. Any other
 // change does not depend on Kafka.
 func changedConnectors(current, next *Definition, rebuild *catalog.BeginRebuild, view *catalog.Snapshot) (list []trial.Candidate) {
-	renamed, _ := view.Renamed(next.Wanted)
+	renamed, _ := view.Renamed(next.declared)
 	for _, k := range next.Config.Connectors {
-		settings, spec := specsOf(next.Wanted, k)
+		settings, spec := specsOf(next.declared, k)
 		if i := slices.IndexFunc(current.Config.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			old := current.Config.Connectors[i]
-			oldSettings, oldSpec := specsOf(current.Wanted, old)
+			oldSettings, oldSpec := specsOf(current.declared, old)
 			if readsSame(old, k) && oldSettings == settings && sameColumns(oldSpec.Schema, spec.Schema) {
 				continue
 			}

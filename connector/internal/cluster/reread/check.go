@@ -13,7 +13,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/startoffsets"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -34,7 +33,6 @@ type Checker struct {
 	Tablets
 	System    *system.Group
 	OptionsOf func(configs.Connector) (ingest.Options, error)
-	Rules     decode.Rules
 }
 
 // Reading is a connector that is about to start at new offsets.

@@ -177,7 +177,7 @@ func (c *Checker) decode(ctx context.Context, r Reading, settings string, s *sch
 
 // settingsOf converts the text of some settings.
 func (c *Checker) settingsOf(t *catalog.Table, settings string, s *schema.Schema) *ingest.SettingsVersions {
-	versions := control.SettingsVersions(&catalog.Connector{Versions: []catalog.SettingsVersion{{Settings: settings}}}, t, c.Rules)
+	versions := control.SettingsVersions(&catalog.Connector{Versions: []catalog.SettingsVersion{{Settings: settings}}}, t)
 	versions.Each[0].Schema = s
 	return versions
 }

@@ -17,7 +17,7 @@ tables:
   - name: events
     columns: [{name: position, type: int64}, {name: created, type: timestamp, nullable: true}, {name: at, type: timestamp}]
     primary_key: [at, position]
-connectors: [{name: app, edition: 2, topics: [app], table: events, add: {position: offset, at: time.created}}]
+connectors: [{name: app, topics: [app], table: events, add: {position: offset, at: time.created}}]
 `
 
 const (
@@ -158,7 +158,7 @@ func TestRenamedConnectorIsCheckedLikeASeek(t *testing.T) {
 	t.Run("two running connectors may have other keys", func(t *testing.T) {
 		withUser(t, orders, func(u user) {
 			u.send(`{"id":1,"other":2,"state":"new"}`)
-			second := "connectors: [{name: other, edition: 2, topics: [app], table: events, fields: {id: other}}]"
+			second := "connectors: [{name: other, topics: [app], table: events, fields: {id: other}}]"
 			plan := u.nyala("apply", "--add", u.file(second), "--yes")
 			u.wantText(plan, "reads records again that table events already has from connector app", "of table events twice")
 			u.AwaitRowCount("n1", "events", 2)
@@ -280,7 +280,7 @@ func TestSeekWarnsOfExpiry(t *testing.T) {
 	const profiles = `
 tables:
   - {name: events, columns: [{name: id, type: int64}, {name: seen, type: timestamp}], primary_key: [id], expire: {column: seen, after: 1d}}
-connectors: [{name: app, edition: 2, topics: [app], table: events, write: merge}]
+connectors: [{name: app, topics: [app], table: events, write: merge}]
 `
 	withUser(t, profiles, func(u user) {
 		u.send(`{"id":1,"seen":"2000-01-01T00:00:00Z"}`)

@@ -16,7 +16,7 @@ tables:
     columns: [{name: id, type: int64}, {name: state, type: string, nullable: true}, {name: n, type: int8, nullable: true}]
     primary_key: [id]
     hash: {buckets: 4}
-connectors: [{name: app, edition: 2, topics: [app], table: events}]
+connectors: [{name: app, topics: [app], table: events}]
 `
 
 // user runs the commands of an operator.

@@ -88,7 +88,7 @@ tables:
     columns: [{name: id, type: int64}, {name: at, type: timestamp, past: 1d}, {name: state, type: string}, {name: n, type: int64}]
     primary_key: [id, at]
     version_column: n
-connectors: [{name: app, edition: 2, topics: [app], table: events, write: changes}]
+connectors: [{name: app, topics: [app], table: events, write: changes}]
 `
 
 // keyInSeconds makes each record a dead letter until the unit is corrected.

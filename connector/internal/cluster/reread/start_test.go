@@ -13,7 +13,7 @@ import (
 // totals counts the records of the topic app.
 const totals = `
 tables: [{name: totals, columns: [{name: id, type: int64}, {name: n, type: int64, nullable: true, merge: sum}], primary_key: [id]}]
-connectors: [{name: totals, edition: 2, topics: [app], table: totals, write: merge, `
+connectors: [{name: totals, topics: [app], table: totals, write: merge, `
 
 const one = `{"id":1,"n":1}`
 
@@ -60,7 +60,7 @@ func TestStartOffsetsMustExist(t *testing.T) {
 func TestSumKeepsItsOnlyConnector(t *testing.T) {
 	withUser(t, totals+"}]", func(u user) {
 		u.send(one, one)
-		printed := u.rejected("apply", u.edited("- name: totals\n    edition", "- name: renamed\n    edition"), "--yes")
+		printed := u.rejected("apply", u.edited("- name: totals\n    topics", "- name: renamed\n    topics"), "--yes")
 		r := remedytest.Follow(u.Cluster, printed, "read the topic with connector %s only, or fill a new table")
 		r.Nyala("apply", r.Edited("totals", "renamed"))
 		r.WantRows("renamed", "id,n", "1|2")

@@ -20,7 +20,7 @@ import (
 	"nyala/connector/infer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
-	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 	"nyala/store/schema"
 )
 
@@ -158,36 +158,36 @@ const createdWithoutSource = `tables: [{name: db, created_from: db, primary_key:
   columns: [{name: id, type: int64}, {name: "n", type: int64, nullable: true}]}]
 `
 
-// startWithFourthRules starts a node that reads Maxwell's events as release 0.4.0 does, without
-// checking their source.
-func startWithFourthRules(t *testing.T) world {
+// upgradedFromFormat7 returns a node whose table db has the rows of some of Maxwell's events, as release
+// 0.4.0 leaves it: that release has read them without checking their source. rows are the table's rows.
+func upgradedFromFormat7(t *testing.T, events []*kgo.Record, rows string) world {
 	w := world{clustertest.NewOf(t, 1, 1, 1, head+createdWithoutSource+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
-	w.Rules["n1"] = decode.FourthRules
 	w.StartAll()
-	return w
-}
+	w.ProduceTo("db", events[0])
+	w.AwaitRowCount("n1", "db", 1)
+	if posted := w.Serve(t.Context(), "n1", http.MethodPost, "/api/v1/tables/db/rows", rows); posted.Code != http.StatusOK {
+		t.Fatal(posted.Body)
+	}
 
-// upgradeFromFormat7 restarts that node with the newest rules, and the catalog that 0.4.0 leaves.
-func (w world) upgradeFromFormat7() {
 	w.Stop("n1")
+	w.ProduceTo("db", events[1:]...)
+	w.MoveCheckpoints("n1", int64(len(events)))
 	w.EditCatalog("n1", func(s *catalog.Snapshot) {
 		s.Format, s.Watches, s.FirstEvents = 7, nil, nil
+		s.Connectors[0].Mirror = mirror.History{}
+		clustertest.OlderDecoder(s, 4)
 	})
-	clear(w.Rules)
 	w.Start("n1")
 	time.Sleep(aRound)
+	return w
 }
 
 func TestTablesOfAnOlderReleaseAreGuarded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := startWithFourthRules(t)
+		events := append(inserts("t", 1), clustertest.MaxwellInsert("t", 0, 1, "id", "n"), clustertest.MaxwellInsert("t", 1, 1, "id", "n"))
+		w := upgradedFromFormat7(t, events, `{"id":0,"n":1}`+"\n"+`{"id":1,"n":1}`)
 		defer w.StopAll()
-		w.ProduceTo("db", inserts("t", 1)...)
-		w.AwaitRowCount("n1", "db", 1)
-		w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, 1, "id", "n"), clustertest.MaxwellInsert("t", 1, 1, "id", "n"))
-		w.AwaitRowCount("n1", "db", 2)
-		w.upgradeFromFormat7()
 		w.wantUnfollowed("db")
 		w.AwaitStatusText(false, "rows may be merged")
 		w.acknowledge("all.db")
@@ -202,13 +202,12 @@ func TestTablesOfAnOlderReleaseAreGuarded(t *testing.T) {
 func TestUpgradeTiesNoCombinedTableToOneSource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := startWithFourthRules(t)
+		var rows strings.Builder
+		for id := range 2500 {
+			fmt.Fprintf(&rows, "{\"id\":%d,\"n\":0}\n", id)
+		}
+		w := upgradedFromFormat7(t, append(inserts("t", 1), inserts("u", 2500)...), rows.String())
 		defer w.StopAll()
-		w.ProduceTo("db", inserts("t", 1)...)
-		w.AwaitRowCount("n1", "db", 1)
-		w.ProduceTo("db", inserts("u", 2500)...)
-		w.AwaitRowCount("n1", "db", 2500)
-		w.upgradeFromFormat7()
 		w.ProduceTo("db", clustertest.MaxwellInsert("t", -1, 0, "id"))
 		w.AwaitRowCount("n1", "db", 2501)
 		w.AwaitStatusText(false, "a second source table")

@@ -14,7 +14,6 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/replay"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/wait"
 	"nyala/store/schema"
 )
@@ -67,7 +66,7 @@ func (p *expiryPass) readHoldsOf(ctx context.Context, a *job.Attempt, k configs.
 			if err != nil {
 				return err
 			}
-			probe = ingest.NewRefreshProbe(o, control.SettingsVersions(known, p.table, decode.NewestRules), p.table.Expire.Column)
+			probe = ingest.NewRefreshProbe(o, control.SettingsVersions(known, p.table), p.table.Expire.Column)
 		}
 		rowUntil, tableUntil := l.Stored+micros(ofRow), l.Stored+micros(ofTable)
 		tooMany := false

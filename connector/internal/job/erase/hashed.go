@@ -12,7 +12,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/ingest/transform"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -72,7 +71,7 @@ func settingsOf(view *catalog.Snapshot, t *catalog.Table) (all []connectorSettin
 			continue
 		}
 		if d, err := configs.ParseStoredDefinition(r.Text); err == nil {
-			w, _ := control.Wanted(&configs.Config{Connectors: d.Connectors}, decode.NewestRules) // only tables can be invalid
+			w, _ := control.Wanted(&configs.Config{Connectors: d.Connectors}) // only tables can be invalid
 			for _, k := range w.Connectors {
 				if slices.Contains(tables, k.Table) || slices.Contains(connectors, k.Name) {
 					add(k.Settings, false)

@@ -14,7 +14,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -70,7 +69,7 @@ func (s *Server) decoderOf(ctx context.Context, m *matcher, probe ingest.Probe) 
 		if probes[source.Connector] == nil {
 			k, _ := m.view.Connector(source.Connector)
 			o, _ := s.OptionsOf(configs.Connector{Name: k.Name, Table: k.Table}) // Match fails if it lacks the registry
-			probe.Versions, probe.Registry = control.SettingsVersions(k, m.rows.table, decode.NewestRules), o.Kafka.Registry
+			probe.Versions, probe.Registry = control.SettingsVersions(k, m.rows.table), o.Kafka.Registry
 			probes[k.Name] = new(probe)
 		}
 		if m.err == nil {

@@ -35,12 +35,14 @@ var effects = map[string]effect{
 	"format": onAllRows, "write": onAllRows, "empty_as_null": onAllRows, "edition": onAllRows, "key_format": onAllRows,
 	"rows": onAllRows, "decimals": onAllRows, "cloudevents": onAllRows, "where": onAllRows, "on_truncate": onAllRows,
 	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows, "rescue": onAllRows, "envelope": onAllRows, "translated": onAllRows,
-	"hbase": onAllRows, "length_prefixed": onAllRows,
+	"hbase": onAllRows, "length_prefixed": onAllRows, "nulls": onAllRows, "bytes": onAllRows,
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
 	"counted":      onColumns,
 	"table_hashes": onColumns, // they follow from the hash_columns of the other connectors
+
+	"inherited": onNoRow,
 
 	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow, "expiry": onNoRow,
 	"bounds": onNoRow, "nested": onNoRow, "other_rescues": onNoRow,
@@ -170,9 +172,6 @@ func (f *feed) checkColumn(i, at int, first *feed) {
 	case !c.TakesTimes():
 	case form != formBefore:
 		f.doubt(i, false, separately, "gets another unit or zone")
-	case form.Zone != "" && !f.readsText() && !f.after.Edition2() &&
-		slices.Contains(f.before.Schema.Key, at) != slices.Contains(f.after.Schema.Key, i):
-		f.doubt(i, false, newTable, "joins or leaves the primary key, where edition 1 ignores the zone")
 	}
 	emptyIsNull := f.after.EmptyAsNull || recordformat.Of(f.after.Format).Delimited
 	if defaultText(was) != defaultText(c) && merges(&f.after) { // no single record shows which rows got it

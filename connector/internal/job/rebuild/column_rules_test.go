@@ -47,7 +47,7 @@ func wantUnfilled(c *clustertest.Cluster, want bool) {
 }
 
 func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
-	withDefinition(t, 1, propertiesTable, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+	withDefinition(t, 1, propertiesTable, "", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Send(0, `{"id":1,"p":{"plan":7}}`, `{"id":2,"p":{"plan":"pro"}}`, `{"id":3}`)
 		c.AwaitDecided("n1", 3)
 		plan := c.Apply(inPlace(rebuilding, "}], primary", withPlan))
@@ -112,7 +112,7 @@ func TestDirectWriteCannotContradictAPromotedColumn(t *testing.T) {
 // rescued under the path of the source.
 func TestPurgeCannotTestTheWriteTime(t *testing.T) {
 	table := strings.Replace(propertiesTable, "}], primary", "}, {name: w, type: timestamp, set: write_time"+withPlan, 1)
-	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, _ edited) {
+	withDefinition(t, 1, table, "", func(c *clustertest.Cluster, _ edited) {
 		c.Send(0, `{"id":1,"p":{"plan":"pro"}}`)
 		c.AwaitDeadLetters("n1", 1)
 		purge := api.DeleteRequest{Where: []string{"w < '1999-01-01'"}, Purge: true}
@@ -142,7 +142,7 @@ func TestPromotedValueIsTheSameForEveryWriter(t *testing.T) {
 
 func TestComputedColumnsAreRenamedWithoutAField(t *testing.T) {
 	table := strings.Replace(propertiesTable, "}], primary", "}, {name: w, type: timestamp, set: write_time"+withPlan, 1)
-	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+	withDefinition(t, 1, table, "", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Apply(inPlace(rebuilding, "name: w,", "name: written, renamed_from: w,", "name: plan,", "name: tier, renamed_from: plan,"))
 		c.Send(0, `{"id":1,"p":{"plan":7}}`)
 		c.AwaitDecided("n1", 1)
@@ -153,7 +153,7 @@ func TestComputedColumnsAreRenamedWithoutAField(t *testing.T) {
 func TestPlansWarnTheReadersOfATable(t *testing.T) {
 	const table = "columns: [{name: id, type: int64}, {name: price, type: float32}, {name: w, type: timestamp, set: write_time}], " +
 		"primary_key: [id]"
-	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+	withDefinition(t, 1, table, "", func(c *clustertest.Cluster, rebuilding edited) {
 		if plan := c.Apply(inPlace(rebuilding, "float32", "float64")); !strings.Contains(fmt.Sprint(plan.Warnings), "compare price + 0") {
 			t.Errorf("got the warnings %q", plan.Warnings)
 		}
@@ -194,7 +194,7 @@ func TestClientWritesADateIntoARoundedColumn(t *testing.T) {
 
 func TestWriteTimesRiseAcrossARebuildWithWrongClocks(t *testing.T) {
 	const table = "columns: [{name: id, type: int64}, {name: written_at, type: timestamp, set: write_time}], primary_key: [id]"
-	withDefinition(t, 3, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+	withDefinition(t, 3, table, "", func(c *clustertest.Cluster, rebuilding edited) {
 		c.SetClocks(10 * time.Minute)
 		time.Sleep(10 * time.Second)
 		c.Send(0, `{"id":1}`)

@@ -70,7 +70,7 @@ func drawChange(r *rand.Rand, id, x notation) (before, after layout) {
 	}
 	setting := func() string {
 		return oneOf(r, "time_zone: '+02:00'", "time_zone: '+02:00'", "time_zone: UTC", "timestamp_unit: s", "timestamp_unit: us",
-			"edition: 2", "empty_as_null: true", "where: n != 3", "fields: {y: n}", "drop_fields: [y]", "on_unknown_field: evolve",
+			"nulls: default", "empty_as_null: true", "where: n != 3", "fields: {y: n}", "drop_fields: [y]", "on_unknown_field: evolve",
 			"hash_columns: [x], hash_secret: 0123456789abcdef", "hash_columns: [id], hash_secret: 0123456789abcdef")
 	}
 	key := func() string { return oneOf(r, "id", "id", "n", "id, n", "n, id") }

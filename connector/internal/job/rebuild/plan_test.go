@@ -29,7 +29,7 @@ func planOf(before, after string, records []decode.Record) (*Plan, error) {
 		if err != nil {
 			return err
 		}
-		w, err := control.Wanted(c, decode.NewestRules)
+		w, err := control.Wanted(c)
 		if err != nil {
 			return err
 		}

@@ -140,7 +140,7 @@ func TestRescuedValuesMoveAsAFreshRecordIsRead(t *testing.T) {
 		return fmt.Sprintf(`{"schema":{"type":"struct","fields":[{"field":"after",%s},{"field":"op","type":"string"}]},`+
 			`"payload":{"before":null,"after":{"id":%d,"at":7200000,"raw":"dGVh"},"source":{},"op":"c"}}`, row, id)
 	}
-	withDefinition(t, 1, rescueTable, "rescue: x, format: debezium-json, edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+	withDefinition(t, 1, rescueTable, "rescue: x, format: debezium-json", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Send(0, event(1))
 		c.AwaitDecided("n1", 1)
 		req := rebuilding("rescue: x", "rescue: x, time_zone: '+02:00'",

@@ -10,7 +10,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -46,13 +45,13 @@ func versionsOf(k *catalog.Connector) (versions []catalog.SettingsVersion) {
 }
 
 // MayBeOutdated reports whether partial writes may have left the values that a connector rescued before
-// them: under the rules of release 0.4.0, or while it did not rescue.
+// them: in release 0.4.0, or while it did not rescue.
 func MayBeOutdated(k *catalog.Connector) bool {
 	rescued := false
 	for _, v := range versionsOf(k) {
 		s, _ := control.ParseSettings(v.Settings) // see OptionsOf
 		rescued = rescued || s.Rescue != ""
-		if rescued && (s.Rescue == "" || !rule.Applies(rule.DerivedColumns, s.Rules)) {
+		if rescued && (s.Rescue == "" || !control.ClearsRescued(v.Settings)) {
 			return true
 		}
 	}
@@ -108,7 +107,7 @@ func reading(o *decode.Options, column int, declared bool) string {
 		slices.SortFunc(hidden, slices.Compare)
 		return fmt.Sprintf("%q", slices.CompactFunc(hidden, slices.Equal))
 	}
-	text := fmt.Sprintf("%q %s %t %d %s", o.Path(column), typeText(c, declared), o.EmptyAsNull, o.Edition, o.Decimals)
+	text := fmt.Sprintf("%q %s %t %t %s", o.Path(column), typeText(c, declared), o.EmptyAsNull, o.Base64, o.Decimals)
 	if c.Holds(schema.Timestamp) {
 		text += fmt.Sprint(o.TimestampUnit, o.TimeZone, o.Times[c.Name])
 	}

@@ -19,7 +19,7 @@ import (
 // definition has a table events with some columns after its id, and with more keys of the table and of its connector.
 func definition(columns, table, connector string) string {
 	return fmt.Sprintf(`tables: [{name: events, columns: [{name: id, type: int64}, %s], primary_key: [id], hash: {buckets: 1}%s}]
-connectors: [{name: app, edition: 2, topics: [app], table: events%s}]
+connectors: [{name: app, topics: [app], table: events%s}]
 `, columns, table, connector)
 }
 

@@ -1,0 +1,50 @@
+package command
+
+// The list of what an upgrade changes for a cluster, in nyala config check --server.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+)
+
+// listUpgradeChanges prints the lines of the release notes that apply to a cluster, unless it has been
+// upgraded. This binary derives them from the definition, because the nodes cannot know them yet. file is a
+// node's entire file, or nil.
+func (p *program) listUpgradeChanges(ctx context.Context, client *api.Client, file *configs.Config) error {
+	var pulled api.Definition
+	if err := client.Get(ctx, definitionPath, nil, &pulled); err != nil || pulled.Format >= catalog.NewestFormat {
+		return err
+	}
+	definition, err := configs.ParseShownDefinition(pulled.Text)
+	if err != nil {
+		return err
+	}
+
+	var changes []string
+	for _, k := range definition.Connectors {
+		// Only a node's file says whether there is a registry. Without it, more changes apply.
+		hasRegistry := file == nil || control.HasRegistry(file, k)
+		for _, change := range control.UpgradeChanges(definition, k, hasRegistry) {
+			changes = append(changes, "connector "+k.Name+": "+change)
+		}
+	}
+	for _, t := range definition.Tables {
+		if slices.ContainsFunc(t.Columns, func(c configs.Column) bool { return c.Nullable && c.Default != nil }) {
+			changes = append(changes, "table "+t.Name+": a direct write or a load will store null as null. Omit a column to get its default")
+		}
+	}
+	changes = append(changes, "a SQL gateway without --edition 2 will calculate as PostgreSQL does, so 7 / 2 will be 3")
+
+	fmt.Fprintln(p.stdout, "The upgrade to this release changes the following for the cluster:")
+	for _, change := range changes {
+		fmt.Fprintf(p.stdout, "- %s\n", change)
+	}
+	fmt.Fprintln(p.stdout)
+	return nil
+}
