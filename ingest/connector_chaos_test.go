@@ -29,9 +29,6 @@ func TestChaos(t *testing.T) {
 		t.Skip("slow")
 	}
 	seeds := 10
-	if testing.Short() {
-		seeds = 3
-	}
 	if n, err := strconv.Atoi(os.Getenv("NYALA_SEEDS")); err == nil {
 		seeds = n
 	}

@@ -33,9 +33,6 @@ func TestChaos(t *testing.T) {
 		t.Skip("slow")
 	}
 	first, count := 0, *chaosSeeds
-	if testing.Short() {
-		count = min(count, 3)
-	}
 	if *chaosSeed >= 0 {
 		first, count = int(*chaosSeed), 1
 	}

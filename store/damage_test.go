@@ -151,13 +151,11 @@ func TestDamage(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(7, 7))
 	tries := map[string]int{"flipped bit": 150, "truncated": 15, "zeroed page": 10, "trailing garbage": 3}
-	found, share, enough := map[string]int{}, 1, 30
-	if testing.Short() {
-		share, enough = 10, 3
-	}
+	const enough = 30
+	found := map[string]int{}
 	for name, data := range w.files {
 		for _, kind := range damageKinds {
-			for range max(1, tries[kind.name]/share) {
+			for range max(1, tries[kind.name]) {
 				bad := kind.do(rng, slices.Clone(data), slices.Clone(w.older[name]))
 				if bad != nil && bytes.Equal(bad, data) {
 					continue

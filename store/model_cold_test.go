@@ -16,9 +16,6 @@ func TestModelWithColdRowSets(t *testing.T) {
 		t.Skip("slow")
 	}
 	n, offloaded := *seeds/6, 0
-	if testing.Short() {
-		n = min(n, 4)
-	}
 	for seed := range uint64(n) {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t, seed)

@@ -498,11 +498,7 @@ func TestModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	n := *seeds
-	if testing.Short() {
-		n = min(n, 20)
-	}
-	for seed := range uint64(n) {
+	for seed := range uint64(*seeds) {
 		if err := runModel(t, seed, 150); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -16,9 +16,6 @@ func TestModelWithVersions(t *testing.T) {
 		t.Skip("slow")
 	}
 	n := *seeds / 2
-	if testing.Short() {
-		n = min(n, 10)
-	}
 	for seed := range uint64(n) {
 		m := newModel(t, seed)
 		m.schema.Columns[m.schema.PositionOf(7)].IsVersion, m.markers = true, map[string]version{}

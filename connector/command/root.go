@@ -203,7 +203,7 @@ func decimalNumbers(c *cobra.Command) {
 	}
 }
 
-// version is the VERSION of make package and make image:
+// version is the VERSION of make dist and make image:
 // -ldflags "-X nyala/connector/command.version=v1.2.3".
 var version string
 

@@ -249,7 +249,7 @@ func TestCursors(t *testing.T) {
 
 func TestLargeRowsEndAPageAndRejectAGet(t *testing.T) {
 	if testing.Short() {
-		t.Skip("writes 70 MB; make test-long runs it")
+		t.Skip("writes 70 MB")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}, {name: text, type: string, default: '`+strings.Repeat("x", 16_000)+`'}],

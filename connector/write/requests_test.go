@@ -28,7 +28,7 @@ import (
 // still has the rows of its timestamp. They expire a while after it ends.
 func TestLongRead(t *testing.T) {
 	if testing.Short() {
-		t.Skip("simulates hours; make test-long runs it")
+		t.Skip("simulates hours")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))

@@ -35,7 +35,7 @@ services:
     ports: ["127.0.0.1:7483:7481"]
     volumes: [n3:/var/lib/nyala, ./nyala.yaml:/etc/nyala/nyala.yaml:ro]
 
-  # The SQL gateway. Run `make image-sql`, and then `docker compose --profile sql up`.
+  # The SQL gateway. Run `make image IMAGE_SQL=localhost/nyala-sql:dev`, and then `docker compose --profile sql up`.
   sql:
     profiles: [sql]
     image: localhost/nyala-sql:dev

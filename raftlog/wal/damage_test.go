@@ -145,9 +145,6 @@ func TestFlippedBits(t *testing.T) {
 		t.Fatalf("%d live segments, %d files: the log is too young", len(regions), len(s))
 	}
 	found, stride, enough := 0, int64(59), 1000
-	if testing.Short() {
-		stride, enough = 599, 100
-	}
 	for name, data := range s {
 		for at := int64(0); at < int64(len(data)); at += 1 + at%stride {
 			var in *region

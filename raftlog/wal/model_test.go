@@ -302,11 +302,7 @@ func TestAgainstModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	count := *seeds
-	if testing.Short() {
-		count = min(count, 20)
-	}
-	for i := range uint64(count) {
+	for i := range uint64(*seeds) {
 		seed := *seed0 + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 1)), mem: vfs.NewMem(), groups: map[uint64]*modelGroup{}}

@@ -121,9 +121,6 @@ func TestEvictedDamaged(t *testing.T) {
 	}
 	bad, found, asked := slices.Clone(data), 0, 0
 	stride := 5
-	if testing.Short() {
-		stride = 25
-	}
 	for i := 0; i < len(data); i += stride {
 		put(t, fsys, "1"+KeysSuffix, data)
 		r := open(t, fsys, "1")

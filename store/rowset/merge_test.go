@@ -178,9 +178,6 @@ func TestMergePages(t *testing.T) {
 	c := newMergeCase(t, seeded(2), fsys, []*schema.Schema{s, s, s}, []int{18_000, 1, 9000}, 20)
 	defer c.close()
 	options := []Options{{}, {GroupBytes: 3 << 20, Format: SmallPages}}
-	if testing.Short() {
-		options = options[1:]
-	}
 	for _, o := range options {
 		c.check(t, fsys, o)
 	}
@@ -315,11 +312,8 @@ func TestMergeCancelled(t *testing.T) {
 	s := everyType()
 	c := newMergeCase(t, seeded(6), fsys, []*schema.Schema{s, s}, []int{500, 300}, 0)
 	defer c.close()
-	steps, stride := 0, 1
-	if testing.Short() {
-		stride = 7
-	}
-	for stop := 1; ; stop += stride {
+	steps := 0
+	for stop := 1; ; stop++ {
 		ctx, cancel := context.WithCancel(context.Background())
 		steps = 0
 		w, err := NewWriter(s, Options{Step: func() {

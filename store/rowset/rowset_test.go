@@ -276,9 +276,6 @@ func TestFilesAreDeterministic(t *testing.T) {
 		t.Fatal(err)
 	}
 	sizes := []int{1, 7, 977, 4096, 20_000}
-	if testing.Short() {
-		sizes = sizes[1:3]
-	}
 	for _, size := range sizes {
 		for range 2 {
 			out, err := w.Write(fsys, "b", rebatch(t, s, rows, size))

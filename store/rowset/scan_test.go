@@ -64,9 +64,6 @@ func TestScanWhere(t *testing.T) {
 	rng := seeded(6)
 	least, greatest := r.Births()
 	scans := 150
-	if testing.Short() {
-		scans = 20
-	}
 	for i := range scans {
 		o := ScanOptions{First: rng.IntN(30_000), Next: 30_000}
 		if rng.IntN(2) == 0 {
@@ -252,9 +249,6 @@ func TestStream(t *testing.T) {
 	rows := modelRows(t, seeded(8), s, 9000)
 	options := []Options{{}, {GroupRows: 2500, SHA256: true},
 		{GroupBytes: 400_000, Level: Default, Footer: []Pair{{"nyala.cluster", "c"}}}}
-	if testing.Short() {
-		options = options[1:2]
-	}
 	for _, o := range options {
 		fsys := vfs.NewMem()
 		var want FileInfo

@@ -2,6 +2,8 @@
 // against a secured cluster whose nodes are restarted and killed, also behind nginx, and runs the
 // programs of releases 0.4.0 and 0.6.0. Package conformance checks each call and value.
 //
-// The tests have the build tag external: make test-clients. The flag -nyala names a binary to use,
+// The tests have the build tag external: make suite NAME=clients. The flag -nyala names a binary to use,
 // and -languages selects drivers.
+//
+// The suite needs curl, nginx, a JDK, mvn, and python3 with venv.
 package clients

@@ -1,5 +1,5 @@
 // Command compare reads the same topic of an Apache Kafka with Nyala, loops into Kudu, QuestDB and
-// HBase, and ClickHouse's Kafka engine, and prints one table. `make compare` runs it from the
+// HBase, and ClickHouse's Kafka engine, and prints one table. `make bench` runs it from the
 // repository's root. It requires Linux on amd64, JDK 17 or later, mvn, and python3 with venv.
 // Everything else is installed into the user's cache directory, at the versions in the pom.xml files
 // and in requirements.txt.

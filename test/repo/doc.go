@@ -1,4 +1,3 @@
-// Package repo tests the repository itself: imports, dependencies, links, style, the scripts of the
-// gate, and that the manual lists every route, setting and metric. The tests run in the
-// repository's root.
+// Package repo tests the repository itself: imports, dependencies, links, style, and that the manual
+// lists every route, setting and metric. The tests run in the repository's root.
 package repo

@@ -20,7 +20,7 @@ func TestNoFileNamesForeignPlaces(t *testing.T) {
 		t.Skip("slow")
 	}
 	text := []string{".go", ".md", ".mod", ".yaml", ".yml", ".json", ".sh", ".py", ".xml", ".toml", ".txt", ".properties", ".golden"}
-	plain := []string{"Makefile", ".ci/run", ".ci/go-test", ".ci/quick", ".ci/suites", ".gitignore", "LICENSE"}
+	plain := []string{"Makefile", ".ci/run", ".ci/suite", ".ci/bench", ".gitignore", "LICENSE"}
 	walk(t, true, func(name string) {
 		if !slices.Contains(text, path.Ext(name)) && !slices.Contains(plain, name) {
 			return

@@ -22,8 +22,8 @@ func TestCopiesOfTheReleaseNumberAgree(t *testing.T) {
 		}
 	}
 	want := "packaging/build " + release.Number + " "
-	if out := mustRun(t, ".", "env", "-u", "VERSION", "make", "--dry-run", "package"); !strings.Contains(out, want) {
-		t.Errorf("make package does not run %q:\n%s", want, out)
+	if out := mustRun(t, ".", "env", "-u", "VERSION", "make", "--dry-run", "dist"); !strings.Contains(out, want) {
+		t.Errorf("make dist does not run %q:\n%s", want, out)
 	}
 }
 

@@ -105,7 +105,7 @@ func TestSuitesUseTheRigAndRequireTheirPrograms(t *testing.T) {
 			t.Errorf("%s: uses %s: use %s of %s", f.name, used, replacedByRig[used], rigPackage)
 		}
 		if skipsMissingProgram(f) {
-			t.Errorf("%s: skips a missing program: fail with its name, and add it to the suite's doc.go", f.name)
+			t.Errorf("%s: skips a missing program: fail with its name, and add it to the suite in .ci/suite", f.name)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func longLines(name string, source []byte) (problems []string) {
 	return problems
 }
 
-// make style runs the tests whose names start with TestStyle.
+// make lint runs the tests whose names start with TestStyle.
 func TestStyle(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")

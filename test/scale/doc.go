@@ -1,4 +1,4 @@
-// Package scale tests tables that are far larger than memory: make scale. Node processes, built as
+// Package scale tests tables that are far larger than memory: make bench NAME=scale. Node processes, built as
 // for users, read from Apache Kafka. The tests observe them only through HTTP, /proc and the sizes
 // of their files, so they need Linux, and the nodes may be of another release.
 //

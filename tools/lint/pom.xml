@@ -1,4 +1,4 @@
-<!-- Checkstyle, for make lint-java. -->
+<!-- Checkstyle, for make suite NAME=linters. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nyala.test</groupId>

@@ -183,7 +183,7 @@ func pairs() (list [][2]*feature) {
 // Whatever meets, the table ends with the rows of a model, the cluster is healthy, and no job is left.
 func TestFeaturePairs(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs hundreds of clusters; make test-long runs it")
+		t.Skip("runs hundreds of clusters")
 	}
 	for _, pair := range pairs() {
 		t.Run(pair[1].name+" during "+pair[0].name, func(t *testing.T) {

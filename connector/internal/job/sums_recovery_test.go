@@ -177,7 +177,7 @@ func TestSumsAreExactAfterRecoveryOfCatalog(t *testing.T) {
 
 func onlyWithAllPairs(t *testing.T) {
 	if !*bothOrders {
-		t.Skip("make pairs runs it")
+		t.Skip("make suite NAME=pairs runs it")
 	}
 }
 

@@ -51,7 +51,7 @@ func storedState(c *clustertest.Cluster, id string) files {
 // cluster, which reads new records. The volumes return one by one.
 func TestVolumesReturnAfterEmptyStart(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs two clusters for each order; make test-long runs it")
+		t.Skip("runs two clusters for each order")
 	}
 	t.Parallel()
 	for _, order := range []string{"1", "123", "231", "312", "45213"} {

@@ -324,7 +324,7 @@ func unequal(t api.Tablet) bool {
 // and repairs the damage from other nodes. No read on any node is ever wrong.
 func TestDamage(t *testing.T) {
 	if testing.Short() {
-		t.Skip("restarts a node for each kind of damage; make test-long runs it")
+		t.Skip("restarts a node for each kind of damage")
 	}
 	t.Parallel()
 	for _, kind := range fileKinds {

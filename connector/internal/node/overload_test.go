@@ -23,7 +23,7 @@ import (
 // rows eventually arrive exactly once.
 func TestOverload(t *testing.T) {
 	if testing.Short() {
-		t.Skip("ingests a backlog that exceeds memory; make test-long runs it")
+		t.Skip("ingests a backlog that exceeds memory")
 	}
 	t.Parallel()
 	for nodes := 1; nodes <= 3; nodes += 2 {

@@ -119,7 +119,7 @@ func TestSlowDisk(t *testing.T) {
 // others could not win an election.
 func TestAllDisksStall(t *testing.T) {
 	if testing.Short() {
-		t.Skip("plays six seeds of each stall; make test-long runs it")
+		t.Skip("plays six seeds of each stall")
 	}
 	t.Parallel()
 	for seed := range uint64(6) {

@@ -34,7 +34,7 @@ const (
 // In each turn, every replica has the rows of the model, whatever times, dead letters, deletes and replays came before.
 func TestLifetimes(t *testing.T) {
 	if *count == 0 {
-		t.Skip("runs for minutes; make sequences runs it")
+		t.Skip("runs for minutes; make suite NAME=sequences runs it")
 	}
 	if err := flag.Set("rapid.checks", fmt.Sprint(1+*count/4)); err != nil {
 		t.Fatal(err)

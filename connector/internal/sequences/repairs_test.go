@@ -24,7 +24,7 @@ var repairSeeds = flag.String("repairs.fixed", "8,13", "the seeds of TestFixedRe
 // After each repair, the table has the rows that the user meant.
 func TestRepairs(t *testing.T) {
 	if *count == 0 {
-		t.Skip("runs for minutes; make sequences runs it")
+		t.Skip("runs for minutes; make suite NAME=sequences runs it")
 	}
 	if err := flag.Set("rapid.checks", fmt.Sprint(1+*count/4)); err != nil {
 		t.Fatal(err)

@@ -57,7 +57,7 @@ func example(seed int) *sequence {
 // After each step of any sequence, every row on every replica equals the model.
 func TestSequences(t *testing.T) {
 	if *count == 0 {
-		t.Skip("runs for minutes; make sequences runs it")
+		t.Skip("runs for minutes; make suite NAME=sequences runs it")
 	}
 	if err := flag.Set("rapid.checks", fmt.Sprint(*count)); err != nil {
 		t.Fatal(err)

@@ -29,7 +29,7 @@ var trackingSeeds = flag.String("tracking.fixed", "1-8", "the seeds of TestFixed
 // write time that it has seen gets exactly those that the step wrote.
 func TestTracking(t *testing.T) {
 	if *count == 0 {
-		t.Skip("runs for minutes; make sequences runs it")
+		t.Skip("runs for minutes; make suite NAME=sequences runs it")
 	}
 	if err := flag.Set("rapid.checks", fmt.Sprint(1+*count/4)); err != nil {
 		t.Fatal(err)

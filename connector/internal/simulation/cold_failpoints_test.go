@@ -15,7 +15,7 @@ import (
 // sweep runs while a replica that needs the replaced objects is down.
 func TestColdFailpoints(t *testing.T) {
 	if testing.Short() {
-		t.Skip("stops a node 22 times; make test-long runs it")
+		t.Skip("stops a node 22 times")
 	}
 	if got, want := slices.Concat(movePoints, sweepPoints), cold.Points(); !slices.Equal(got, want) {
 		t.Fatalf("the simulation knows the failpoints %q, want %q", got, want)

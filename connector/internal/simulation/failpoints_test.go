@@ -55,7 +55,7 @@ var allFailpoints = flag.Bool("failpoints.all", false, "cut the power three time
 // is never reached fails the test.
 func TestFailpoints(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs a cluster for each failpoint; make test-long runs it")
+		t.Skip("runs a cluster for each failpoint")
 	}
 	t.Parallel()
 	names := failpoints()

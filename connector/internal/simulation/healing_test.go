@@ -22,8 +22,8 @@ import (
 // TestHealingSimulation is TestSimulation with five or seven nodes that join and leave, so that
 // faults hit moving replicas. It takes the same flags.
 func TestHealingSimulation(t *testing.T) {
-	if testing.Short() && !seedsGiven() {
-		t.Skip("a seed takes seconds; make test-seeds plays them")
+	if testing.Short() {
+		t.Skip("a seed takes seconds")
 	}
 	runSeeds(t, healingSeeds, simulateHealing)
 }
@@ -282,7 +282,7 @@ var idleFor = flag.Duration("idle.for", 6*time.Minute, "how long TestIdleCluster
 // TestIdleCluster: in an idle cluster of three, no replica moves and no election happens.
 func TestIdleCluster(t *testing.T) {
 	if testing.Short() {
-		t.Skip("simulates minutes of heartbeats; make test-long runs it")
+		t.Skip("simulates minutes of heartbeats")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)

@@ -16,8 +16,8 @@ import (
 // fully connected. service_test.go has its oracle. It takes the flags of TestSimulation, and ends with
 // those oracles too.
 func TestLastingSimulation(t *testing.T) {
-	if testing.Short() && !seedsGiven() {
-		t.Skip("a seed takes seconds; make test-seeds plays them")
+	if testing.Short() {
+		t.Skip("a seed takes seconds")
 	}
 	runSeeds(t, lastingSeeds, simulateLasting)
 }

@@ -28,8 +28,8 @@ import (
 // arrive and nodes fail. A replica may have the lost rows in its cache, or wait for them. The table must lose
 // exactly the rows whose newest version was in that rowset, on all replicas.
 func TestLostObjectSimulation(t *testing.T) {
-	if testing.Short() && !seedsGiven() {
-		t.Skip("a seed takes seconds; make test-seeds plays them")
+	if testing.Short() {
+		t.Skip("a seed takes seconds")
 	}
 	runSeeds(t, lostObjectSeeds, simulateLostObjects)
 }

@@ -210,7 +210,7 @@ func (s *simulation) checkLosses(report api.Recovery, asked string, lost []strin
 // node of its replicas is cut off.
 func TestLostTabletIsReported(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs five nodes; make test-long runs it")
+		t.Skip("runs five nodes")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulationOf(t, 4, 5, 3)

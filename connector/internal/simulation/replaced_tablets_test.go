@@ -14,7 +14,7 @@ import (
 // every record, so each table must end with exactly its rows, whatever interrupts the refill.
 func TestReplacedTabletSimulation(t *testing.T) {
 	if !seedsGiven() {
-		t.Skip("a seed takes seconds; make soak-replaced plays them")
+		t.Skip("a seed takes seconds; make suite NAME=replaced-tablets plays them")
 	}
 	runSeeds(t, seedSet{}, simulateReplacedTablets)
 }

@@ -81,7 +81,7 @@ const largeNodes, largeGrowth = 30, 6
 // the cluster grows and loses a third node. It has the oracles and the flags of TestLastingSimulation.
 func TestLargeSimulation(t *testing.T) {
 	if !*simLarge {
-		t.Skip("a seed takes minutes; make soak-large plays it")
+		t.Skip("a seed takes minutes; make suite NAME=large-cluster plays it")
 	}
 	runSeeds(t, seedSet{gate: []uint64{1}}, simulateLarge)
 }

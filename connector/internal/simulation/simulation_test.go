@@ -24,8 +24,8 @@ import (
 // TestSimulation runs complete clusters under faults during ingestion, one per seed: see the table
 // of faults, the streams, and the oracles. Without flags it plays the gate's seeds.
 func TestSimulation(t *testing.T) {
-	if testing.Short() && !seedsGiven() {
-		t.Skip("a seed takes seconds; make test-seeds plays them")
+	if testing.Short() {
+		t.Skip("a seed takes seconds")
 	}
 	runSeeds(t, ingestionSeeds(), simulate)
 }
@@ -194,7 +194,7 @@ func (s *simulation) phase(step, part int) {
 // of faults must be the same. The history is not.
 func TestSeedFixesTheFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("plays a seed twice; make test-long runs it")
+		t.Skip("plays a seed twice")
 	}
 	var injected [2][]string
 	for i := range injected {

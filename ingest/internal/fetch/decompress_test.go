@@ -20,9 +20,6 @@ func TestDecompressionIsBounded(t *testing.T) {
 	for name, codec := range map[string]kgo.CompressionCodec{"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()} {
 		sizes := []int{BatchBytesMax, BatchBytesMax + 1, 2 * BatchBytesMax}
-		if testing.Short() {
-			sizes = sizes[1:2]
-		}
 		for _, size := range sizes {
 			c, err := kgo.DefaultCompressor(codec)
 			if err != nil {

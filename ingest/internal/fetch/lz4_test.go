@@ -136,9 +136,6 @@ func TestDecompressLZ4Damaged(t *testing.T) {
 				t.Errorf("%s: cut at %d: %d bytes", kind, i, len(got))
 			}
 			for bit := range 8 {
-				if testing.Short() && (i+bit)%8 != 0 {
-					continue
-				}
 				damaged := slices.Clone(frame)
 				damaged[i] ^= 1 << bit
 				if err := lz4Differs(damaged); err != nil {

@@ -1,5 +1,5 @@
 // Package conformance runs one suite against every client, through the programs in ../drivers, a
-// proxy that injects faults, and a real node. Its tests have the build tag external: make test-clients.
+// proxy that injects faults, and a real node. Its tests have the build tag external: make suite NAME=clients.
 //
 // The suite is the data in testdata:
 //

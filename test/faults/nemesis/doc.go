@@ -1,6 +1,6 @@
 // Package nemesis injects machine, network and operator faults into a cluster of real processes
-// during ingestion. It also executes the procedures in docs/operate. Both require the build tag
-// nemesis.
+// during ingestion. It also executes the procedures in docs/operate. The suites nemesis and
+// long-nemesis run them, with ip, unshare and nsenter.
 //
 // It does not modify the host. The test binary doubles as the node: it runs package connector with
 // a disk and a clock whose faults are controlled by a file (machine_test.go). Each node has a

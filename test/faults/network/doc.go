@@ -1,5 +1,5 @@
-// Package network tests node processes and Apache Kafka on a network that fails. It requires the
-// build tag external, and root on Linux.
+// Package network tests node processes and Apache Kafka on a network that fails. Run it with
+// make suite NAME=network. It needs root on Linux, ip, mkfs.ext4, util-linux, a JDK and mvn.
 //
 // It does not modify the machine. The test runs itself again in new network and mount namespaces,
 // without a route to the outside (main_test.go). That is the hub, which has the brokers, the clients

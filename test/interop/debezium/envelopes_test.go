@@ -26,7 +26,7 @@ const createdFromMaxwell = `connectors:
 `
 
 func TestRealEnvelopes(t *testing.T) {
-	t.Logf("make test-envelopes SEED=%d", *seed)
+	t.Logf("make suite NAME=envelopes SEED=%d", *seed)
 	python, err := foreign.Python("requirements.txt")
 	rig.Check(t, err)
 	broker, mariaPort, mongoPort := startKafka(t), startMariaDB(t), startMongoDB(t)

@@ -94,7 +94,7 @@ func TestRealPrograms(t *testing.T) {
 	if *seed == 0 {
 		*seed = rand.Uint64N(1e9) + 1
 	}
-	t.Logf("make test-debezium SEED=%d CHANGES=%d", *seed, *changes)
+	t.Logf("make suite NAME=debezium SEED=%d ARGS=-changes=%d", *seed, *changes)
 	registry, broker := startRegistry(t), startKafka(t)
 	registry.awaitAnswer(t)
 	t.Run("UnknownSchema", func(t *testing.T) { testUnknownSchema(t, registry) })

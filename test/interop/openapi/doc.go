@@ -1,3 +1,5 @@
 // Package openapi tests a secured cluster against its OpenAPI document with schemathesis. Run it with
-// make test-openapi.
+// make suite NAME=openapi.
+//
+// The suite needs python3 with venv.
 package openapi

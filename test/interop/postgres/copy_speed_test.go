@@ -2,7 +2,7 @@
 
 package postgres
 
-// How fast Polars reads a large table from the gateway, beside PostgreSQL: make bench-copy.
+// How fast Polars reads a large table from the gateway, beside PostgreSQL: make bench NAME=copy.
 
 import (
 	"flag"
@@ -41,7 +41,7 @@ const (
 
 func TestSpeedOfCopy(t *testing.T) {
 	if *copyRows == 0 {
-		t.Skip("it measures, so only make bench-copy runs it")
+		t.Skip("it measures, so only make bench NAME=copy runs it")
 	}
 	python, err := foreign.Python("drivers/requirements.txt")
 	rig.Check(t, err)

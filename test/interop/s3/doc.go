@@ -4,7 +4,7 @@
 //
 // The files cold_* test cold ranges with the same server and with SeaweedFS, also in versioned
 // buckets, behind a proxy that counts, delays or fails the requests.
-// Run them with make test-cold, and their benchmark with make bench-cold. One of them
+// Run them with make suite NAME=cold, and their benchmark with make bench NAME=cold. One of them
 // needs unshare, to give a node a small file system.
 //
 // The tests have the build tag external. They require python3 with venv, and minio or micromamba on

@@ -38,7 +38,7 @@ where dt || hr < '%s' order by event_time, event_id::text;`
 // to a cold range.
 func TestApplication(t *testing.T) {
 	if *python == "" && !*install {
-		t.Skip("needs Python and DuckDB: run make test-application")
+		t.Skip("needs Python and DuckDB: run make suite NAME=application")
 	}
 	if !hasDuckDB() {
 		t.Fatal("-tutorial.python needs -tutorial.duckdb or -tutorial.install")

@@ -17,6 +17,8 @@
 // recipe, a query has a block of its own, and must print no other lines than the page shows.
 //
 // By default, the test binary acts as nyala, DuckDB is not run, and only the tutorial and the pages
-// that continue it are followed. make test-application runs everything. To test an installed
+// that continue it are followed. make suite NAME=application runs everything. To test an installed
 // release, pass -tutorial.nyala, -tutorial.docs and -tutorial.python.
+//
+// The suite needs curl, psql, a JDK, mvn, and python3 with venv.
 package tutorial

@@ -9,7 +9,7 @@ import (
 // TestSwitchOffYourETL follows that page.
 func TestSwitchOffYourETL(t *testing.T) {
 	if !hasDuckDB() {
-		t.Skip("needs Python and DuckDB: run make test-application")
+		t.Skip("needs Python and DuckDB: run make suite NAME=application")
 	}
 	installPrograms(t)
 	t.Setenv("TZ", "Pacific/Auckland") // where the page's events are on another date

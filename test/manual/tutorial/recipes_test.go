@@ -21,7 +21,7 @@ var isQuery = regexp.MustCompile(`^(nyala (scan|sql --format|status|dead-letters
 // node, as a reader may, so that no recipe spoils the example for another.
 func TestRecipes(t *testing.T) {
 	if !hasDuckDB() {
-		t.Skip("needs DuckDB and psql: run make test-application")
+		t.Skip("needs DuckDB and psql: run make suite NAME=application")
 	}
 	installPrograms(t)
 	t.Setenv("TZ", "Pacific/Auckland") // where some of the pages' events are on another date

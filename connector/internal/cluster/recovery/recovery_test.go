@@ -35,7 +35,7 @@ func lag(c *clustertest.Cluster, node string, from []string, first, next int) {
 // That node also loses power while it takes over.
 func TestRecoverTablets(t *testing.T) {
 	if testing.Short() {
-		t.Skip("loses a quorum at several moments; make test-long runs it")
+		t.Skip("loses a quorum at several moments")
 	}
 	for _, after := range []time.Duration{0, 100 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {
@@ -118,7 +118,7 @@ func recoverTablets(t *testing.T, crashAfter time.Duration) {
 // recovery is retried. Then the machines return with empty disks.
 func TestRecoverCatalog(t *testing.T) {
 	if testing.Short() {
-		t.Skip("loses a quorum at several moments; make test-long runs it")
+		t.Skip("loses a quorum at several moments")
 	}
 	for _, after := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 700 * time.Millisecond, time.Minute} {
 		t.Run(after.String(), func(t *testing.T) {

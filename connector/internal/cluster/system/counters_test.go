@@ -19,11 +19,7 @@ import (
 )
 
 func TestCountersAndConditionsAreLinearizable(t *testing.T) {
-	seeds := *histories
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range uint64(seeds) {
+	for seed := range uint64(*histories) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := startCounters(t, seed)

@@ -14,8 +14,8 @@
 //
 // Rebuild the binary to see a change, and check it with:
 //
-//	make lint-console                                    # Biome and tsc
-//	make test-console ARGS="-console.shots /tmp/shots"   # also saves each screen at three widths, light and dark
+//	make suite NAME=linters                                     # Biome and tsc
+//	make suite NAME=console ARGS="-console.shots /tmp/shots"   # also saves each screen at three widths, light and dark
 //
 // The tests use the chromium on the PATH, or the program in CHROMIUM. Other browsers are not tested.
 package console

@@ -70,7 +70,7 @@ func answerOn(conn net.Conn, within time.Duration) (status int, body string) {
 
 func TestStalledReadersHoldBoundedMemoryForABoundedTime(t *testing.T) {
 	if testing.Short() {
-		t.Skip("stalls 40 readers in each format; make test-long runs it")
+		t.Skip("stalls 40 readers in each format")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := smallNode(t)

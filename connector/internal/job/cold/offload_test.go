@@ -152,7 +152,7 @@ func TestOffloadOnRequestWhileTheTabletGoesToSleep(t *testing.T) {
 
 func TestColdNoneBringsTheRowsBack(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(w *world) {
 		first := w.objects()

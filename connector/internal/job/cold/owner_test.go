@@ -164,7 +164,7 @@ func TestCopyOnAnotherMachineDeletesNothing(t *testing.T) {
 // The catalog of the copy still has the original's address of n3.
 func TestCopyWithoutOneNodeDeletesNothing(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(original *world) {
 		objects := original.objects()
@@ -204,7 +204,7 @@ func TestMovedClusterContinues(t *testing.T) {
 
 func TestNodesMoveOneByOneWithoutACommand(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(w *world) {
 		for _, id := range w.IDs() {

@@ -72,7 +72,7 @@ func TestReplacedObjectsStayWhileAReplicaNeedsThem(t *testing.T) {
 // A replica that joins may have copied a manifest before its sender answered.
 func TestSweepStartsOverWhenTheReplicasChange(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(w *world) {
 		holdSweep := func() *clustertest.Trap {
@@ -137,7 +137,7 @@ func (w *world) purge(id int) api.Deletion {
 
 func TestPurgeDeletesTheObjectsOfItsRows(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(w *world) {
 		for n, obstacle := range []struct {

@@ -94,7 +94,7 @@ func TestObjectsOfALostHistoryStay(t *testing.T) {
 
 func TestRecoveryKeepsLostObjectsAndNeedsNoClaim(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; make test-long runs it")
+		t.Skip("takes seconds")
 	}
 	withColdRows(t, 3, func(w *world) {
 		w.Stop("n3")

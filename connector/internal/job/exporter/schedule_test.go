@@ -28,7 +28,7 @@ var exportEvery = flag.Duration("export-every", 30*time.Second, "an hour of Test
 // compare such an export with the table. With -export-every 1h it is shorter than the interval.
 func TestADayOfExports(t *testing.T) {
 	if testing.Short() {
-		t.Skip("simulates a day; make test-long runs it")
+		t.Skip("simulates a day")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		hour, hours := *exportEvery, 24

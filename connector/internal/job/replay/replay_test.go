@@ -91,7 +91,7 @@ var (
 // applied twice would bring the old value back.
 func TestReplayInterrupted(t *testing.T) {
 	if testing.Short() {
-		t.Skip("plays ten seeds; make test-long runs it")
+		t.Skip("plays ten seeds")
 	}
 	t.Parallel()
 	var mu sync.Mutex

@@ -72,7 +72,7 @@ spec:
       tolerations: {{ $sql.tolerations | default list | toJson }}
       containers:
         - name: sql
-          image: {{ required "sql.image is missing: run make image-sql, push it, and pass --set sql.image=NAME:TAG" $sql.image | quote }}
+          image: {{ required "sql.image is missing: run make image IMAGE_SQL=NAME:TAG, push it, and pass --set sql.image=NAME:TAG" $sql.image | quote }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           args:
             - sql
