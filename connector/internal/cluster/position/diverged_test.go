@@ -75,6 +75,20 @@ func TestLogThatLosesStoredRecordsStops(t *testing.T) {
 	}
 }
 
+// The node locates the divergence while the new leader's epoch has no record yet.
+func TestDivergenceOfAQuietLogIsExact(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		lose := c.home.SaveLog("app", 0)
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.wantTotal(80)
+		lose(true)
+		c.awaitStop("app/0 from offset 50")
+		count(c.home.OtherKafka, "app", 0, 15)
+		c.wantContinued(true, someAnd(10)...)
+	})
+}
+
 // The checkpoint fits the new log, but the ledgers would discard its next records.
 func TestLogThatDivergesAboveTheCheckpointStops(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
