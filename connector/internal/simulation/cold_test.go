@@ -60,7 +60,7 @@ func coldStreams() []*stream {
 
 // prepareCold follows the preparation of all tables.
 func (s *simulation) prepareCold() {
-	if isCold(s.Seed) && !s.upgrades() { // cold ranges need the newest data format
+	if isCold(s.Seed) {
 		s.useColdStorage()
 	}
 }

@@ -85,9 +85,9 @@ tables:
     hash: {buckets: 2}
 connectors: [{name: counters, topics: [counters], table: counters, write: merge, constants: {events: 1}}]`
 
-// prepareCounters adds the table to two fifths of the seeds that start with the newest data format.
+// prepareCounters adds the table to two fifths of the seeds.
 func (s *simulation) prepareCounters() {
-	if s.upgrades() || s.Seed%5 > 1 {
+	if s.Seed%5 > 1 {
 		return
 	}
 	more, err := configs.ParseStoredDefinition(countersDefinition)

@@ -56,9 +56,7 @@ func (s *simulation) checkOrders() {
 		s.await(began.Add(liveWithin), func() error { return s.compareLive(id, ids[(i+1)%len(ids)]) })
 	}
 	s.await(began.Add(exportWithin), s.compareExport)
-	if !s.upgrades() {
-		s.await(began.Add(exportWithin), s.compareFolders)
-	}
+	s.await(began.Add(exportWithin), s.compareFolders)
 	s.await(time.Now().Add(endLimit), func() error {
 		v, err := s.Verify("n1", ordersTable)
 		if err == nil && !v.Result.Exact {

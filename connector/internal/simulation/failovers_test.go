@@ -64,9 +64,9 @@ var (
 	failoverEvents = []string{"planned move", "seek to an estimate", "finished in the original", "stored and lost"}
 )
 
-// prepareFailovers selects two seeds in eleven. A named Kafka cluster needs the newest data format.
+// prepareFailovers selects two seeds in eleven.
 func (s *simulation) prepareFailovers() {
-	if s.upgrades() || s.Seed%11 > 1 {
+	if s.Seed%11 > 1 {
 		return
 	}
 	f := &failovers{rng: rand.New(rand.NewPCG(s.Seed, 83)), active: s.startSite("home", 9192), standby: s.startSite("away", 9292)}

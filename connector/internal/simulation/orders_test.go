@@ -92,9 +92,6 @@ func (s *simulation) prepareOrders() {
 	if err != nil {
 		s.T.Fatal(err)
 	}
-	if s.upgrades() { // the older release writes no folders
-		more.Exports = slices.DeleteFunc(more.Exports, func(e configs.Export) bool { return e.Format == configs.FormatParquet })
-	}
 	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
 	s.Config.Tables, s.Config.Connectors = append(s.Config.Tables, more.Tables...), append(s.Config.Connectors, more.Connectors...)
 	s.Config.Exports, s.Shared = more.Exports, vfs.NewFaulty(vfs.NewMem())
