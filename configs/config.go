@@ -148,7 +148,7 @@ type Column struct {
 	Cell     string // its name in Table.CellVersions and in HBase; "" means Name
 	// Merge combines a merged value with the stored one; "" replaces it.
 	Merge schema.MergeRule
-	// Counts is set for merge: count, which needs data format 10. Merge is then schema.MergeSum, and a
+	// Counts is set for merge: count. Merge is then schema.MergeSum, and a
 	// connector adds 1 for each record that has a value in the column's field.
 	Counts bool
 	// By is the column with the times that decide which value is the first or last one, or "".
@@ -158,7 +158,7 @@ type Column struct {
 	// Set is SetWriteTime, or "".
 	Set string
 	// Past and Future limit how far a time may be before and after that of its write, in microseconds.
-	// They are 0 for Table.DefaultBounds, and negative for no bound. They need data format 10.
+	// They are 0 for Table.DefaultBounds, and negative for no bound.
 	Past, Future int64
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string

@@ -15,7 +15,7 @@ type Expire struct {
 	Column string        // a timestamp or a date
 	After  time.Duration // whole days for a date
 
-	// The other settings are 0 for their default, and negative for none. They need data format 9.
+	// The other settings are 0 for their default, and negative for none.
 	Past, Future       int64         // in microseconds; see Table.ExpiryBounds
 	HoldRow, HoldTable time.Duration // see Holds
 }
@@ -126,7 +126,7 @@ func parseExpireAfter(v yamldoc.Value, kind schema.Kind) (time.Duration, error) 
 	return d, err
 }
 
-// expire omits the defaults, so that the previous release can read the text during an upgrade.
+// expire omits the defaults, as the stored texts of all releases do.
 func (p *printer) expire(e Expire) {
 	if e.After == 0 {
 		return

@@ -21,7 +21,7 @@ type Rejection struct {
 	Column uint32 `json:"column,omitempty"` // the id of the sum that would overflow, or 0 if a condition failed
 }
 
-// Reject records a rejection, which must follow the source's earlier ones. It needs data format 8.
+// Reject records a rejection, which must follow the source's earlier ones.
 func (l *Ledger) Reject(s Source, r Rejection) {
 	if l.rejected == nil {
 		l.rejected = map[Source][]Rejection{}

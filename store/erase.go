@@ -23,10 +23,9 @@ type Erase struct {
 	AsOf  Timestamp // rows that were inserted after this time stay
 	Purge Timestamp // unless 0, rows that were dead at this time must leave the files (purge.go)
 
-	Exempt Exemption // from that purge; needs data format 8
+	Exempt Exemption // from that purge
 
 	// Unless Expired is zero, only the rows that it selects are deleted, and their versions stay in markers.
-	// It needs data format 9, as does Forgotten.
 	Expired Cutoff
 	// Forgotten is a time up to which any key may have been deleted, in a table that this one is copied from.
 	Forgotten Timestamp

@@ -9,7 +9,7 @@ import (
 )
 
 // ReserveEntry returns an AdvanceEntry that also lets the leader who appends it promise timestamps
-// up to until. It needs data format 7.
+// up to until.
 func ReserveEntry(to, until Timestamp) []byte {
 	return command(batch.KindAdvance, binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(to)), uint64(until)))
 }

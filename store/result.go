@@ -58,8 +58,8 @@ const resultBytes = 41
 
 // The flags in the byte of the outcome.
 const (
-	hasReport    = 0x80 // needs data format 8
-	hasRestarted = 0x40 // needs data format 10
+	hasReport    = 0x80
+	hasRestarted = 0x40
 	resultFlags  = hasReport | hasRestarted
 )
 

@@ -54,7 +54,7 @@ type SetNodeState struct {
 	Name        string    `json:"name"`
 	Incarnation string    `json:"incarnation"`
 	State       NodeState `json:"state"`
-	From        NodeState `json:"from,omitempty"` // the required current state, or "" for any; needs format 4
+	From        NodeState `json:"from,omitempty"` // the required current state, or "" for any
 }
 
 // CreateTable creates a table and, unless it has ranges, its tablets.

@@ -13,7 +13,7 @@ import (
 	"nyala/offsets"
 )
 
-// Clause qualifies one row of a Write. It needs data format 8, and an entry with one segment.
+// Clause qualifies one row of a Write. It needs an entry with one segment.
 type Clause struct {
 	Row       uint32 // its position in the entry
 	Returning bool   // the Report has the row that results

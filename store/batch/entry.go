@@ -88,14 +88,14 @@ type Semantics uint8
 // The values are stored in logs, and must never change.
 const (
 	FirstSemantics Semantics = iota
-	// SecondSemantics needs data format 8. A patch reaches into objects (ApplyPatches), a cell's version
+	// SecondSemantics is that of data format 8. A patch reaches into objects (ApplyPatches), a cell's version
 	// ends with its column, and the checksums of a flush cover the merged rows.
 	SecondSemantics
-	// ThirdSemantics needs data format 9. The tablet records each delete, also that of an Erase. A delete without
+	// ThirdSemantics is that of data format 9. The tablet records each delete, also that of an Erase. A delete without
 	// a version keeps the older records of its row out, and a condition compares JSON values by their types.
 	// A row that its own entry replaces has no merged texts, which changes the checksums of a flush.
 	ThirdSemantics
-	// FourthSemantics needs data format 10. With cell versions, a delete without a version keeps the older
+	// FourthSemantics is what a leader stamps. With cell versions, a delete without a version keeps the older
 	// records of its row out even if the key also has the marker of another delete, or a family delete.
 	FourthSemantics
 )

@@ -7,8 +7,7 @@ import (
 	"fmt"
 )
 
-// Join returns an entry whose body consists of sealed Writes, which have their timestamps already. It
-// needs data format 10.
+// Join returns an entry whose body consists of sealed Writes, which have their timestamps already.
 //
 // The Writes stay as they are, instead of becoming one with all their rows. So each is still applied
 // or rejected by itself, and its sender gets the result that it would have got alone.

@@ -24,7 +24,7 @@ func MayOmit(c *schema.Column) bool {
 	return c.Nullable && c.Initial() == nil && !c.IsVersion && !c.IsWriteTime
 }
 
-// OmitAbsent removes the columns that the entry does not need, where that pays off. It needs data format 9.
+// OmitAbsent removes the columns that the entry does not need, where that pays off.
 // The batches must have the columns of s.
 func (w *Write) OmitAbsent(s *schema.Schema) {
 	if w.Ops != nil {

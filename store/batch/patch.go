@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// PatchPrefix starts a kept cell that is a patch, which needs data format 7. The rest is a JSON
+// PatchPrefix starts a kept cell that is a patch. The rest is a JSON
 // object after its brace, whose keys are paths. Members that are null come first.
 const PatchPrefix = "\r\t{"
 

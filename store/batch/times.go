@@ -10,7 +10,7 @@ import (
 )
 
 // Expiry says which stored rows had expired when the rows of a Write were written. The sender computes
-// it, so that Apply needs neither a clock nor the table's settings. It needs data format 9.
+// it, so that Apply needs neither a clock nor the table's settings.
 type Expiry struct {
 	Column schema.ColumnID // a timestamp or a date
 	// Bounds has, for each row of the entry, the lowest value of the column that had not expired. It is

@@ -57,15 +57,15 @@ type Write struct {
 	Delta    []uint32          // per row: its offset minus the segment's First
 	Op       Op                // the operation of all rows, if Ops is nil
 	Ops      []Op              // per row, if the operations differ
-	Packs    bool              // text columns may be packed, which needs data format 7; Batches must not be
+	Packs    bool              // text columns may be packed; Batches must not be
 	Key      []int             // positions of the key columns, which are never packed
 	Clauses  []Clause          // in the order of their rows
 	Expiry   Expiry
 	// UnlessDeleted is empty, or has a time for each row. Unless that is 0, the row is rejected if its key
-	// may have been deleted at or after that time. It needs data format 9, and origins.
+	// may have been deleted at or after that time. It needs origins.
 	UnlessDeleted []int64
 	// UnlessWritten is like UnlessDeleted, but rejects the row if its key has a row that was written at or
-	// after that time. It needs data format 10.
+	// after that time.
 	UnlessWritten []int64
 
 	gathering gathering // scratch
@@ -201,8 +201,8 @@ const directoryEntry = 32
 
 // The forms of a column in its directory entry, other than dense.
 const (
-	sparseFlag     = 1 // needs data format 6
-	dictionaryFlag = 2 // needs data format 7, as does prefixFlag
+	sparseFlag     = 1
+	dictionaryFlag = 2
 	prefixFlag     = 3
 )
 

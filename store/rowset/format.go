@@ -7,8 +7,8 @@ import "fmt"
 // Format determines the bytes that a Writer produces for given rows. Readers accept every Format.
 type Format uint8
 
-// The formats. The later ones need data format 8: they store a uuid of the key only once, and compress
-// a page only if that pays off. LargeDictionaries needs data format 10.
+// The formats. The later ones store a uuid of the key only once, and compress
+// a page only if that pays off.
 const (
 	FirstFormat       Format = iota // as releases up to 0.4.0 write it, with large pages
 	LargePages                      // for scans

@@ -1,6 +1,6 @@
 package schema
 
-// Changing and dropping columns, which needs data format 6.
+// Changing and dropping columns.
 
 import (
 	"fmt"

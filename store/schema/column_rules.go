@@ -1,7 +1,6 @@
 package schema
 
-// The columns whose values Nyala computes: rounded times, promoted values and write times. Like
-// Column.By, they need data format 9.
+// The columns whose values Nyala computes: rounded times, promoted values and write times.
 
 import (
 	"errors"

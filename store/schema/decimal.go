@@ -19,8 +19,8 @@ const (
 	DecimalDigitsMax   = 38
 )
 
-// IsDecimal128 reports whether t is a decimal that is stored in 16 bytes, which needs data format
-// 6. The bytes are big-endian two's complement, as in Parquet, so pages need no conversion.
+// IsDecimal128 reports whether t is a decimal that is stored in 16 bytes.
+// The bytes are big-endian two's complement, as in Parquet, so pages need no conversion.
 func (t Type) IsDecimal128() bool { return t.Precision > Decimal64DigitsMax }
 
 // HasDecimal128 reports whether a column's type is IsDecimal128.

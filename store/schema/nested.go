@@ -1,6 +1,6 @@
 package schema
 
-// Nested columns: lists, maps and structs, which need data format 7.
+// Nested columns: lists, maps and structs.
 
 import (
 	"fmt"

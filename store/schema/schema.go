@@ -37,24 +37,23 @@ type Column struct {
 	Default  *Value   `json:"default,omitempty"` // used where a record has no value
 	Since    uint32   `json:"since,omitempty"`   // schema version that added it; 0 for an original column
 	// Widened is the schema version in which a record widened it from 32 to 64 bits, if that is its
-	// only change. Otherwise it is 0. Unlike Earlier, it does not need data format 6.
+	// only change. Otherwise it is 0.
 	Widened uint32 `json:"widened,omitempty"`
 	// Field is the path of the record field that created the column, or empty if the configuration
 	// did. For a struct's field, it is only the last name of that path.
 	Field string `json:"field,omitempty"`
 	// Earlier is the column before its last change, or nil.
 	Earlier *Former `json:"earlier,omitempty"`
-	// IsVersion marks the table's version column. It never changes, and needs data format 6.
+	// IsVersion marks the table's version column. It never changes.
 	IsVersion bool `json:"is_version,omitempty"`
 	// IsCellVersions marks the json column with the versions of a row's cells (batch.CellVersions). Cell
-	// is then the name of each column's cell, except for the key and the version. Neither ever changes,
-	// and both need data format 7.
+	// is then the name of each column's cell, except for the key and the version. Neither ever changes.
 	IsCellVersions bool   `json:"is_cell_versions,omitempty"`
 	Cell           string `json:"cell,omitempty"`
-	// Bloom gives the column a Bloom filter in Parquet files. It needs data format 7.
+	// Bloom gives the column a Bloom filter in Parquet files.
 	Bloom bool `json:"bloom,omitempty"`
 
-	// Merge combines merged values with the stored one. It never changes, and needs data format 8.
+	// Merge combines merged values with the stored one. It never changes.
 	Merge MergeRule `json:"merge,omitempty"`
 	// By names the column with the times that decide which value is the first or last one.
 	By string `json:"by,omitempty"`
@@ -104,7 +103,7 @@ type Schema struct {
 	// Rules are the hash rules after the first, which is Hash with Buckets.
 	Rules []HashRule `json:"rules,omitempty"`
 	// Qualifiers is the number of columns at the end of Key that hold an HBase qualifier. Each row is then
-	// one cell, and one delete can cover all rows with a row key. It needs data format 8.
+	// one cell, and one delete can cover all rows with a row key.
 	Qualifiers int `json:"qualifiers,omitempty"`
 }
 

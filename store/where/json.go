@@ -183,8 +183,8 @@ func (c *Condition) holdsForJSON(stored schema.Value) bool {
 	})
 }
 
-// NeedsTypedJSON reports whether c compares a JSON value by its type, or has a path into one. A node
-// that knows only JSONAsText would reject its text, or select other rows. Tests for null do not
+// NeedsTypedJSON reports whether c compares a JSON value by its type, or has a path into one.
+// JSONAsText would reject its text, or select other rows. Tests for null do not
 // count, which differ only for a column whose complete value is JSON's null.
 func (c *Condition) NeedsTypedJSON() bool {
 	if c == nil {

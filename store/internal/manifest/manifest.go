@@ -38,8 +38,8 @@ type Durable struct {
 //	   the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is at the
 //	   durable index, else 2 if there is a schema, else 1
 //	1  1 if a purge exempts rowsets, else 0
-//	1  1 if it has a DeleteRecord, which needs data format 9, else 0
-//	1  1 if a rowset is cold, which needs data format 9, else 0
+//	1  1 if it has a DeleteRecord, else 0
+//	1  1 if a rowset is cold, else 0
 //	8  tablet
 //	4  schema version
 //	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
@@ -208,8 +208,8 @@ func (m *Manifest) String() string {
 func (m *Manifest) appendHead(b []byte) []byte {
 	le := binary.LittleEndian
 
-	// The version is the lowest one that can express m, so that an older release can read the
-	// manifest of a tablet that uses no newer feature.
+	// The version is the lowest one that can express m, because a replica may already have written
+	// this manifest under an older release, and all replicas must have the same bytes.
 	version := byte(manifestVersion)
 	switch {
 	case m.DeletionFiles:

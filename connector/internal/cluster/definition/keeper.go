@@ -20,7 +20,7 @@ type Keeper struct {
 	mu      struct {
 		sync.Mutex
 		file    *Definition       // replaced by SetFile
-		pinned  *Definition       // file with the replica count of every table (upgrade.go)
+		pinned  *Definition       // file with the replica count of every table (old_replica_counts.go)
 		stored  *Definition       // the last revision that was parsed; reset by SetFile
 		view    *catalog.Snapshot // from which running was derived; reset by SetFile
 		running *Running
