@@ -12,7 +12,8 @@ import "context"
 // A new catalog has FirstFormat, and that of an older release may have any format below
 // RollingFormat. The leader raises it at least that far before it plans anything, and a node is not
 // ready until then. Apply still checks the older features (old_log.go): an old log must lead to the
-// same state. A later feature (feature.go) must also be checked by whatever proposes or writes something of it.
+// same state. A later feature (feature.go) must also be checked by whatever proposes or writes
+// something of it.
 const (
 	FirstFormat  = 1
 	NewestFormat = 11

@@ -168,8 +168,8 @@ func (a *attempt) writePages(ctx context.Context, before *state, s iceberg.Snaps
 	sameLayout := before.ManifestSchema == a.next.ManifestSchema && before.Spec == a.next.Spec
 	isUsable := func(p *page) bool { return sameLayout && !a.lostManifests[p.name] }
 
-	var added [][]pagedFile
-	a.next.pages, added = paginate(a.next.pagedFiles(), before.pages, isUsable)
+	kept, added := paginate(a.next.pagedFiles(), before.pages, isUsable)
+	a.next.pages = kept
 	for _, p := range before.pages {
 		if !slices.Contains(a.next.pages, p) {
 			a.next.retire(before.Number, p.names()...)
