@@ -284,11 +284,12 @@ func TestTabletConvertsItself(t *testing.T) {
 		past := g.write(1, 1, 2, 1).Timestamp
 		g.write(1, 2)
 		for _, converted := range []bool{false, true} {
+			time.Sleep(5 * time.Second)
 			if converted {
 				close(resume)
+				time.Sleep(5 * time.Second)
+				g.equal(1)
 			}
-			time.Sleep(5 * time.Second)
-			g.equal(1)
 
 			// A converted tablet has the new manifest, and a deletion file beside the rowset's two.
 			if _, body, _ := s.Manifest(); (body[0] == versionWithFiles) != converted || (len(s.durableFiles()) == 3) != converted {

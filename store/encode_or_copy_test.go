@@ -125,8 +125,8 @@ func TestQueuedJobsSkipCopyAfterTimeout(t *testing.T) {
 			flush(key)
 		}
 		time.Sleep(copyLimit + time.Second)
-		if got, want := g.tablets[2].Durable().Index, g.tablets[0].Durable().Index; got != want {
-			t.Fatalf("durable to %d, want %d", got, want)
+		if got, want := g.tablets[2].Status().Committed, g.tablets[0].Status().Committed; got != want {
+			t.Fatalf("committed up to %d, want %d", got, want)
 		}
 		reached.Store(true)
 		flush(flushes)

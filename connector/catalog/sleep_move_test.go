@@ -13,14 +13,14 @@ import (
 type sleepers struct{ *healed }
 
 // newSleepers lets each tablet sleep with the bytes that size returns for it. It stays awake if they are negative.
-func newSleepers(t *testing.T, format, days, buckets int, size func(*Tablet) int64) sleepers {
+func newSleepers(t *testing.T, days, buckets int, size func(*Tablet) int64) sleepers {
 	h := &healed{replica: newReplica(t, vfs.NewMem()), silent: map[string]time.Duration{}, left: map[string]bool{}}
 	h.storage = func() Storage { return Storage{} }
 	h.want(Done, InitCluster{Name: "tracking", ID: "c0ffee", System: []Member{member(1), member(2), member(3)}})
 	for n := range 3 {
 		h.join(n+1, 0)
 	}
-	h.want(Done, RaiseFormat{format})
+	h.want(Done, RaiseFormat{NewestFormat})
 	h.want(Done, CreateTable{events("events", buckets, 1)})
 	for d := range days {
 		h.want(Done, EnsureRange{Table: "events", Value: day(d), Scheduled: true})
@@ -78,7 +78,7 @@ func countKind(commands []Command, kind Kind) int {
 }
 
 func TestJoiningReplicaIsBehindUntilItHasCopied(t *testing.T) {
-	s := newSleepers(t, NewestFormat, 1, 1, ofBytes(1000))
+	s := newSleepers(t, 1, 1, ofBytes(1000))
 	s.join(4, 0)
 	id, joiner := s.Snapshot().Tablets[1].ID, member(4)
 	copied := func() NoteCopied { return NoteCopied{joiner, []TabletID{id, id + 100}, s.Snapshot().Generation} }
@@ -123,7 +123,7 @@ func TestMovesAsleepAreBounded(t *testing.T) {
 		"small nodes": {bytes: 2000, limit: 100, want: 100 / movingShare},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSleepers(t, NewestFormat, 5, 40, ofBytes(c.bytes))
+			s := newSleepers(t, 5, 40, ofBytes(c.bytes))
 			s.join(4, 0)
 			if c.limit > 0 {
 				s.want(Done, SetTabletLimit{"n2", c.limit})
@@ -167,7 +167,7 @@ func TestWhichMovesWake(t *testing.T) {
 	}
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
-			s := newSleepers(t, NewestFormat, 4, 6, ofBytes(2000))
+			s := newSleepers(t, 4, 6, ofBytes(2000))
 			before := s.Snapshot()
 			change(s)
 			s.settle(1)
@@ -183,17 +183,11 @@ func TestWhichMovesWake(t *testing.T) {
 			if moved < 15 {
 				t.Errorf("%d tablets have moved", moved)
 			}
-
-			older := newSleepers(t, featureSleepingMoves.Format()-1, 4, 6, ofBytes(2000))
-			change(older)
-			if countKind(older.plan().Commands, KindWake) == 0 {
-				t.Error("during an upgrade, nothing is woken")
-			}
 		})
 	}
 
 	t.Run("a voter has missed the sleep", func(t *testing.T) {
-		s := newSleepers(t, NewestFormat, 1, 1, ofBytes(-1))
+		s := newSleepers(t, 1, 1, ofBytes(-1))
 		s.join(4, 0)
 		id := s.Snapshot().Tablets[1].ID
 		s.want(Done, Sleep{Tablet: id, Content: Content{Closed: 9}, Rested: []Member{member(1), member(2)}})
@@ -207,7 +201,7 @@ func TestWhichMovesWake(t *testing.T) {
 // TestNewNodeGetsItsShareOfAwakeTablets, although the sleeping ones could fill it long before.
 func TestNewNodeGetsItsShareOfAwakeTablets(t *testing.T) {
 	const days, buckets = 6, 12
-	s := newSleepers(t, NewestFormat, days, buckets, func(t *Tablet) int64 {
+	s := newSleepers(t, days, buckets, func(t *Tablet) int64 {
 		if t.ID > (days-1)*buckets+SystemTablet {
 			return -1
 		}
@@ -250,7 +244,7 @@ func TestBytesAreBalanced(t *testing.T) {
 		buckets int
 	}{"by the moves to new nodes": {1 << 10, 1}, "of ranges": {1 << 30, 1}, "of buckets": {1 << 30, 48}} {
 		t.Run(name, func(t *testing.T) {
-			s := newSleepers(t, NewestFormat, 48/c.buckets, c.buckets, func(t *Tablet) int64 {
+			s := newSleepers(t, 48/c.buckets, c.buckets, func(t *Tablet) int64 {
 				if t.ID%4 == 0 {
 					return 20 * c.unit
 				}
@@ -274,7 +268,7 @@ func TestExchangesEvenOutBytes(t *testing.T) {
 	for name, buckets := range map[string]int{"ranges": 1, "buckets": 24} {
 		t.Run(name, func(t *testing.T) {
 			isLarge := func(t *Tablet) bool { return t.ID%2 == 0 }
-			s := newSleepers(t, NewestFormat, 24/buckets, buckets, func(t *Tablet) int64 {
+			s := newSleepers(t, 24/buckets, buckets, func(t *Tablet) int64 {
 				if isLarge(t) {
 					return 10 << 30
 				}

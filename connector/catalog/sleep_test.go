@@ -19,6 +19,18 @@ func (r *replica) putToSleep(table string) {
 	}
 }
 
+// putToSleepWithoutAVoter leaves one voter of each tablet behind, so that a move has to wake it.
+func (r *replica) putToSleepWithoutAVoter(table string) {
+	r.want(Done, RaiseFormat{NewestFormat})
+	t, _ := r.Snapshot().Table(table)
+	for _, tablet := range r.Snapshot().Tablets {
+		if tablet.Table == t.ID {
+			rested := []Member{tablet.Replicas[0].Member, tablet.Replicas[1].Member}
+			r.want(Done, Sleep{Tablet: tablet.ID, Wakes: tablet.Wakes, Rested: rested, Content: Content{Closed: 9}})
+		}
+	}
+}
+
 func TestSleepAndWake(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
@@ -56,7 +68,7 @@ func TestSleepingTabletIsWokenForNewMembers(t *testing.T) {
 	for d := range 40 {
 		r.want(Done, EnsureRange{Table: "events", Value: day(d), Scheduled: true})
 	}
-	r.putToSleep("events")
+	r.putToSleepWithoutAVoter("events")
 	r.want(Done, register(2, 0x22))
 	for _, c := range Replacements(r.Snapshot()) {
 		if c.Kind() != KindWake { // the system group's
@@ -90,7 +102,7 @@ func TestDroppedRangesDoNotBlockRepair(t *testing.T) {
 	for d := range 2 * changedAtOnce {
 		r.want(Done, EnsureRange{Table: "events", Value: day(d), Scheduled: true})
 	}
-	r.putToSleep("events")
+	r.putToSleepWithoutAVoter("events")
 	r.want(Done, DropRanges{Table: "events", Below: day(changedAtOnce) / microsPerDay * microsPerDay})
 	r.want(Done, register(2, 0x22))
 	woken := 0
@@ -110,14 +122,15 @@ func TestDroppedRangesDoNotBlockRepair(t *testing.T) {
 func TestDeadRowsAreCleaned(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{3})
+	r.want(Done, RaiseFormat{NewestFormat})
 	spec := events("events", 1, 1)
 	spec.Ahead, spec.History = 0, time.Hour
 	r.want(Done, CreateTable{spec})
 	dead := map[TabletID]int64{}
 	for d, n := range []int64{0, 3, 9} {
 		id := r.want(Done, EnsureRange{Table: "events", Value: day(d)}).Tablets[0]
-		r.want(Done, Sleep{Tablet: id, Wakes: 0, Content: Content{Closed: 7, Last: Micros(day(5)), Rows: 10, Dead: n}})
+		content := Content{Closed: 7, Last: Micros(day(5)), Rows: 10, Dead: n, OldestDead: Micros(day(5))}
+		r.want(Done, Sleep{Tablet: id, Wakes: 0, Content: content})
 		dead[id] = n
 	}
 	wanted := Wanted{Tables: []TableSpec{spec}}

@@ -190,12 +190,12 @@ func TestExportOfAnEarlierReleaseGetsPartitions(t *testing.T) {
 	w.fileBytes = hasDeleteFiles
 	w.Write(exported.TabletKeys-3, exported.TabletKeys+3)
 	w.Write(2*exported.TabletKeys, 2*exported.TabletKeys+1)
-	days := w.Schema.Range
-	w.Schema.Range = nil // those releases wrote no partitions
+	day := w.Schema.Range.Every
+	w.Schema.Range.Every = 7 * day // those releases wrote no partitions, and neither do weeks
 	w.export()
 	w.storeOldState(firstFormat)
 
-	w.Schema.Range = days
+	w.Schema.Range.Every = day
 	w.Delete(exported.TabletKeys-1, exported.TabletKeys)
 	w.export()
 	w.wantPartitions("0", "0", "1", "2")
