@@ -25,6 +25,7 @@ type converter struct {
 func newConverter(s *Settings, table *schema.Schema, schemas *registry.Client, mirrors Mirrors) (*converter, error) {
 	settings := &convert.Settings{
 		Options: s.Options, Transforms: s.Transforms, Bounds: s.bounds(table), SkipsTruncations: s.Truncations == TruncateNever,
+		SourcesUnchecked: s.SourcesUnchecked,
 	}
 	created, err := convert.New(settings, table, schemas, mirrors)
 	if err != nil {

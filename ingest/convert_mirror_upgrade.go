@@ -9,7 +9,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
-	"nyala/internal/rule"
 	"nyala/offsets"
 )
 
@@ -18,7 +17,7 @@ import (
 // of another table or key. The oldest records count too, but only for whether the table has one source.
 func (w *worker) recordEarlierSources(ctx context.Context) error {
 	o := w.session.options
-	first := slices.IndexFunc(w.versions.Each, func(v SettingsVersion) bool { return rule.Applies(rule.SourceChecks, v.Settings.Rules) })
+	first := slices.IndexFunc(w.versions.Each, func(v SettingsVersion) bool { return !v.Settings.SourcesUnchecked })
 	mirrors := o.host().Mirrors()
 	if first <= 0 || slices.ContainsFunc(mirrors.History().Identities, func(id mirror.Identity) bool { return id.Topic == w.topic }) {
 		return nil

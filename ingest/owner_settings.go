@@ -30,6 +30,9 @@ type Settings struct {
 	// Otherwise they are counted and skipped.
 	LateLetters bool
 	Truncations Truncations
+	// SourcesUnchecked is set if a release up to 0.4.0 stored the settings. It applied change events
+	// without comparing them with their source, so its records are never rejected for that.
+	SourcesUnchecked bool
 }
 
 // AcceptAnyTime removes all bounds.

@@ -12,7 +12,6 @@ import (
 	"nyala/ingest/decode/debezium"
 	"nyala/ingest/internal/convert"
 	"nyala/internal/ingest/translate/envelope"
-	"nyala/internal/rule"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -33,7 +32,7 @@ const (
 // outcome, it may depend on more than the record.
 func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	version, options := &w.versions.Each[w.version], w.session.options
-	if !rule.Applies(rule.TruncationChecksOrigin, version.Settings.Rules) || version.Settings.Source.Table != "" {
+	if version.Settings.Source.Table != "" {
 		return nil
 	}
 
@@ -103,7 +102,7 @@ func newOriginProbe(of *SettingsVersion, o *Options) (p *originProbe, err error)
 	// The probe takes only the settings that say how to read a record. A filter or a bound would hide
 	// the source table of the records that it rejects.
 	v := SettingsVersion{Settings: Settings{Options: decode.Options{
-		Format: of.Settings.Format, Rules: of.Settings.Rules, Given: of.Settings.Given, Changes: true, Fields: map[string]string{},
+		Format: of.Settings.Format, Given: of.Settings.Given, Changes: true, Fields: map[string]string{},
 	}}}
 	v.Settings.Transforms.CloudEvents = of.Settings.Transforms.CloudEvents
 

@@ -34,7 +34,7 @@ type RereadOptions struct {
 	Since      time.Time
 	FetchBytes int           // memory for fetched records; 0 means 16 MiB
 	Patience   time.Duration // timeout for Kafka to return records; 0 means 30 s
-	// Audit records the changes at the source that the rules of earlier releases did not notice.
+	// Audit records the changes at the source that were not noticed because of Settings.SourcesUnchecked.
 	Audit bool
 }
 

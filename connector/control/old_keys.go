@@ -3,7 +3,7 @@ package control
 // The connectors of edition 1 whose records this decoder could give other primary keys.
 //
 // Whether it does depends on the records, such as on a field's case or on its type in the source, so no
-// setting can be chosen for the user. TestStoredKeys in ingest/internal/convert has edition 1's keys.
+// setting can be chosen for the user. testdata/old_keys.txt has the keys that edition 1 gave.
 
 import (
 	"cmp"

@@ -199,11 +199,10 @@ func parseSettings(text string) (settings, error) {
 func (s *settings) forIngest() ingest.Settings {
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
-		Expiry: s.Expiry, Bounds: s.Bounds,
+		Expiry: s.Expiry, Bounds: s.Bounds, SourcesUnchecked: s.Rules < derivedSince,
 		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
 			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{
-			Edition: 2,
 			Changes: s.Write == configs.WriteChanges, NullIsDefault: s.Nulls == configs.NullsDefault, Base64: s.Bytes == configs.BytesBase64,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,

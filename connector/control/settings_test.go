@@ -21,7 +21,7 @@ func TestSettingsText(t *testing.T) {
 	}
 	text := `{"format":"json","write":"insert","timestamp_unit":"ms","on_unknown_field":"ignore","fields":{"event_time":"ts"},"add":{"at":"offset"}`
 	want := ingest.Settings{Options: decode.Options{
-		Fields: map[string]string{"event_time": "ts"}, Add: map[string]string{"at": "offset"}, Edition: 2, Op: batch.Insert,
+		Fields: map[string]string{"event_time": "ts"}, Add: map[string]string{"at": "offset"}, Op: batch.Insert,
 	}}
 	times, wantTimes := plain, want
 	times.TimeZone, times.EmptyAsNull = "Europe/Berlin", true

@@ -77,7 +77,7 @@ func (f *field) merge(fields []decode.Field, from origin) {
 }
 
 func (f *field) describe(listed decode.Field, from origin) {
-	kind := listed.ColumnType(true)
+	kind := listed.ColumnType()
 	if from < f.origin || !kind.Valid() {
 		return
 	}

@@ -113,7 +113,7 @@ func (f *field) isMap() bool {
 func (d *draft) nest(c *column) {
 	f, typed := c.from, c.Column
 	if len(f.schemas) > 0 {
-		typed = evolve.Typed(decode.Field{Type: jsonType, Inner: f.schemas[len(f.schemas)-1]}, true, flatColumnsMax)
+		typed = evolve.Typed(decode.Field{Type: jsonType, Inner: f.schemas[len(f.schemas)-1]}, flatColumnsMax)
 	}
 	if f.origin == observed {
 		typed = d.typeOf(f, 0)

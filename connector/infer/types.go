@@ -42,7 +42,7 @@ func (f *field) fitsNested(c schema.Column) bool {
 	c.Name = "v"
 	table := &schema.Schema{}
 	table.Columns, _ = schema.Numbered([]schema.Column{c}, 0)
-	d := json.NewPart(decode.Options{Schema: table, Edition: 2})
+	d := json.NewPart(decode.Options{Schema: table})
 	rows := batch.NewBuilder(table.Columns, 1)
 	return !slices.ContainsFunc(f.values, func(v []byte) bool {
 		_, err := decode.Decode(d, &decode.Record{Value: fmt.Appendf(nil, `{"v":%s}`, v)}, rows)

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -170,7 +169,7 @@ func (row *Row) add(added *addedColumn, record *Record) Reason {
 		}
 		fallthrough
 	case fromTimestamp:
-		if record.Timestamp < 0 && rule.Applies(rule.MissingKafkaTimestamp, row.Options.Rules) {
+		if record.Timestamp < 0 {
 			return "" // Kafka writes -1 for none
 		}
 		if builder.Type.Kind == schema.Int64 {
@@ -232,15 +231,6 @@ func (row *Row) BareText(column int, text []byte) Reason {
 			return BadSyntax
 		}
 		builder.AppendBytes(text[i:next])
-		return ""
-	case schema.Bool:
-		if rule.Applies(rule.LenientConversions, row.Options.Rules) {
-			break
-		}
-		if s := string(text); s != "true" && s != "false" {
-			return BadType
-		}
-		builder.AppendBool(text[0] == 't')
 		return ""
 	case schema.String:
 		if !utf8.Valid(text) {

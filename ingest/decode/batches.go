@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -137,7 +136,7 @@ func (o *Options) RowsArrays() [][]string {
 	names := SplitPath(o.Rows)
 	for i, name := range names {
 		last := &arrays[len(arrays)-1]
-		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 && rule.Applies(rule.NestedBatches, o.Rules) {
+		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 {
 			*last = append(*last, array)
 			arrays = append(arrays, nil)
 		} else {

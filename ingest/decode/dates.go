@@ -24,7 +24,7 @@ func (row *Row) dateText(text []byte) (int64, Reason) {
 	if ms, ok := dotNetDate(text); ok {
 		return row.dateMillis(ms)
 	}
-	if m, ok := row.readMoment(text); ok && m.second == 0 && m.micros == 0 {
+	if m, ok := readMoment(text); ok && m.second == 0 && m.micros == 0 {
 		return m.days, ""
 	}
 	return 0, row.Refuse(BadType, wantDate)
@@ -89,7 +89,7 @@ func (row *Row) dateOrTimeText(column int, text []byte) Reason {
 		return appendInt(&row.Columns[column], days, "")
 	}
 	if row.Options.DatesAtMidnight {
-		if m, ok := row.readMoment(text); ok && m.second == 0 && m.micros == 0 {
+		if m, ok := readMoment(text); ok && m.second == 0 && m.micros == 0 {
 			return appendInt(&row.Columns[column], m.days, "")
 		}
 	}

@@ -10,24 +10,21 @@ import (
 	"strings"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
-// RescueLayout says in which column, and under which paths, a connector rescues values. It does not
-// depend on Options.NullIsDefault or Options.Base64. Edition only decides whether paths ignore case.
+// RescueLayout says in which column, and under which paths, a connector rescues values.
 type RescueLayout struct {
-	Column  string            `json:"column"`
-	Format  string            `json:"format,omitempty"`
-	Edition int               `json:"edition,omitempty"`
-	Fields  map[string]string `json:"fields,omitempty"`
-	Added   []string          `json:"added,omitempty"` // the columns that it reads from no field
+	Column string
+	Format string
+	Fields map[string]string
+	Added  []string // the columns that it reads from no field
 }
 
 // RescueLayout returns the layout of a connector that has Rescue.
 func (o *Options) RescueLayout() RescueLayout {
-	return RescueLayout{Column: o.Rescue, Format: o.Format, Edition: o.Edition, Fields: o.Fields, Added: slices.Sorted(maps.Keys(o.Add))}
+	return RescueLayout{Column: o.Rescue, Format: o.Format, Fields: o.Fields, Added: slices.Sorted(maps.Keys(o.Add))}
 }
 
 // RescuedPath returns the path under which the field of a column is rescued, or nil.
@@ -42,7 +39,7 @@ func (o *Options) RescuedPath(column int) []string {
 // IgnoresCase reports whether the format can match a field to a column whose name differs in case.
 func (o *Options) IgnoresCase() bool {
 	format := recordformat.Of(o.Format)
-	return format.Delimited || (o.Edition2() && format.FoldsCase)
+	return format.Delimited || format.FoldsCase
 }
 
 // derived has what Decode needs for these columns.
@@ -59,7 +56,7 @@ type rescueColumn struct {
 
 // newDerived returns nil if there is nothing to do.
 func newDerived(o *Options) *derived {
-	if !rule.Applies(rule.DerivedColumns, o.Rules) || o.Probe {
+	if o.Probe {
 		return nil
 	}
 	d := &derived{cellVersions: o.Schema.CellVersionsColumn()}
@@ -88,7 +85,7 @@ func (d *derived) addRescue(s *schema.Schema, l RescueLayout) {
 		at = len(d.rescues)
 		d.rescues = append(d.rescues, rescueColumn{position: position, removals: make([][]byte, len(s.Columns))})
 	}
-	o := Options{Schema: s, Rescue: l.Column, Format: l.Format, Edition: l.Edition, Fields: l.Fields}
+	o := Options{Schema: s, Rescue: l.Column, Format: l.Format, Fields: l.Fields}
 	removals := d.rescues[at].removals
 	for i := range s.Columns {
 		if i == position || slices.Contains(s.Key, i) || slices.Contains(l.Added, s.Columns[i].Name) || s.Columns[i].IsComputed() {

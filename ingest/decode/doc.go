@@ -41,9 +41,9 @@
 // After that, a column with from is filled from its source, as from a field of JSON (promoted.go), and a
 // column with round is rounded. A date with round also takes what a timestamp takes.
 //
-// An absent value and null are equivalent: the column gets its default, or null if it has none, or
-// else the record is a bad record. In edition 2, an explicit null stays null in a nullable column.
-// So it does in a merge, where an absent value keeps that of the stored row.
+// For an absent value or null, the column gets its default, or null if it has none, or
+// else the record is a bad record. But an explicit null stays null in a nullable column, unless
+// [Options.NullIsDefault] is set. In a merge, an absent value keeps that of the stored row.
 //
 // A rejected record yields a *BadRecord with a fixed reason, the column, what was found and what
 // was expected. It describes the value only by kind and length, because the value may be sensitive.
@@ -53,9 +53,9 @@
 // path. rescue.go has the design, and a format's rescue.go writes its rows as JSON for it. A column
 // then takes only the values that convert back (lossless.go).
 //
-// # Rules
+// # Determinism
 //
-// The above describes the newest [Rules]. Package internal/rule names each difference between the
-// versions. A record's outcome is a pure function of the record and the options, and never
-// depends on earlier records.
+// A record's outcome is a pure function of the record and the options, and never depends on earlier
+// records. A record that is read again must become the same row or bad record as before, so a change
+// of any outcome needs the barrier that docs/internals/architecture.md describes.
 package decode

@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"slices"
 	"strings"
-
-	"nyala/internal/rule"
 )
 
 // Drops are the paths of dropped fields, relative to an object in a record.
@@ -16,13 +14,10 @@ type Drops [][]string
 // anyCaseMark starts a name in Drops that matches in any letter case.
 const anyCaseMark = "\x00"
 
-// InAnyCase returns paths of hashed fields in the form that also matches Email for email, if the rules
-// have that. Only Drops and Cutter understand the result.
-func (o *Options) InAnyCase(hashed Drops) (marked Drops) {
-	if !rule.Applies(rule.HashedInAnyCase, o.Rules) {
-		return hashed
-	}
-	for _, path := range hashed {
+// InAnyCase returns paths of hashed fields in the form that also matches Email for email. Only Drops
+// and Cutter understand the result.
+func (d Drops) InAnyCase() (marked Drops) {
+	for _, path := range d {
 		names := make([]string, len(path))
 		for i, name := range path {
 			names[i] = anyCaseMark + name

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -89,7 +88,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 			part.HashedFields = append(part.HashedFields, within)
 		}
 	}
-	if ((o.Evolve && rule.Applies(rule.EvolveEnclosingFields, o.Rules)) || (o.Rescue != "" && !o.Probe)) && o.Rows != WholeValue {
+	if (o.Evolve || (o.Rescue != "" && !o.Probe)) && o.Rows != WholeValue {
 		part.Evolve = o.Evolve
 		part.Rescue = o.Rescue
 		hidden := o.HiddenDrops()

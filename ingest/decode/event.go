@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Event is the change event metadata of a Row. Envelopes use it, and Debezium's formats under ThirdRules.
+// Event is the change event metadata of a Row. Envelopes and Debezium's formats use it.
 type Event struct {
 	// Origin lists the columns that name the source table of a record. No update changes them. The
 	// format sets it once.
@@ -84,7 +84,7 @@ type ChangeEnvelope struct {
 	Truncate []string `json:"truncate,omitempty"`
 	Skip     []string `json:"skip,omitempty"`
 
-	BeforePrefix string `json:"before_prefix,omitempty"` // needs FifthRules
+	BeforePrefix string `json:"before_prefix,omitempty"`
 }
 
 // EnvelopeLike returns the built-in envelope whose fields the JSON object at i has, or "".

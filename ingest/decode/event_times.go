@@ -4,19 +4,13 @@ package decode
 // in UTC, and infinity.
 
 import (
-	"slices"
-
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
-// TakesWallClock reports whether a column reads such times in a configured zone. A primary key
-// column needs edition 2: rows that were stored as UTC would otherwise get a second key.
+// TakesWallClock reports whether a column reads such times in a configured zone.
 func (row *Row) TakesWallClock(column int) bool {
-	o := &row.Options
-	return row.times[column].zone != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp &&
-		rule.Applies(rule.WallClockZones, o.Rules) && (o.Edition2() || !slices.Contains(o.Schema.Key, column))
+	return row.times[column].zone != nil && row.Options.Schema.Columns[column].Type.Kind == schema.Timestamp
 }
 
 // WallClock appends such a time, as a number in the unit.
@@ -33,20 +27,17 @@ func (row *Row) WallClock(column int, v int64, unit Unit) Reason {
 // isWallClock reports whether a timestamp of a type is read in the column's zone.
 //
 // With time.precision.mode=connect Debezium uses Kafka Connect's Timestamp, which is a true instant
-// elsewhere. So only the column's own zone applies to that type. In the other formats time_zone may
-// be meant for Avro's local times, so it needs edition 2 there.
+// elsewhere. So only the column's own zone applies to that type.
 func (row *Row) isWallClock(column int, l Logical) bool {
 	if row.times[column].zone == nil {
 		return false
 	}
+	if l.WallClock {
+		return true
+	}
 	o := &row.Options
 	zone := o.Times[o.Schema.Columns[column].Name].Zone
-	own := zone != "" && zone != o.TimeZone
-	ofDebezium := recordformat.Of(o.Format).Debezium
-	if l.WallClock {
-		return own || ofDebezium || o.Edition2()
-	}
-	return own && ofDebezium
+	return zone != "" && zone != o.TimeZone && recordformat.Of(o.Format).Debezium
 }
 
 // moveToZone reinterprets the column's last value as a local time in its zone.

@@ -5,6 +5,7 @@ package decode
 
 import (
 	"bytes"
+	"encoding/base64"
 
 	"nyala/store/schema"
 )
@@ -170,7 +171,7 @@ func (row *Row) mongoBinary(column int, bytes64, subtype []byte) Reason {
 			break
 		}
 		var u [18]byte
-		if n, err := strictBase64.Decode(u[:], text); err == nil && n == 16 {
+		if n, err := base64.StdEncoding.Strict().Decode(u[:], text); err == nil && n == 16 {
 			k.AppendFixed16([16]byte(u[:16]))
 			return ""
 		}

@@ -15,7 +15,7 @@ import (
 // Field is a field of a record, and the column that would hold it.
 type Field struct {
 	Name     string
-	Aliases  []string    // its former names according to its schema; used in edition 2
+	Aliases  []string    // its former names according to its schema
 	Type     schema.Type // zero: unknown, as for a JSON null
 	Optional bool
 	Unsigned bool    // it is an integer of 64 bits without a sign; see ColumnType
@@ -24,14 +24,10 @@ type Field struct {
 	Inner Composite
 }
 
-// ColumnType returns the type of a new column for the field. Edition 1 keeps its documented types,
-// which predate decimals of more than 18 digits.
-func (f Field) ColumnType(edition2 bool) schema.Type {
-	switch {
-	case edition2 && f.Unsigned:
+// ColumnType returns the type of a new column for the field.
+func (f Field) ColumnType() schema.Type {
+	if f.Unsigned {
 		return schema.Type{Kind: schema.Decimal, Precision: 20}
-	case !edition2 && f.Type.IsDecimal128():
-		return schema.Type{Kind: schema.String}
 	}
 	return f.Type
 }
@@ -53,7 +49,7 @@ type FieldLister interface {
 }
 
 // LowerAlias returns the lower-case form of a name that is in upper case, as Oracle, Db2 and ksqlDB
-// write all names, and otherwise "". In edition 2 it is an alias, unless another field has it.
+// write all names, and otherwise "". It is an alias, unless another field has it.
 func LowerAlias(name string) string {
 	if lower := strings.ToLower(name); lower != name && strings.ToUpper(lower) == name {
 		return lower

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -103,10 +102,6 @@ func (row *Row) AsRow() *Row { return row }
 func (row *Row) Init(o Options) error {
 	var errs []error
 	var err error
-	if o.Rules, err = checkRules(o.Rules); err != nil {
-		errs = append(errs, err)
-	}
-
 	for name, path := range o.Fields {
 		if o.Schema.Position(name) < 0 {
 			errs = append(errs, fmt.Errorf("decode: fields: table has no column %q", name))
@@ -118,7 +113,7 @@ func (row *Row) Init(o Options) error {
 		}
 	}
 
-	// The steps below read the row's options, which must have the checked rules.
+	// The steps below read the row's options.
 	row.Options = o
 	row.plain = nil
 	row.keyWidths = newKeyWidths(&o)
@@ -371,7 +366,7 @@ func (row *Row) complete(record *Record, deletion bool) Reason {
 		switch column := &columns[i]; {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
 			builder.AppendValue(EmptyValue(column))
-		case deletion && rule.Applies(rule.DeleteNeedsFullKey, row.Options.Rules) && row.Options.Add[column.Name] == "":
+		case deletion && row.Options.Add[column.Name] == "":
 			row.Fault.Got = GotNothing // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
 		case column.IsWriteTime: // the tablet replaces it

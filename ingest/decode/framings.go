@@ -5,8 +5,6 @@ package decode
 import (
 	"bytes"
 	"cmp"
-
-	"nyala/internal/rule"
 )
 
 // The sizes of the headers.
@@ -29,7 +27,7 @@ func HasSingleObjectHeader(data []byte) bool {
 // adviseFraming names the producer of a value that was rejected, and the setting that would help.
 // The signs never reject a value by themselves: stream processors copy headers to other records.
 func (row *Row) adviseFraming(r *Record, reason Reason) {
-	if !rule.Applies(rule.FramingAdvice, row.Options.Rules) || (reason != BadSyntax && reason != UnknownSchema && reason != BadSchema) {
+	if reason != BadSyntax && reason != UnknownSchema && reason != BadSchema {
 		return
 	}
 	if advice := framingAdvice(r, row.Options.Given.Value != ""); advice != "" {

@@ -1,7 +1,6 @@
 package decode
 
-// Columns that keep their existing value, and explicit nulls, which edition 2 and merges
-// distinguish from absent fields.
+// Columns that keep their existing value, and explicit nulls, which differ from absent fields.
 
 import (
 	"slices"
@@ -55,10 +54,10 @@ func (row *Row) adviseMissing(column int) {
 }
 
 // SeesNulls reports whether an explicit null differs from an absent field.
-func (o *Options) SeesNulls() bool { return (o.Edition2() && !o.NullIsDefault) || o.Op == batch.Merge }
+func (o *Options) SeesNulls() bool { return !o.NullIsDefault || o.Op == batch.Merge }
 
-// Null records that the record has an explicit null for these columns. In edition 2, a nullable
-// column then stays null instead of taking its default. A merge also clears the stored value.
+// Null records that the record has an explicit null for these columns. A nullable column then
+// stays null instead of taking its default. A merge also clears the stored value.
 func (row *Row) Null(columns ...int) {
 	if !row.Options.SeesNulls() {
 		return

@@ -17,7 +17,7 @@ func asFormat[F decode.Format](construct func(decode.Options) (F, error)) func(d
 	return func(o decode.Options) (decode.Format, error) { return construct(o) }
 }
 
-func TestExplicitNullIsNotTheDefaultInEditionTwo(t *testing.T) {
+func TestExplicitNullIsNotTheDefault(t *testing.T) {
 	const row = `{"type":"record","name":"R","fields":[{"name":"id","type":"long"},{"name":"v","type":["null","string"]}]}`
 	const event = `{"type":"record","name":"E","fields":[{"name":"after","type":` + row + `},{"name":"op","type":"string"}]}`
 	const message = `syntax = "proto3"; import "google/protobuf/struct.proto"; message M { int64 id = 1; google.protobuf.Value v = 2; }`
@@ -42,15 +42,15 @@ func TestExplicitNullIsNotTheDefaultInEditionTwo(t *testing.T) {
 		{asFormat(debezium.NewAvro), given(event), "\x02\x00\x02u", ""},
 	} {
 		for _, setup := range []struct {
-			edition  int
-			nullable bool
-			want     string
-		}{{2, true, "id=1"}, {1, true, "id=1 v=free"}, {2, false, "id=1 v=free"}} {
+			nullIsDefault bool
+			nullable      bool
+			want          string
+		}{{false, true, "id=1"}, {true, true, "id=1 v=free"}, {false, false, "id=1 v=free"}} {
 			o := c.options
 			if o.EmptyAsNull && !setup.nullable {
 				continue
 			}
-			o.Schema, o.Edition = decodetest.Table("id int64 key; v string"), setup.edition
+			o.Schema, o.NullIsDefault = decodetest.Table("id int64 key; v string"), setup.nullIsDefault
 			o.Schema.Columns[1].Nullable, o.Schema.Columns[1].Default = setup.nullable, &schema.Value{Bytes: []byte("free")}
 			f, err := c.format(o)
 			if err != nil {

@@ -8,7 +8,6 @@ import (
 	"math"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -71,8 +70,7 @@ func (row *Row) KeyColumnBy(f Format, column int, key []byte) Reason {
 // binary number.
 func (row *Row) adviseKeyFormat(key []byte) {
 	number := (len(key) == 4 || len(key) == LongKeyBytes) && (key[0] < ' ' || key[0] == 0xff)
-	if number && rule.Applies(rule.KeyFormatAdvice, row.Options.Rules) && row.Options.KeyFormat == "" &&
-		!recordformat.Of(row.Options.Format).InlineSchemas {
+	if number && row.Options.KeyFormat == "" && !recordformat.Of(row.Options.Format).InlineSchemas {
 		row.Fault.advice = "; if keys are written by Kafka's LongSerializer or IntegerSerializer, set key_format: binary"
 	}
 }

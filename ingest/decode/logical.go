@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -125,7 +124,7 @@ func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 		return row.Decimal(column, b, l.Scale)
 	case l.Kind == AsUUID && len(b) == 16:
 		return row.UUID(column, [16]byte(b))
-	case l.Kind == AsBits && rule.Applies(rule.BitsAsNumbers, row.Options.Rules) && (isInteger(kind) || kind == schema.Decimal):
+	case l.Kind == AsBits && (isInteger(kind) || kind == schema.Decimal):
 		return row.bits(column, b)
 	}
 	return row.Bytes(column, b)
@@ -141,10 +140,10 @@ func (row *Row) bits(column int, b []byte) Reason {
 	return row.Uint(column, binary.LittleEndian.Uint64(v[:]))
 }
 
-// LogicalString appends text, interpreted as l. In edition 2 it is promoted to bytes, as Avro
-// specifies, instead of being decoded as base64.
+// LogicalString appends text, interpreted as l. It is promoted to bytes, as Avro specifies, unless
+// Options.Base64 is set.
 func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
-	if row.Columns[column].Type.Kind == schema.Binary && row.Options.Edition2() && !row.Options.Base64 {
+	if row.Columns[column].Type.Kind == schema.Binary && !row.Options.Base64 {
 		return row.Bytes(column, text)
 	}
 	if l.Kind == AsJSON && row.Columns[column].Type.Kind == schema.JSON {

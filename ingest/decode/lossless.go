@@ -15,7 +15,6 @@ import (
 	"strconv"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -25,8 +24,7 @@ import (
 //
 // A table that declares its source must equal that, so it is lossless even without rescue.
 func (o *Options) Lossless() bool {
-	return (o.Rescue != "" || o.partOfRescued || o.Source.Table != "" || o.Source.Key != nil) &&
-		rule.Applies(rule.LosslessConversions, o.Rules)
+	return o.Rescue != "" || o.partOfRescued || o.Source.Table != "" || o.Source.Key != nil
 }
 
 const wantPlainNumber = " without leading zeros, a plus sign, spaces or other characters that it would lose"

@@ -5,8 +5,6 @@ package decode
 import (
 	"bytes"
 	"slices"
-
-	"nyala/internal/rule"
 )
 
 // moment is a parsed date and time of day.
@@ -18,14 +16,13 @@ type moment struct {
 	zoned  bool  // the text names an offset
 }
 
-// endOfDay is the second of 24:00:00, which is a time under rule.EndOfDay.
+// endOfDay is the second of 24:00:00, which is read as the start of the next day.
 const endOfDay = 86400
 
-// readMoment is parseMoment with the forms that depend on the rules. GoldenGate writes
-// 2006-01-02:15:04:05.
-func (row *Row) readMoment(s []byte) (m moment, ok bool) {
+// readMoment is a parseMoment that also accepts GoldenGate's form 2006-01-02:15:04:05.
+func readMoment(s []byte) (m moment, ok bool) {
 	const day = len("2006-01-02")
-	if len(s) <= day || s[4] != '-' || s[day] != ':' || !rule.Applies(rule.GoldenGateTimes, row.Options.Rules) {
+	if len(s) <= day || s[4] != '-' || s[day] != ':' {
 		return parseMoment(s)
 	}
 	return parseMoment(slices.Concat(s[:day], []byte(" "), s[day+1:]))

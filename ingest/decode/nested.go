@@ -72,7 +72,6 @@ func newNesting(owner *Row) *nesting {
 	}
 	n := &nesting{owner: owner, options: &owner.Options, plans: map[int]*cellPlan{}, sources: map[sourceKey]sourceTypes{}}
 	n.debezium = recordformat.Of(owner.Options.Format).Debezium
-	n.leaves.Options.Rules = max(owner.Options.Rules, ThirdRules)
 	n.leaves.Options.partOfRescued = owner.Options.Lossless()
 	n.leaves.Options.TrustBase64 = owner.Options.TrustBase64
 	return n

@@ -11,7 +11,6 @@ import (
 	"unsafe"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -284,19 +283,6 @@ func parseFloat(text []byte, size int) (float64, Reason) {
 	return v, ""
 }
 
-// namedFloat parses the strings that Java and Python write for floats that JSON cannot represent.
-func namedFloat(text []byte) (float64, bool) {
-	switch string(text) {
-	case "NaN":
-		return math.NaN(), true
-	case "Infinity":
-		return math.Inf(1), true
-	case "-Infinity":
-		return math.Inf(-1), true
-	}
-	return 0, false
-}
-
 // NeedsAllDigits reports whether a float is an integer that a column must get exactly. The shortest
 // text that identifies the float may be another integer.
 func NeedsAllDigits(column schema.Kind, v float64) bool {
@@ -309,7 +295,7 @@ func NeedsAllDigits(column schema.Kind, v float64) bool {
 func (o *Options) MayHaveFloatTwin(column int) bool {
 	c := &o.Schema.Columns[column]
 	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && c.Merge == "" && !o.Probe && !slices.Contains(o.Tested, column) &&
-		recordformat.Of(o.Format).Encoding == recordformat.Avro && rule.Applies(rule.FloatTwins, o.Rules)
+		recordformat.Of(o.Format).Encoding == recordformat.Avro
 }
 
 // hasFloatTwin reports whether schema evolution has added such a column.

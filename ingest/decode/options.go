@@ -21,8 +21,6 @@ type Options struct {
 	// by column: topic, partition, offset, timestamp, key, headers.NAME, a column after
 	// TimePrefix, or a value after ConstantPrefix
 	Add           map[string]string
-	Rules         Rules // 0 means NewestRules
-	Edition       int   // the connector's edition; 0 means 1. Edition 2 needs ThirdRules
 	TimestampUnit Unit
 	// for times without a zone, such as Europe/Berlin; empty: they are bad records
 	TimeZone string
@@ -48,7 +46,7 @@ type Options struct {
 	Tested []int
 	// Counted are the columns with merge: count. Package transform fills them, so they have no Path.
 	Counted []string
-	// HashedFields are the paths that package transform hides in every column, since FifthRules.
+	// HashedFields are the paths that package transform hides in every column.
 	HashedFields Drops
 
 	CSV    CSV
@@ -71,7 +69,7 @@ type Options struct {
 	Envelope *ChangeEnvelope
 	// OriginOnly is set for a probe that needs the source table of an event, but none of its rows.
 	OriginOnly bool
-	// Source is what the table declares of the source of its change events. It needs FifthRules.
+	// Source is what the table declares of the source of its change events.
 	Source mirror.Source
 	// Check sees each change event before its rows are decoded. It may be nil.
 	Check SourceCheck
@@ -133,7 +131,7 @@ type HBase struct {
 	Qualifier []KeyPart `json:"qualifier,omitempty"` // nil: each qualifier has a column
 }
 
-// HasLayout reports whether the settings describe the bytes of keys, which needs FifthRules.
+// HasLayout reports whether the settings describe the bytes of keys.
 func (h *HBase) HasLayout() bool { return len(h.RowKey)+len(h.Qualifier) > 0 || h.Encoding != "" }
 
 // KeyPart is a part of an HBase row key. configs.KeyPart describes its fields.

@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-
-	"nyala/internal/rule"
 )
 
 // Part is a record's value or its key.
@@ -144,11 +142,10 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	}
 
 	// The id is completed before the lookup, because plans are cached under all of its fields.
-	if rule.Applies(rule.SchemaIDsBySubject, p.row.Options.Rules) && !f.ID.IsGUID() {
+	if !f.ID.IsGUID() {
 		f.ID.Topic = p.row.Record.Topic
 		f.ID.Part = p.part
 		f.ID.Doubtful = p.mayBeLong(data, &f)
-		f.ID.Strict = f.ID.Doubtful && rule.Applies(rule.StrictEightByteKeys, p.row.Options.Rules)
 	}
 	if f.ID.Doubtful && f.ID.Number == 0 { // registry ids start at 1
 		p.row.Fault.Got = "a key of 8 bytes that names no schema"

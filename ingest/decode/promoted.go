@@ -45,9 +45,6 @@ type origin struct {
 	item     []byte // in the current row, as in a cell; nil if it is absent
 }
 
-// promotedRules convert promoted values in all later releases too.
-const promotedRules = SixthRules
-
 // newPromoter returns nil if no promoted column is read.
 func newPromoter(o *Options) (*promoter, error) {
 	p := &promoter{}
@@ -67,7 +64,7 @@ func newPromoter(o *Options) (*promoter, error) {
 		return nil, nil
 	}
 	var err error
-	p.values.Options = Options{Schema: o.Schema, Rules: promotedRules}
+	p.values.Options = Options{Schema: o.Schema}
 	p.values.nesting = newNesting(&p.values)
 	p.values.times, err = compileTimes(p.values.Options)
 	for i := range p.values.times {

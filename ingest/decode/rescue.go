@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -109,10 +108,7 @@ func (o *Options) HiddenFields() Drops {
 
 // HiddenDrops is HiddenFields for removing them from a value.
 func (o *Options) HiddenDrops() Drops {
-	if !rule.Applies(rule.HashedInAnyCase, o.Rules) {
-		return o.HiddenFields()
-	}
-	return append(o.HiddenFields(), o.InAnyCase(o.hashedPaths())...)
+	return append(o.HiddenFields(), o.hashedPaths().InAnyCase()...)
 }
 
 func (o *Options) hashedPaths() Drops {

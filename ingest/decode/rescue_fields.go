@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-
-	"nyala/internal/rule"
 )
 
 // member is a field of a JSON object.
@@ -160,7 +158,7 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):
 		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
-		if at.tree == nil && !null && rule.Applies(rule.HashedInAnyCase, row.Options.Rules) {
+		if at.tree == nil && !null {
 			rescuer.noteOtherCase()
 		}
 		return ""
@@ -208,7 +206,6 @@ func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
 
 // rescueMapped handles a field that leads to columns.
 func (row *Row) rescueMapped(value []byte, at scope) Reason {
-	rescuer := row.rescue
 	tree := at.tree
 	taken := slices.ContainsFunc(tree.Columns, func(column int) bool { return row.misfitOf(column) == nil })
 
@@ -237,11 +234,6 @@ func (row *Row) rescueMapped(value []byte, at scope) Reason {
 	}
 	if rescued {
 		return row.save(value, at.hidden)
-	}
-
-	if len(tree.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, tree.Columns[0]) &&
-		!rule.Applies(rule.DerivedColumns, row.Options.Rules) {
-		rescuer.remove() // clearRescued does this under later rules
 	}
 	return ""
 }

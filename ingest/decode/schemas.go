@@ -17,11 +17,9 @@ type SchemaID struct {
 	// A number is unique only within one registry context, which the subject determines.
 	Topic string // empty: the default context
 	Part  Part
-	// Doubtful is set if the bytes may not be an id at all. A schema that evidently does not belong
-	// to this topic's keys then counts as unknown.
+	// Doubtful is set if the bytes may not be an id at all. A schema then counts as unknown, unless it
+	// evidently belongs to this topic's keys.
 	Doubtful bool
-	// Strict is Doubtful under FourthRules: the schema must evidently belong to this topic's keys.
-	Strict bool
 }
 
 // Subject returns the subject under which serializers register the schema by default. It requires

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"nyala/internal/rounding"
-	"nyala/internal/rule"
 	"nyala/internal/timeunit"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -25,12 +24,12 @@ type times struct {
 	factor int64          // microseconds per unit
 
 	rounder *rounding.Rounder // nil unless the column has round
-	// permanent is set if no later write can correct a wrong time, under rule.MisreadTimes.
+	// permanent is set if no later write can correct a wrong time.
 	permanent bool
 }
 
 // usualNumbers are times from September 2001 to 2286. They have 10, 13 or 16 digits, unlike any
-// date spelled in digits, so all rules accept them without further checks. Other numbers take the
+// date spelled in digits, so they need no further checks. Other numbers take the
 // slow path. Nanoseconds always do, because they have more digits than FastInt reads.
 var usualNumbers = [...]times{
 	Seconds:      {low: 1e9, span: 9e9 - 1, factor: 1e6},
@@ -50,7 +49,7 @@ func (row *Row) WholeTime(column int, v int64) (micros int64, ok bool) {
 	return row.times[column].micros(v)
 }
 
-// CopyTimestamp appends the JSON string at i if it is an RFC 3339 time that all rules read alike, and
+// CopyTimestamp appends the JSON string at i if it is an RFC 3339 time in whole microseconds, and
 // returns the position after it. Otherwise it returns 0 and changes nothing.
 func CopyTimestamp(s []byte, i int, k *batch.ColumnBuilder) (next int) {
 	text := s[i+1:]
@@ -137,7 +136,7 @@ func compileTimes(o Options) ([]times, error) {
 	// This comes last, because the loop above replaces entire elements.
 	for i := range out {
 		c := &o.Schema.Columns[i]
-		out[i].permanent = (c.Merge != "" || c.Round.IsSet()) && rule.Applies(rule.MisreadTimes, o.Rules)
+		out[i].permanent = c.Merge != "" || c.Round.IsSet()
 		if c.Round.IsSet() {
 			own, err := LoadZone(c.Round.Zone)
 			if err != nil {
@@ -187,8 +186,8 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 		if ms, ok := dotNetDate(text); ok {
 			return row.timeNumber(Milliseconds, ms)
 		}
-		m, ok := row.readMoment(text)
-		if !ok || (m.second == endOfDay && !rule.Applies(rule.EndOfDay, row.Options.Rules)) {
+		m, ok := readMoment(text)
+		if !ok {
 			return 0, row.Refuse(BadType, WantTime)
 		}
 		if v, fault = row.momentMicros(t, &m); fault != "" {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -84,7 +83,7 @@ func (row *Row) Float(column int, v float64, bits int) Reason {
 	switch k, text := &row.Columns[column], AppendFloat(row.written[:0], v, bits); {
 	case text[0] == '"':
 		reason = row.asText(column, text[1:len(text)-1])
-	case NeedsAllDigits(k.Type.Kind, v) && rule.Applies(rule.ExactWholeFloats, row.Options.Rules):
+	case NeedsAllDigits(k.Type.Kind, v):
 		reason = row.asNumber(column, strconv.AppendFloat(text[:0], v, 'f', 0, 64))
 	default:
 		reason = row.asNumber(column, text)
@@ -129,8 +128,8 @@ func (row *Row) String(column int, text []byte) Reason {
 	return row.asText(column, text)
 }
 
-// Bytes appends bytes. A uuid column takes exactly 16, and text columns get base64. In edition 2
-// they are promoted to a string, as Avro specifies; only JSON keeps base64.
+// Bytes appends bytes. A uuid column takes exactly 16, and a json column gets base64. For other
+// columns they are promoted to a string, as Avro specifies, unless Options.Base64 is set.
 func (row *Row) Bytes(column int, b []byte) Reason {
 	switch k := &row.Columns[column]; {
 	case len(b) == 0:
@@ -139,7 +138,7 @@ func (row *Row) Bytes(column int, b []byte) Reason {
 		k.AppendBytes(b)
 	case k.Type.Kind == schema.UUID && len(b) == 16:
 		k.AppendFixed16([16]byte(b))
-	case k.Type.Kind != schema.JSON && row.Options.Edition2() && !row.Options.Base64:
+	case k.Type.Kind != schema.JSON && !row.Options.Base64:
 		if !utf8.Valid(b) {
 			return row.Refuse(BadUTF8, "bytes that are valid UTF-8; a column of type binary takes any bytes")
 		}
@@ -209,8 +208,7 @@ func (row *Row) Date(column int, days int64) Reason {
 	if row.infinity(column, infiniteDays[days]) {
 		return ""
 	}
-	if row.Columns[column].Type.Kind == schema.Timestamp && days >= dayMin && days <= dayMax &&
-		rule.Applies(rule.DatesAsTimestamps, row.Options.Rules) {
+	if row.Columns[column].Type.Kind == schema.Timestamp && days >= dayMin && days <= dayMax {
 		return row.LocalTime(column, days*86400e3, Milliseconds)
 	}
 	return row.otherTime(column, Logical{Kind: AsDate}, days)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -42,7 +41,7 @@ func (o *Options) Typing() Typing {
 	t := Typing{LocalTimes: o.TimeZone != "", Relational: o.Envelope != nil && !o.hasDocuments(), Rescues: o.Rescue != ""}
 	if o.Envelope == nil && !recordformat.Of(o.Format).Debezium { // in a change stream, integers stay integers
 		t.Units = []Unit{o.TimestampUnit}
-		t.Measures = (t.Rescues || o.partOfRescued) && o.isSchemaless() && rule.Applies(rule.WholeMeasurements, o.Rules)
+		t.Measures = (t.Rescues || o.partOfRescued) && o.isSchemaless()
 	}
 	return t
 }
@@ -57,9 +56,7 @@ func (o *Options) hasDocuments() bool { return o.Envelope != nil && o.Envelope.L
 
 // GuessesTypes reports whether schema evolution chooses all types with Typing. Without rescue, a
 // wrong guess from one value would turn later records into dead letters.
-func (o *Options) GuessesTypes() bool {
-	return (o.Rescue != "" || o.partOfRescued) && rule.Applies(rule.GuessedTypes, o.Rules) && o.Edition2()
-}
+func (o *Options) GuessesTypes() bool { return o.Rescue != "" || o.partOfRescued }
 
 // NewField returns the unnamed field that schema evolution adds for a JSON value. name is as in Choose.
 func (o *Options) NewField(name string, v []byte) Field { return o.newField(name, name, v) }
@@ -67,7 +64,7 @@ func (o *Options) NewField(name string, v []byte) Field { return o.newField(name
 // newField is NewField with the field's own name, which it also has inside a nested column.
 func (o *Options) newField(name, own string, v []byte) Field {
 	f := FieldFor("", v, o.EmptyAsNull)
-	namesItsType := o.hasDocuments() && rule.Applies(rule.ExtendedJSONTypes, o.Rules) && f.Type.Kind == schema.JSON
+	namesItsType := o.hasDocuments() && f.Type.Kind == schema.JSON
 	if !o.GuessesTypes() && !namesItsType {
 		return f
 	}

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"math"
 
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -18,9 +17,6 @@ func (row *Row) Text(column int, text []byte) Reason {
 	builder := &row.Columns[column]
 	if builder.Type.Nested() {
 		return row.nestedText(column, text)
-	}
-	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
-		return row.firstText(column, text)
 	}
 
 	//nyala:allow kinds the next switch has the other kinds
@@ -98,10 +94,6 @@ func (row *Row) Text(column int, text []byte) Reason {
 // Number appends a number. text is a JSON number, but may have leading zeros, and a point without
 // digits on one side.
 func (row *Row) Number(column int, text []byte) Reason {
-	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
-		return row.firstNumber(column, text)
-	}
-
 	builder := &row.Columns[column]
 	switch builder.Type.Kind {
 	case schema.Timestamp:
@@ -132,8 +124,7 @@ func (row *Row) Number(column int, text []byte) Reason {
 	return appendNumber(builder, text)
 }
 
-// appendNumber appends a number to a numeric column. All rules read these alike, so a change here
-// also changes FirstRules.
+// appendNumber appends a number to a numeric column.
 func appendNumber(builder *batch.ColumnBuilder, text []byte) Reason {
 	//nyala:allow kinds the other kinds are rejected
 	switch kind := builder.Type.Kind; kind {

@@ -12,10 +12,9 @@ import (
 	"time"
 )
 
-// zoneinfo is the IANA time zone database, release 2025c, from Go's lib/time. It is part of the
-// rules. time.LoadLocation would prefer the machine's files, which differ between nodes, and a
-// record must become the same row on each. So a newer database needs new Rules, and older rules
-// keep this one.
+// zoneinfo is the IANA time zone database, release 2025c, from Go's lib/time. time.LoadLocation
+// would prefer the machine's files, which differ between nodes, and a record must become the same row
+// on each. A newer database changes the outcomes of records, like any other change of the decoder.
 //
 //go:embed zoneinfo.zip
 var zoneinfo string

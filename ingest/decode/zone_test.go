@@ -21,11 +21,11 @@ func zoneNames(t *testing.T) []string {
 }
 
 // TestZoneinfo pins the time zone database. A different one could change the outcome of a record
-// that is read again, so it needs new rules.
+// that is read again, like any other change of the decoder.
 func TestZoneinfo(t *testing.T) {
 	sum := sha256.Sum256([]byte(zoneinfo))
 	if got, want := hex.EncodeToString(sum[:]), "8f55634d05f8bca1f7bc7c69c5933428c69357e0bdf565e5ba224e3f88ff12e8"; got != want {
-		t.Errorf("rules %d and ZoneRelease %s have the time zones %s, want %s", NewestRules, ZoneRelease, got, want)
+		t.Errorf("ZoneRelease %s has the time zones %s, want %s", ZoneRelease, got, want)
 	}
 	for _, name := range zoneNames(t) {
 		if z, err := LoadZone(name); err != nil || z == nil {

@@ -23,7 +23,7 @@ type Names map[string]bool
 
 var (
 	notOfNames      = regexp.MustCompile(`[^\pL\pM\p{Nd}_]+`)
-	notOfASCIINames = regexp.MustCompile(`[^A-Za-z0-9_]+`) // without rule.UnicodeColumnNames
+	notOfASCIINames = regexp.MustCompile(`[^A-Za-z0-9_]+`) // releases up to 0.3.0 named columns in this way
 )
 
 // For allocates a valid column name for a field. Characters other than _ and the letters and digits

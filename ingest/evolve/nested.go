@@ -15,21 +15,20 @@ import (
 // Typed returns the unnamed column for a field, without ids. It has a list, map or struct wherever the
 // field's schema has one. A recursive type, one that is too deep, and a struct with a field that has no
 // usable name are json at that level. So is the entire column if it would have more than leavesMax leaves.
-func Typed(f decode.Field, edition2 bool, leavesMax int) schema.Column {
-	return typedWithin(f, edition2, leavesMax, schema.DepthMax)
+func Typed(f decode.Field, leavesMax int) schema.Column {
+	return typedWithin(f, leavesMax, schema.DepthMax)
 }
 
-func typedWithin(f decode.Field, edition2 bool, leavesMax, depthMax int) schema.Column {
-	t := typing{edition2: edition2, left: leavesMax, depthMax: depthMax}
+func typedWithin(f decode.Field, leavesMax, depthMax int) schema.Column {
+	t := typing{left: leavesMax, depthMax: depthMax}
 	c := t.column(f, nil)
 	if t.left >= 0 {
 		return c
 	}
-	return schema.Column{Type: f.ColumnType(edition2)}
+	return schema.Column{Type: f.ColumnType()}
 }
 
 type typing struct {
-	edition2       bool
 	left, depthMax int
 }
 
@@ -51,7 +50,7 @@ func (t *typing) column(f decode.Field, above []decode.Composite) schema.Column 
 		if !f.Type.Valid() {
 			return schema.Column{Type: schema.Type{Kind: schema.JSON}}
 		}
-		return schema.Column{Type: f.ColumnType(t.edition2)}
+		return schema.Column{Type: f.ColumnType()}
 	}
 	c := schema.StructOf()
 	names := FieldNames(nil)
@@ -113,12 +112,12 @@ func (c *change) column(f decode.Field, depthMax int) schema.Column {
 	if !c.typed {
 		depthMax = 0
 	}
-	return typedWithin(f, c.aliases, ColumnsMax-c.added, depthMax)
+	return typedWithin(f, ColumnsMax-c.added, depthMax)
 }
 
 // Retype gives a new json column or field of s the nested type of its source.
 func Retype(s *schema.Schema, c *schema.Column, f decode.Field) {
-	typed := typedWithin(f, true, ColumnsMax+1-evolvedLeaves(s.Columns), schema.DepthMax+1-depthOf(s.Columns, c.ID))
+	typed := typedWithin(f, ColumnsMax+1-evolvedLeaves(s.Columns), schema.DepthMax+1-depthOf(s.Columns, c.ID))
 	c.Type = typed.Type
 	c.Fields, _ = schema.Numbered(typed.Fields, s.LastID())
 }

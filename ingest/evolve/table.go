@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -65,9 +64,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
 	c := t.newChange()
 	c.rescues = t.options.Rescue != ""
-	if rule.Applies(rule.WidenOnOverflow, t.options.Rules) {
-		c.overflown = column
-	}
+	c.overflown = column
 	for _, g := range t.growth() {
 		if err := c.grow(g); err != nil && !c.rescues {
 			return nil, err
@@ -98,7 +95,7 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 	var f decode.Field
 	for _, name := range path {
 		at := slices.IndexFunc(fields, func(f decode.Field) bool {
-			return f.Name == name || (c.aliases && slices.Contains(f.Aliases, name))
+			return f.Name == name || slices.Contains(f.Aliases, name)
 		})
 		if at < 0 {
 			return nil
@@ -117,8 +114,7 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 
 func (t *Table) newChange() *change {
 	o := t.options
-	return &change{old: o.Schema, aliases: o.Edition2(), typed: o.TypedNested, dropped: o.DroppedColumns, level: o.Enclosing,
-		ascii: !rule.Applies(rule.UnicodeColumnNames, o.Rules)}
+	return &change{old: o.Schema, typed: o.TypedNested, dropped: o.DroppedColumns, level: o.Enclosing}
 }
 
 // change is the next schema version under construction.
@@ -126,7 +122,6 @@ type change struct {
 	old     *schema.Schema
 	next    *schema.Schema // nil until something may change
 	changed bool
-	aliases bool // edition 2: a field also matches by its aliases
 	rescues bool // a field that cannot get a column is rescued, so that is not an error
 	typed   bool // new columns may be nested
 	names   Names
@@ -135,16 +130,12 @@ type change struct {
 	overflown string   // the column that is too narrow for the record, if any
 	dropped   []string // names that no new column may have
 	level     decode.Enclosing
-	ascii     bool // new names have only ASCII letters
 }
 
 // compare checks the fields of one object. The object has several nodes if columns refer to it by
 // several names. held is true if a column takes the entire object.
 func (c *change) compare(fields []decode.Field, in []*decode.PathTree, path []string, drops decode.Drops, held bool) error {
 	for _, f := range fields {
-		if !c.aliases {
-			f.Aliases = nil
-		}
 		within, dropped := drops.Below(f.Name, f.Aliases)
 		if dropped {
 			continue
@@ -225,12 +216,10 @@ func (c *change) add(names []string, f decode.Field, suffix ...string) error {
 		names = append([]string{strings.TrimSuffix(c.level.Prefix[n-1], decode.EachElement)}, names...)
 	}
 	names = slices.Concat(names, suffix)
-	name, ascii := c.names.unused(notOfNames, names), c.names.unused(notOfASCIINames, names)
-	if c.ascii {
-		name = ascii
-	}
+	name := c.names.unused(notOfNames, names)
 
-	// The field's column may have been created, and dropped, under older rules.
+	// An older release may have created the field's column, which was then dropped under that name.
+	ascii := c.names.unused(notOfASCIINames, names)
 	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) || strings.EqualFold(d, ascii) }) {
 		return nil
 	}

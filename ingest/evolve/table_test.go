@@ -61,7 +61,7 @@ func follow(t *testing.T, value string) string {
 var stories = map[string]string{
 	`"n":1,"f":0.1,"later":null,"doc":{"a":1,"b":2}`:     "",
 	`"a":1,"b":1.0,"c":"x","d":true,"e":[1],"g":{"h":1}`: "a int64, b float64, c string, d bool, e json, g json",
-	`"a":NaN,"b":18446744073709551615,"c":1,"c":"x"`:     "a float64, b string, c string",
+	`"a":NaN,"b":18446744073709551615,"c":1,"c":"x"`:     "a float64, b decimal(20,0), c string",
 	`"n":3000000000,"f":1e300,"user":{"id":"-3e9"}`:      "n int64, f float64, user_id int64",
 	`"secret":1,"user":{"pin":1},"new":{"pin":1}`:        "new json",
 	`"n":1e30`:                          "out_of_range",
@@ -84,13 +84,9 @@ func TestTableFollowsJSON(t *testing.T) {
 	}
 }
 
-func TestOlderRulesNameColumnsInASCII(t *testing.T) {
+func TestColumnThatWasDroppedUnderItsASCIINameStaysDropped(t *testing.T) {
 	o, fields := testOptions(), []decode.Field{{Name: "größe", Type: schema.Type{Kind: schema.Int64}}}
-	o.Rules = decode.ThirdRules
-	if next, err := New(&o).Next(fields); err != nil || next.Position("gr_e") < 0 {
-		t.Errorf("got %v, %v, want the column gr_e", next, err)
-	}
-	o.Rules, o.DroppedColumns = decode.FourthRules, []string{"gr_e"}
+	o.DroppedColumns = []string{"gr_e"}
 	if next, err := New(&o).Next(fields); err != nil || next != nil {
 		t.Errorf("got %v, %v, but the field's column was dropped", next, err)
 	}
@@ -135,15 +131,12 @@ func TestTableFollowsSchema(t *testing.T) {
 	}
 }
 
-func TestWideDecimalsAreAddedInEdition2(t *testing.T) {
+func TestWideDecimalsAreAdded(t *testing.T) {
 	fields := []decode.Field{{Name: "a", Type: schema.Type{Kind: schema.Decimal, Precision: 19}},
 		{Name: "b", Type: schema.Type{Kind: schema.Int64}, Unsigned: true}}
-	for edition, want := range map[int]string{1: "string int64", 2: "decimal(19,0) decimal(20,0)"} {
-		o := testOptions()
-		o.Edition = edition
-		next, err := New(&o).Next(fields)
-		if err != nil || fmt.Sprint(next.Columns[8].Type, next.Columns[9].Type) != want {
-			t.Errorf("edition %d: got %v, %v, want %s", edition, next, err, want)
-		}
+	const want = "decimal(19,0) decimal(20,0)"
+	o := testOptions()
+	if next, err := New(&o).Next(fields); err != nil || fmt.Sprint(next.Columns[8].Type, next.Columns[9].Type) != want {
+		t.Errorf("got %v, %v, want %s", next, err, want)
 	}
 }

@@ -34,41 +34,33 @@ func (c *Client) byID(ctx context.Context, id decode.SchemaID) (s *decode.Writer
 	if err != nil || !id.Doubtful {
 		return s, err
 	}
-	if foreign, err := c.isForeign(ctx, id, s, path, subject); err != nil {
+	if ofKeys, err := c.isOfKeys(ctx, id, s, path, subject); err != nil {
 		return nil, c.explain(err)
-	} else if foreign {
+	} else if !ofKeys {
 		return nil, decode.ErrUnknownSchema
 	}
 	return s, nil
 }
 
-// isForeign reports whether the registry has evidence that a schema does not belong to a topic's
-// keys or, for a strict id, none that it does. The lookup by subject does not decide that, because
-// some registries ignore the subject. subject is the one with which s was found, or empty.
-func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, s *decode.WriterSchema, path, subject string) (bool, error) {
+// isOfKeys reports whether the registry has evidence that a schema belongs to a topic's keys. The
+// lookup by subject does not decide that, because some registries ignore the subject. subject is the
+// one with which s was found, or empty.
+func (c *Client) isOfKeys(ctx context.Context, id decode.SchemaID, s *decode.WriterSchema, path, subject string) (bool, error) {
 	ctx = sr.WithParams(ctx, sr.ShowDeleted)
 	var subjects []string
 	if err := c.api.Do(sr.WithParams(ctx, sr.Subject(subject)), http.MethodGet, path+"/subjects", nil, &subjects); isFailure(err) {
 		return false, err
 	}
 	if len(subjects) > 0 {
-		return !slices.ContainsFunc(subjects, func(s string) bool { return mayBeOfKeys(s, id) }), nil
+		return slices.ContainsFunc(subjects, func(s string) bool { return mayBeOfKeys(s, id) }), nil
 	}
-	// The registry lists no subjects. A topic that has a subject for its values would have one for its
-	// keys, too.
-	if newest, err := c.get(ctx, versionPath(id.Subject(), -1)); isFailure(err) {
-		return false, err
-	} else if id.Strict {
-		return err != nil || newest.Text != s.Text, nil
-	} else if !isAbsent(err, sr.ErrSubjectNotFound) {
-		return false, nil
-	}
-	id.Part = decode.OfValue
-	_, err := c.get(ctx, versionPath(id.Subject(), -1))
+
+	// The registry lists no subjects, so only the topic's newest key schema can be recognized.
+	newest, err := c.get(ctx, versionPath(id.Subject(), -1))
 	if isFailure(err) {
 		return false, err
 	}
-	return err == nil || subject == "", nil
+	return err == nil && newest.Text == s.Text, nil
 }
 
 // isFailure reports whether a retry may succeed. A missing or forbidden route is a final answer.
@@ -82,15 +74,14 @@ func isFailure(err error) bool {
 }
 
 // mayBeOfKeys reports whether a subject is the key subject of a topic, or of a topic that it
-// mirrors under a prefix or suffix, or is named after a record. For a strict id, that name must
-// follow the topic's.
+// mirrors under a prefix or suffix, or is named after the topic and a record.
 func mayBeOfKeys(subject string, id decode.SchemaID) bool {
 	_, subject = splitContext(subject)
 	topic := id.Topic
 	if of, ok := strings.CutSuffix(subject, "-key"); ok {
 		return topic == of || strings.HasSuffix(topic, "."+of) || strings.HasPrefix(topic, of+".")
 	}
-	return !strings.HasSuffix(subject, "-value") && (!id.Strict || strings.HasPrefix(subject, topic+"-"))
+	return !strings.HasSuffix(subject, "-value") && strings.HasPrefix(subject, topic+"-")
 }
 
 // splitContext splits ":.eu:orders-value" after its context. Most subjects have none.

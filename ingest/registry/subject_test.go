@@ -104,14 +104,13 @@ func TestSchemaIsLookedUpInTheContextOfItsSubject(t *testing.T) {
 		value, want string
 	}{
 		{decode.Options{}, "\x07\x02\x04", "a=2 b=1"},
-		{decode.Options{Rules: decode.SecondRules}, "\x07\x02\x04", "a=1 b=2"},
 		{decode.Options{}, "\x08\x02\x04", "a=1 b=2"},
 		{decode.Options{Fields: map[string]string{"b": "in.b"}}, "\x09\x02\x04\x06", "a=1 b=3"},
 		{decode.Options{}, "\x0b\x02\x04", "!unknown_schema"},
 	} {
 		got := g.outcome(t, "a int64 key; b int64", c.o, decode.Record{Value: []byte("\x00\x00\x00\x00" + c.value)})
 		if !decodetest.Matches(got, c.want) {
-			t.Errorf("%q under rules %d: got %s, want %s", c.value, c.o.Rules, got, c.want)
+			t.Errorf("%q: got %s, want %s", c.value, got, c.want)
 		}
 	}
 }
@@ -131,7 +130,6 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 		{"app-key", false, decode.Options{}, asAvro},
 		{"dc1.app-shop.Key", false, decode.Options{}, asAvro},
 		{"shop.Key", false, decode.Options{}, rejected},
-		{"shop.Key", false, decode.Options{Rules: decode.ThirdRules}, asAvro},
 		{"shop.Key", false, decode.Options{KeyFormat: "avro"}, asAvro},
 		{"other-key", false, decode.Options{}, rejected},
 		{"other-key", true, decode.Options{}, rejected},
@@ -139,7 +137,6 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 		{"other-key", false, decode.Options{Add: map[string]string{"id": "key"}}, rejected},
 		{"other-key", false, decode.Options{KeyFormat: "avro"}, asAvro},
 		{"other-key", false, decode.Options{KeyFormat: decode.BinaryKeys}, "id=25198593"},
-		{"other-key", false, decode.Options{Rules: decode.SecondRules}, asAvro},
 	} {
 		for _, lax := range []bool{false, true} {
 			g := subjectRegistry{[]subjectSchema{{"", c.subject, 1, `"long"`, ""}, {"", "dc1.app-value", 2, `"long"`, ""}}, lax, c.unlisted}
@@ -155,12 +152,10 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 func TestLongKeyNeedsEvidenceOfItsSchema(t *testing.T) {
 	value := subjectSchema{"", "shop.Order", 1, `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`, ""}
 	for _, schemas := range [][]subjectSchema{{value}, {value, {"", "dc1.app-key", 2, `"string"`, ""}}} {
-		for rules, want := range map[decode.Rules]string{decode.ThirdRules: "id=8193", decode.FourthRules: "!unknown_schema key_format"} {
-			key := decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25_329_665)}
-			got := subjectRegistry{schemas, true, true}.outcome(t, "id int64 key", decode.Options{Rules: rules}, key)
-			if !decodetest.Matches(got, want) {
-				t.Errorf("%d schemas, rules %d: got %s, want %s", len(schemas), rules, got, want)
-			}
+		key := decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25_329_665)}
+		got := subjectRegistry{schemas, true, true}.outcome(t, "id int64 key", decode.Options{}, key)
+		if !decodetest.Matches(got, "!unknown_schema key_format") {
+			t.Errorf("%d schemas: got %s, want a rejection", len(schemas), got)
 		}
 	}
 }

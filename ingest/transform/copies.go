@@ -10,7 +10,6 @@ import (
 	"nyala/ingest/decode"
 	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -100,7 +99,7 @@ func (s hashedSource) within(o *decode.Options, images [][]string, column int) (
 			inside = append(inside, path[len(own):])
 		}
 	}
-	return o.InAnyCase(inside)
+	return inside.InAnyCase()
 }
 
 // readsPartOf reports whether a column with the path own reads a hashed field, or an object around it.
@@ -112,7 +111,7 @@ func readsPartOf(o *decode.Options, column int, own, hashed []string) bool {
 	}
 	_, named := o.Fields[o.Schema.Columns[column].Name]
 	isOtherField := named && len(own) == len(hashed) && !o.IgnoresCase()
-	if isOtherField || !rule.Applies(rule.HashedInAnyCase, o.Rules) {
+	if isOtherField {
 		return slices.Equal(own, hashed[:len(own)])
 	}
 	return slices.EqualFunc(own, hashed[:len(own)], strings.EqualFold)

@@ -82,15 +82,10 @@ func TestRecords(t *testing.T) {
 		"JSON by its type": {documents, Options{Where: "doc < 100 or doc.n < 100"}, decode.Options{}, map[string]string{
 			`{"id":1,"doc":9}`: "id=1 doc=9", `{"id":1,"doc":{"n":9}}`: `id=1 doc={"n":9}`, `{"id":1,"doc":"1"}`: "no row",
 		}},
-		"JSON as text": {documents, Options{Where: "doc < 100"}, decode.Options{Rules: decode.FifthRules}, map[string]string{
-			`{"id":1,"doc":9}`: "no row", `{"id":1,"doc":"1"}`: `id=1 doc="1"`,
-		}},
 		"null key": {orders, Options{Where: "id is not null"}, decode.Options{}, map[string]string{
 			`{"id":1,"n":2}`: "id=1 n=2", `{"id":null,"n":2}`: "no row", `{}`: "no row", `{"id":"x","n":2}`: "!bad_type column id",
 			`{"id":1}`: "!missing_value column n",
 		}},
-		"null key under earlier rules": {orders, Options{Where: "id is not null"}, decode.Options{Rules: decode.FifthRules},
-			map[string]string{`{"n":2}`: "!missing_value column id"}},
 		"null key in a merge": {orders, Options{Where: "id is not null"}, decode.Options{Op: batch.Merge}, map[string]string{
 			`{"id":null,"n":2}`: "no row", `{"n":2}`: "no row",
 		}},

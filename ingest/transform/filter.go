@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -29,11 +28,7 @@ type filter struct {
 }
 
 func newFilter(text string, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (*filter, error) {
-	semantics := where.JSONAsText
-	if rule.Applies(rule.TypedJSON, o.Rules) {
-		semantics = where.TypedJSON
-	}
-	condition, table, err := bindWhere(semantics, text, "of the connector", o.Schema)
+	condition, table, err := BindWhere(text, "of the connector", o.Schema)
 	if err != nil {
 		return nil, fmt.Errorf("transform: where: %w", err)
 	}
@@ -66,7 +61,7 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 
 		f.columns = append(f.columns, column)
 		f.byKey = f.byKey && slices.Contains(f.table.Key, column)
-		if condition.TestsNull(id) && isRequired(definition) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {
+		if condition.TestsNull(id) && isRequired(definition) {
 			f.required = append(f.required, column)
 		}
 	}

@@ -23,19 +23,15 @@ var errEntireRecord = errors.New("$ is the entire record, want one of its fields
 // BindWhere binds a connector's condition. If that tests fields, the returned schema is a copy of s with
 // one more column, which stands for the record. Otherwise it is s.
 func BindWhere(text, table string, s *schema.Schema) (*where.Condition, *schema.Schema, error) {
-	return bindWhere(where.TypedJSON, text, table, s)
-}
-
-func bindWhere(semantics where.Semantics, text, table string, s *schema.Schema) (*where.Condition, *schema.Schema, error) {
 	// In a condition on columns alone, $ remains a value, as in: currency = $.
-	condition, err := semantics.BindLasting(text, table, s)
+	condition, err := where.BindLasting(text, table, s)
 	if e, ok := errors.AsType[*where.Error](err); !ok || !strings.HasPrefix(e.Near, recordColumn.Name) {
 		return condition, s, err
 	}
 
 	wide := withNullable(s, nil)
 	wide.Columns = append(wide.Columns, recordColumn)
-	condition, err = semantics.BindLasting(text, table, wide)
+	condition, err = where.BindLasting(text, table, wide)
 	return condition, wide, err
 }
 
@@ -47,7 +43,7 @@ type testedFields struct {
 	object []byte // scratch
 }
 
-// newTestedFields takes the results of bindWhere.
+// newTestedFields takes the results of BindWhere.
 func newTestedFields(condition *where.Condition, wide *schema.Schema, o decode.Options,
 	newFormat func(decode.Options) (decode.Format, error)) (_ *testedFields, err error) {
 	t := &testedFields{}

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -82,9 +81,7 @@ func newHasher(t Options, o *decode.Options) (*hasher, error) {
 	}
 
 	// Other columns may hold a copy of a hashed field, which would reveal it.
-	if rule.Applies(rule.HashedCopies, o.Rules) {
-		h.addCopies(sources, o)
-	}
+	h.addCopies(sources, o)
 	h.hidePromoted()
 
 	o.Hashed = nil

@@ -42,7 +42,7 @@ func TestEventsOfOtherSourceTablesAreLeftOut(t *testing.T) {
 			eventOf("d", "customers", `{"code":"x"}`, "null"):   "no row",
 			eventOf("t", "customers", "null", "null"):           "no row",
 			routed + `customers"}`:                              "no row",
-			`-{"id":1}`:                                         "!bad_key does not name its source table",
+			`-{"id":1}`:                                         "no row",
 		} {
 			if got := outcome(d, record); !decodetest.Matches(got, want) || d.Format.AsRow().Event.Moved {
 				t.Errorf("%s: %s: got %s, want %s", condition, record, got, want)
@@ -53,10 +53,6 @@ func TestEventsOfOtherSourceTablesAreLeftOut(t *testing.T) {
 	if got := outcome(newEventDecoder(t, table, Options{Where: "tbl = 'orders' or n > 0"}, decode.Options{}), other); got != "delete id=1" {
 		t.Errorf("a table whose rows may fit: got %s", got)
 	}
-	old := newEventDecoder(t, table, Options{Where: "tbl = 'orders'"}, decode.Options{Rules: decode.SecondRules})
-	if got := outcome(old, other); got != "delete id=1" {
-		t.Errorf("under the second rules: got %s", got)
-	}
 }
 
 func TestScopeOfATruncation(t *testing.T) {
@@ -64,15 +60,13 @@ func TestScopeOfATruncation(t *testing.T) {
 	for _, c := range []struct {
 		table, want string
 		transforms  Options
-		rules       decode.Rules
 	}{
 		{table: "id int64 key; tbl string; topic string; site string", want: plain},
 		{table: "id int64 key; tbl string key; topic string key; site string key", want: plain + " shop eu"},
 		{table: "id int64 key; tbl string; topic string; site string", want: hashed,
 			transforms: Options{Hash: []string{"tbl"}, Secret: secret}},
-		{table: "id int64 key; tbl string key; topic string; site string", rules: decode.SecondRules},
 	} {
-		d := newEventDecoder(t, c.table, c.transforms, decode.Options{Add: add, Rules: c.rules})
+		d := newEventDecoder(t, c.table, c.transforms, decode.Options{Add: add})
 		r := decode.Record{Topic: "shop", Value: []byte(eventOf("t", plain, "null", "null"))}
 		op, err := d.Decode(&r, batch.NewBuilder(d.Format.AsRow().Options.Schema.Columns, 1))
 		var got []string

@@ -182,7 +182,7 @@ func TestFilterSeesATimeBeforeItIsRounded(t *testing.T) {
 func TestRoundedDateTakesDebeziumsLocalTimes(t *testing.T) {
 	s := decodetest.Table("id int64 key; day date null")
 	s.Columns[1].Round, _ = schema.ParseRounding("1d in America/New_York")
-	o := decode.Options{Schema: s, Format: "debezium-json", Changes: true, Edition: 2, TimeZone: "America/New_York",
+	o := decode.Options{Schema: s, Format: "debezium-json", Changes: true, TimeZone: "America/New_York",
 		TimestampUnit: decode.Microseconds}
 	d, err := New(Options{}, o, newFormat)
 	if err != nil {

@@ -28,7 +28,7 @@ type Format struct {
 	TypeNames     bool // a record names its type
 	// ImplicitZeros: an absent field cannot be distinguished from null or zero.
 	ImplicitZeros bool
-	FoldsCase     bool // in edition 2, a field may match a column whose name differs in case
+	FoldsCase     bool // a field may match a column whose name differs in case
 	Batches       bool // the setting rows applies
 	Envelopes     bool // the setting envelope applies
 

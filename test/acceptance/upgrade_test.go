@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/ingest/decode"
+	"nyala/connector/catalog"
 	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
@@ -351,7 +351,7 @@ func (r *trial) upgradedFromRunning() func(api.Status) bool {
 	client := api.Client{Server: r.cluster.Nodes[0].HTTP, HTTP: http.DefaultClient}
 	rig.Check(r, client.Get(r.ctx, "/internal/v1/local", nil, &old))
 	version := uint32(1)
-	if decode.Rules(old.Rules) < decode.NewestRules {
+	if old.Rules < catalog.DecoderVersion {
 		version++
 	}
 	return func(s api.Status) bool {

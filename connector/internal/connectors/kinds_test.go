@@ -85,7 +85,7 @@ func TestEveryKindHasASample(t *testing.T) {
 // record returns a format's decoder for a table with the sample's column, and a record with its value.
 func (s kindSample) record(format *recordformat.Format) (f decode.Format, value string, err error) {
 	o := decode.Options{Schema: decodetest.Table("id int64 key; v " + s.column + " null"), Format: format.Name, Op: batch.Upsert,
-		Add: map[string]string{"id": "offset"}, Edition: 2}
+		Add: map[string]string{"id": "offset"}}
 	switch format.Encoding {
 	case recordformat.JSON:
 		value = `{"v":` + s.json + "}"

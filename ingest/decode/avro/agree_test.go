@@ -46,7 +46,8 @@ func TestAgreesWithJSON(t *testing.T) {
 		text := record("R", "v", c.avro, "next", `"double"`)
 		writer := library.MustParse(text)
 		for i, column := range c.columns {
-			a := newDecoder(t, "v "+column+" null", decode.Options{Given: decode.Given{Value: text}, EmptyAsNull: i%2 == 0})
+			// JSON has bytes only as base64.
+			a := newDecoder(t, "v "+column+" null", decode.Options{Given: decode.Given{Value: text}, EmptyAsNull: i%2 == 0, Base64: true})
 			j := must(json.New(a.Options))
 			for range 200 {
 				event := map[string]any{"v": c.value(), "next": 0.1}

@@ -10,7 +10,6 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -64,9 +63,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 	d.Wants = wants
 	d.KeyColumn = d.keyColumn
 	d.key = d.KeyColumns()
-	if rule.Applies(rule.AvroHeaders, d.Options.Rules) {
-		d.BodyAt = d.bodyAt
-	}
+	d.BodyAt = d.bodyAt
 	if d.textKeys, err = json.New(o); err != nil {
 		return nil, err
 	}
@@ -80,7 +77,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 }
 
 func (d *Decoder) compileValue(s *decode.WriterSchema) (*valuePlan, error) {
-	t, err := d.Parse(s)
+	t, err := Parse(s)
 	if err != nil {
 		return nil, err
 	}

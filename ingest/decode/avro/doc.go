@@ -4,8 +4,8 @@
 // columns, once per schema id. A record is then decoded in one pass, in which each value is
 // appended to its column or skipped. BenchmarkEvent compares this with the library's own decoder.
 //
-// There is no reader's schema: fields map to columns by name, as in JSON. In edition 2 they also
-// match by their aliases.
+// There is no reader's schema: fields map to columns by name, as in JSON, and also by their
+// aliases.
 //
 // # Bounds
 //

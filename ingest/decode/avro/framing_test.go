@@ -13,7 +13,7 @@ import (
 func wantOutcome(t *testing.T, o decode.Options, r decode.Record, want string) {
 	t.Helper()
 	if got := decodetest.Outcome(newDecoder(t, "id int64 key; kind string null", o), r); !decodetest.Matches(got, want) {
-		t.Errorf("rules %d, %q: got %s, want %s", o.Rules, r.Value, got, want)
+		t.Errorf("%q: got %s, want %s", r.Value, got, want)
 	}
 }
 
@@ -25,19 +25,18 @@ func TestFramings(t *testing.T) {
 	}
 	const glue = "\x03\x00\x26abcde\x40f\x80ghijklm"
 	body, filler := long(5)+long(0)+str(""), str(strings.Repeat("x", 20))
-	for _, c := range []struct{ value, given, older, registry string }{
-		{string(single), "id=5", "!bad_syntax", "!bad_syntax single-object"},
-		{"\xc3\x0112345678" + body, "!bad_schema fingerprint", "!bad_syntax", "!bad_syntax"},
-		{long(-98) + long(0) + filler, "id=-98", "id=-98", "!bad_syntax"},
-		{glue + body, "id=5", "!bad_syntax", "!bad_syntax Glue"},
-		{long(-2) + long(0) + filler, "id=-2", "id=-2", "!bad_syntax"},
-		{glue + long(5) + long(0) + str("x"), "!bad_syntax both", "id=-2", "!bad_syntax"},
-		{"\x03\x05" + glue[2:] + "x", "!bad_syntax NONE", "!bad_syntax", "!bad_syntax NONE"},
-		{"Obj\x01" + filler, "!bad_syntax container", "!bad_syntax", "!bad_syntax container"},
+	for _, c := range []struct{ value, given, registry string }{
+		{string(single), "id=5", "!bad_syntax single-object"},
+		{"\xc3\x0112345678" + body, "!bad_schema fingerprint", "!bad_syntax"},
+		{long(-98) + long(0) + filler, "id=-98", "!bad_syntax"},
+		{glue + body, "id=5", "!bad_syntax Glue"},
+		{long(-2) + long(0) + filler, "id=-2", "!bad_syntax"},
+		{glue + long(5) + long(0) + str("x"), "!bad_syntax both", "!bad_syntax"},
+		{"\x03\x05" + glue[2:] + "x", "!bad_syntax NONE", "!bad_syntax NONE"},
+		{"Obj\x01" + filler, "!bad_syntax container", "!bad_syntax container"},
 	} {
 		r, given := decode.Record{Value: []byte(c.value)}, decode.Given{Value: text}
 		wantOutcome(t, decode.Options{Given: given}, r, c.given)
-		wantOutcome(t, decode.Options{Given: given, Rules: decode.SecondRules}, r, c.older)
 		wantOutcome(t, decode.Options{Schemas: registry}, r, c.registry)
 	}
 	wantOutcome(t, decode.Options{Changes: true, Given: decode.Given{Value: text, Key: `"int"`}},
@@ -60,7 +59,5 @@ func TestReferencesMayRepeatEqualTypes(t *testing.T) {
 			Schemas: decodetest.Schemas{{Number: 1}: avroSchema(`["shop.Bought","other.Sold"]`, bought, avroSchema(unit), sold)}}
 		r := decode.Record{Value: framed(1, long(1), long(5), long(0))}
 		wantOutcome(t, o, r, want)
-		o.Rules = decode.SecondRules
-		wantOutcome(t, o, r, "!bad_schema")
 	}
 }

@@ -16,7 +16,7 @@ type keyPlan struct {
 }
 
 func (d *Decoder) compileKey(s *decode.WriterSchema) (*keyPlan, error) {
-	t, err := d.Parse(s)
+	t, err := Parse(s)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func (d *Decoder) compileKey(s *decode.WriterSchema) (*keyPlan, error) {
 			if column != i {
 				return nil
 			}
-			return d.addedPath(inner, &c)
+			return addedPath(inner, &c)
 		})
 	}
 	return p, nil
@@ -48,7 +48,7 @@ func (d *Decoder) tombstonePath(t *Type, column int) []string {
 		return nil
 	case t.isScalar() && len(d.key) == 1:
 		return []string{}
-	case !d.hasField(t, path[0]) && d.hasField(t, name):
+	case !t.hasField(path[0]) && t.hasField(name):
 		return []string{name}
 	}
 	return path
@@ -56,10 +56,10 @@ func (d *Decoder) tombstonePath(t *Type, column int) []string {
 
 // addedPath returns the part of a key of type t that fills a column: the field with its name, the
 // only field, or the entire key.
-func (d *Decoder) addedPath(t *Type, c *schema.Column) []string {
+func addedPath(t *Type, c *schema.Column) []string {
 	switch {
 	case t.isScalar() || c.Type.Kind == schema.JSON || c.Type.Nested():
-	case d.hasField(t, c.Name):
+	case t.hasField(c.Name):
 		return []string{c.Name}
 	case len(t.Fields) == 1:
 		return []string{t.Fields[0].Name}

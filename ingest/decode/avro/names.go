@@ -1,6 +1,6 @@
 package avro
 
-// Names that edition 2 uses: field aliases and union branch names.
+// Field aliases, and the names of a union's branches.
 
 import (
 	"cmp"
@@ -10,17 +10,9 @@ import (
 	"nyala/ingest/decode"
 )
 
-// aliasesOf returns the other names that match a field.
-func (d *Decoder) aliasesOf(f *Field) []string {
-	if !d.Options.Edition2() {
-		return nil
-	}
-	return f.aliases
-}
-
 // hasField reports whether a record has a field that matches name.
-func (d *Decoder) hasField(t *Type, name string) bool {
-	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.Name == name || slices.Contains(d.aliasesOf(&f), name) })
+func (t *Type) hasField(name string) bool {
+	return slices.ContainsFunc(t.Fields, func(f Field) bool { return f.Name == name || slices.Contains(f.aliases, name) })
 }
 
 // union merges the paths of a value that columns refer to by two names. Either may be nil.
@@ -61,9 +53,9 @@ func branchLabels(branches []*Type) [][]byte {
 }
 
 // labelOfBranch returns the label that wraps a union's branch in a json column, or nil.
-func (d *Decoder) labelOfBranch(union, branch *Type) []byte {
-	if union.labels == nil || !d.Options.Edition2() {
+func (t *Type) labelOfBranch(branch *Type) []byte {
+	if t.labels == nil {
 		return nil
 	}
-	return union.labels[slices.Index(union.Branches, branch)]
+	return t.labels[slices.Index(t.Branches, branch)]
 }

@@ -23,7 +23,7 @@ type Plan struct {
 	name             string           // for rejectField: the field's name
 	inText           json.InText      // for a string that paths lead into
 
-	// For json columns, in edition 2.
+	// For json columns.
 	label []byte       // the label of the value's branch
 	drops decode.Drops // within the value
 }
@@ -62,10 +62,7 @@ func (d *Decoder) Bind(t *Type, keyOnly bool) *Plan {
 // value itself, and nil omits the column. If strict is set, a field that maps to no column is
 // rejected.
 func (d *Decoder) BindPaths(t *Type, strict bool, pathOf func(column int) []string) *Plan {
-	var drops decode.Drops
-	if d.Options.Edition2() {
-		drops = d.Options.DroppedPaths()[:len(d.Options.Drop)] // a column's field may have an ignored one as an alias
-	}
+	drops := d.Options.DroppedPaths()[:len(d.Options.Drop)] // a column's field may have an ignored one as an alias
 	return d.bindPaths(t, strict, drops, pathOf)
 }
 
@@ -123,7 +120,7 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 	case t.Kind == Union:
 		p.step = chooseBranch
 		for _, branch := range t.Branches {
-			at.label = b.d.labelOfBranch(t, branch)
+			at.label = t.labelOfBranch(branch)
 			p.parts = append(p.parts, b.bind(branch, to, at))
 		}
 	case to.Inside == nil && len(to.Columns) == 1:
@@ -134,7 +131,7 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 		}
 	case to.Inside != nil && t.Kind == Record:
 		for _, field := range t.Fields {
-			part, known := b.bindMember(field.Type, to, at, field.Name, b.d.aliasesOf(&field))
+			part, known := b.bindMember(field.Type, to, at, field.Name, field.aliases)
 			if b.strict && !known && b.d.isUnknown(to, field.Name) {
 				part = &Plan{step: rejectField, name: field.Name}
 			} else if !known && b.d.Options.Rescue != "" && b.d.isUnknown(to, field.Name) {
@@ -174,7 +171,7 @@ func (d *Decoder) hashedInside(field *decode.PathTree) (inside decode.Drops) {
 		if slices.Contains(d.Options.Tested, column) {
 			return nil
 		} else if path := d.Options.Path(column); path != nil {
-			inside = append(inside, d.Options.InAnyCase(d.Options.HashedFields).Inside(path)...)
+			inside = append(inside, d.Options.HashedFields.InAnyCase().Inside(path)...)
 		}
 	}
 	return inside

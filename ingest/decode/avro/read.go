@@ -10,7 +10,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -54,7 +53,7 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		return d.readFields(p.parts, s, at)
 	case p.t.Kind == Map:
 		return d.readMap(p, s, at)
-	case p.t.Kind == String && rule.Applies(rule.ObjectsInStrings, d.Options.Rules):
+	case p.t.Kind == String:
 		if text, next := ReadBytes(s, at); d.withholdsMap(p, text) {
 			return next, ""
 		} else if json.IsObject(text) {

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 )
 
 // Parse parses a schema with its references, which may repeat the definition of a type. Like Java's
@@ -51,18 +50,6 @@ func parseRepeated(s *decode.WriterSchema) (*Type, error) {
 	}
 	distinct.Text = seen.withoutRepeats(s.Text)
 	return parseDistinct(distinct)
-}
-
-// Parse parses a schema under the decoder's rules. Older rules reject repeated definitions, and
-// comments in a registry's schema.
-func (d *Decoder) Parse(s *decode.WriterSchema) (*Type, error) {
-	switch o := &d.Options; {
-	case !rule.Applies(rule.RepeatedAvroTypes, o.Rules):
-		return parseDistinct(s)
-	case !rule.Applies(rule.AvroSchemaComments, o.Rules) && s.Text != o.Given.Value && s.Text != o.Given.Key:
-		return parseRepeated(s)
-	}
-	return Parse(s)
 }
 
 // definitions holds the outline of each named type, by full name. An outline is a schema's JSON

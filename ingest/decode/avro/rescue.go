@@ -43,7 +43,7 @@ func (w *textWriter) enter(f *Field, in *decode.PathTree) []byte {
 		return f.label
 	}
 	w.paths = in.Inside[f.Name]
-	for _, alias := range w.d.aliasesOf(f) {
+	for _, alias := range f.aliases {
 		if w.paths == nil && in.Inside[alias] != nil {
 			w.paths = in.Inside[alias]
 			return labelOf(alias)

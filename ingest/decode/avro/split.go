@@ -46,7 +46,7 @@ func (d splitter) splitAt(t *Type, path []string, level, at int) (next int, reas
 	if len(path) == 0 {
 		return d.splitArray(t, level+1, at)
 	}
-	if !d.hasField(t, path[0]) {
+	if !t.hasField(path[0]) {
 		got := "an Avro " + kinds[t.Kind].name + " without that field"
 		if t.Kind != Record {
 			return 0, d.NoArray(got, at)
@@ -54,7 +54,7 @@ func (d splitter) splitAt(t *Type, path []string, level, at int) (next int, reas
 		reason = d.to.Lacks(level, got, at)
 	}
 	for i := 0; i < len(t.Fields) && reason == ""; i++ {
-		if f := &t.Fields[i]; f.Name == path[0] || slices.Contains(d.aliasesOf(f), path[0]) {
+		if f := &t.Fields[i]; f.Name == path[0] || slices.Contains(f.aliases, path[0]) {
 			at, reason = d.splitAt(f.Type, path[1:], level, at)
 		} else {
 			at, reason = d.Skip(f.Type, d.s, at)

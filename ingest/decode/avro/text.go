@@ -80,7 +80,7 @@ func (w *textWriter) value(t *Type, at, depth int, drops decode.Drops) (next int
 		if reason != "" {
 			return 0, reason
 		}
-		return w.labelled(w.d.labelOfBranch(t, branch), branch, at, depth, drops)
+		return w.labelled(t.labelOfBranch(branch), branch, at, depth, drops)
 	case len(w.out) > w.limit:
 	case t.isScalar():
 		next, reason = w.scalar(t, at, drops)

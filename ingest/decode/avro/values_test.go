@@ -125,7 +125,7 @@ var values = []struct{ avro, data, column, want string }{
 	{logical("string", "date"), str("x"), "string", "x"},
 	{connect("int", "io.debezium.time.Date"), long(1), "string", "1970-01-02"},
 	{connect("long", "io.debezium.time.MicroTime"), long(-1e6), "string", "-00:00:01"},
-	{connect("long", "io.debezium.time.MicroTimestamp"), long(1e6), "timestamp", "1970-01-01T00:00:01Z"},
+	{connect("long", "io.debezium.time.MicroTimestamp"), long(1e6), "timestamp", "1969-12-31T23:00:01Z"},
 	{connect("long", "org.apache.kafka.connect.data.Timestamp"), long(1e3), "timestamp", "1970-01-01T00:00:01Z"},
 	{connect("string", "io.debezium.data.Json"), str(`{"a": 1}`), "json", `{"a": 1}`},
 	{connect("string", "io.debezium.data.Json"), str(`{`), "json", `!bad_syntax`},

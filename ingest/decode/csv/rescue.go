@@ -11,7 +11,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/csvline"
-	"nyala/internal/rule"
 )
 
 // rescue rescues what the columns have not taken of a line. A value is named like the path of its
@@ -51,7 +50,7 @@ func (d *Decoder) isHashed(column int) bool {
 
 // namesHashed reports whether a header repeats the path of a hashed column in another letter case.
 func (d *Decoder) namesHashed(name string) bool {
-	return rule.Applies(rule.HashedInAnyCase, d.Options.Rules) && slices.ContainsFunc(d.Options.HashedFields, func(path []string) bool {
+	return slices.ContainsFunc(d.Options.HashedFields, func(path []string) bool {
 		return len(path) > 1 && strings.EqualFold(strings.Join(path, "."), name) // package decode finds the others
 	})
 }

@@ -9,7 +9,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -66,7 +65,7 @@ func NewAvro(o decode.Options) (*Avro, error) {
 	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
 		return nil, err
 	}
-	if d.keys, err = decode.NewPlans(d.Row, decode.OfKey, decode.Avro, d.plain.Parse); err != nil {
+	if d.keys, err = decode.NewPlans(d.Row, decode.OfKey, decode.Avro, avro.Parse); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -83,13 +82,13 @@ func branchOf(t *avro.Type, kind avro.Kind) *avro.Type {
 }
 
 func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
-	root, err := d.plain.Parse(s)
+	root, err := avro.Parse(s)
 	if err != nil {
 		return nil, err
 	}
 	plan := &avroPlan{root: root, record: branchOf(root, avro.Record)}
-	plan.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
-	if plan.record == nil && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) {
+	plan.ofCloudEvent = d.Options.CloudEvents
+	if plan.record == nil {
 		plan.record = branchOf(root, avro.String) // from the outbox router
 	}
 	if plan.record == nil {
@@ -122,9 +121,7 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 // bind creates the plans for a row of type t, which an envelope has in before or after.
 func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 	side := avroSide{part: in, t: t}
-	if t == nil && !rule.Applies(rule.DebeziumEventMetadata, d.Options.Rules) {
-		return side
-	} else if t == nil {
+	if t == nil {
 		t = &avro.Type{Kind: avro.Record} // the envelope may still have columns
 	}
 	inRow, inEnvelope := map[int][]string{}, map[int][]string{}
@@ -157,7 +154,7 @@ func (d *Avro) Value(value []byte) (batch.Op, decode.Reason) {
 		return 0, d.events.notice(value)
 	case d.plan.isEnvelope():
 		return d.events.change(value, d.events.envelopeOp(d.word(value, operation)))
-	case d.plan.has[attributeOperation] && d.Options.Edition2():
+	case d.plan.has[attributeOperation]:
 		return 0, d.events.unopenedEvent("an event in JSON: set the converter's serializer.type=json, and cloudevents: true")
 	}
 	return d.events.change(value, d.events.flatOp(d.word(value, flatDeleted), d.word(value, flatOperation)))

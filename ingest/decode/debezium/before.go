@@ -1,7 +1,6 @@
 package debezium
 
-// The key that a row had before an update or a delete, under rule.DebeziumEventMetadata and
-// rule.DebeziumConfirmedKeys.
+// The key that a row had before an update or a delete.
 
 import (
 	"bytes"
@@ -89,7 +88,7 @@ func (e *events) sentFields(value []byte) (sent [][]byte, doubtful []int, reason
 	doubtful = slices.DeleteFunc(slices.Clone(e.keyInRow), func(column int) bool {
 		field := e.row.Options.Path(column)[0]
 		return !e.lacks(column) && slices.ContainsFunc(sent, func(name []byte) bool {
-			return string(name) == field || (e.row.Options.Edition2() && decode.LowerAlias(string(name)) == field)
+			return string(name) == field || decode.LowerAlias(string(name)) == field
 		})
 	})
 	return sent, doubtful, reason

@@ -14,8 +14,8 @@
 //
 // A record produces one row, with one exception: an update whose before has a different primary key
 // also deletes the row with that key (before.go). A topic may contain several source tables, which
-// are distinguished by the columns described in origin.go. With batch.Insert and edition 2, the
-// table is a change history in which each event is a row.
+// are distinguished by the columns described in origin.go. With batch.Insert, the table is a change
+// history in which each event is a row.
 //
 // A row may be JSON in a string, as from MongoDB and the outbox router (documents.go). In a
 // CloudEvent, op and source are attributes (attributes.go).

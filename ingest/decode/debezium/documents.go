@@ -7,7 +7,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -64,7 +63,7 @@ func (p *documentPart) read(row *decode.Row, text []byte) decode.Reason {
 
 // document returns the row of the current record if it is a document, and otherwise nil.
 func (e *events) document(value []byte, deletion bool) []byte {
-	if text := e.encoding.rowText(value, deletion); rule.Applies(rule.DebeziumDocuments, e.row.Options.Rules) && json.IsObject(text) {
+	if text := e.encoding.rowText(value, deletion); json.IsObject(text) {
 		return text
 	}
 	return nil

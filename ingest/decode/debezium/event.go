@@ -8,9 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
-	"nyala/internal/rule"
 	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // encoding reads the parts of the current record into columns. For a delete it reads only the
@@ -73,12 +71,7 @@ func newEvents(row *decode.Row, e encoding) events {
 	o := &row.Options
 	unread := func(column int) bool { return o.Path(column) == nil }
 	out := events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread), history: o.Op == batch.Insert}
-	out.ofDeletion = out.key
-	if !rule.Applies(rule.DebeziumEventMetadata, o.Rules) {
-		return out
-	}
 	row.Event.Origin = originColumns(o)
-	out.ofDeletion = nil
 	for column := range o.Schema.Columns {
 		inKey := slices.Contains(out.key, column)
 		ofOrigin := slices.Contains(row.Event.Origin, column)
@@ -152,7 +145,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	if !found && rule.Applies(rule.DebeziumDocuments, e.row.Options.Rules) && e.encoding.currentShape().has[updateDescription] {
+	if !found && e.encoding.currentShape().has[updateDescription] {
 		e.row.Fault.Got = "an update from MongoDB without its document"
 		return e.row.Stop(decode.Envelope, -1, 0, wantDocument)
 	} else if !found {
@@ -178,7 +171,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 
 // withhold reports whether a column's value is the placeholder, and records the column if so.
 func (e *events) withhold(column int, value []byte) bool {
-	if !isUnavailable(value) && !(rule.Applies(rule.DebeziumPlaceholderForms, e.row.Options.Rules) && isOtherUnavailable(value)) {
+	if !isUnavailable(value) && !isOtherUnavailable(value) {
 		return false
 	}
 	e.row.Unmapped()
@@ -201,15 +194,11 @@ func (e *events) delete(value []byte) decode.Reason {
 	if e.byPosition {
 		e.row.Fault.Got = "a delete, and the primary key has the event's position or time"
 		return e.row.Stop(decode.BadKey, -1, 0,
-			"the source's key as the primary key, or edition: 2 and write: insert to keep each event as a row")
+			"the source's key as the primary key, or write: insert to keep each event as a row")
 	}
 	reason := e.readDeletion(value)
-	switch key := e.row.Record.Key; {
-	case reason != "" || key == nil:
-	case rule.Applies(rule.DebeziumConfirmedKeys, e.row.Options.Rules):
+	if key := e.row.Record.Key; reason == "" && key != nil {
 		reason = e.confirmKey(value, key)
-	case slices.ContainsFunc(e.key, e.doubtful):
-		reason = e.rereadKey(key)
 	}
 	if reason != "" {
 		return reason
@@ -226,21 +215,6 @@ func (e *events) rereadKey(key []byte) decode.Reason {
 		e.row.Fault.Got = fmt.Sprintf("the record's key of %d bytes", len(key))
 	}
 	return reason
-}
-
-// doubtful reports whether the database may not have sent a column of a deleted row. Debezium
-// writes 1970 for such a time if it cannot be null, and tables with ranges often have one in their
-// key. Under rule.DebeziumConfirmedKeys, confirmKey decides instead.
-func (e *events) doubtful(column int) bool {
-	if e.lacks(column) {
-		return true
-	}
-	k := &e.row.Columns[column]
-	if k.Type.Kind != schema.Timestamp && k.Type.Kind != schema.Date {
-		return false
-	}
-	values := k.View()
-	return values.Value(e.row.Above).Int == 0
 }
 
 func (e *events) lacks(column int) bool { return e.row.Columns[column].Rows() == e.row.Above }

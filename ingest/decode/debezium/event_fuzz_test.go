@@ -39,7 +39,7 @@ func FuzzEvents(f *testing.F) {
 	}
 	inAvro, inJSON, forgetful := newFormat(f, "avro", fuzzTable, fuzzOptions), newFormat(f, "json", fuzzTable, fuzzOptions),
 		newFormat(f, "json", fuzzTable, fuzzOptions)
-	shardOptions := decode.Options{Edition: 2, TimeZone: "+01:00", Fields: map[string]string{"shard": "source.table"}}
+	shardOptions := decode.Options{TimeZone: "+01:00", Fields: map[string]string{"shard": "source.table"}}
 	const shardTable = "id int32 key; small int32 key; shard string key; at timestamp null; days json null"
 	shards := []decode.Format{newFormat(f, "avro", shardTable, shardOptions), newFormat(f, "json", shardTable, shardOptions)}
 	f.Fuzz(func(t *testing.T, key, value []byte) {

@@ -10,6 +10,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
 	"nyala/internal/mirror"
+	"nyala/internal/recordformat"
 )
 
 // RowField returns the field of the source's rows that a column reads, or "".
@@ -69,7 +70,10 @@ func (e *events) admit(value, op []byte) decode.Reason {
 		about.Keyless = about.Rows && r.Key == nil
 		e.encoding.describeColumns(value, about)
 	}
-	if about.Rows && r.Key != nil && !o.KeyFormat.Bare() && !e.history {
+
+	// In JSON, key_format says only how add reads a key, which still names the source's columns.
+	hasNames := !o.KeyFormat.Bare() || recordformat.Of(o.Format).InlineSchemas
+	if about.Rows && r.Key != nil && hasNames && !e.history {
 		if reason := e.encoding.describeKey(r.Key, about); reason != "" {
 			return reason
 		}

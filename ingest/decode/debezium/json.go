@@ -8,7 +8,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -79,15 +78,6 @@ func NewJSON(o decode.Options) (*JSON, error) {
 // Value implements decode.Format.
 func (d *JSON) Value(value []byte) (batch.Op, decode.Reason) {
 	defer d.dropLargeScratch()
-	d.registry.reset(d.Row)
-	op, reason := d.value(value)
-	if d.registry.again(d.Row) {
-		return d.value(value)
-	}
-	return op, reason
-}
-
-func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 	d.listed = nil
 	d.unknown = false
 	clear(d.inRow)
@@ -95,7 +85,7 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 	if reason := d.open(value, decode.OfValue, e); reason != "" {
 		return 0, reason
 	}
-	e.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
+	e.ofCloudEvent = d.Options.CloudEvents
 	switch {
 	case value[e.at] == 'n': // older converters wrap tombstones, too
 		return batch.Delete, d.events.tombstone(d.Record.Key)
@@ -105,7 +95,7 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 		return 0, d.events.notice(value)
 	case e.isEnvelope():
 		return d.events.change(value, d.events.envelopeOp(word(e.parts[operation].of(value))))
-	case e.has[attributeOperation] && d.Options.Edition2():
+	case e.has[attributeOperation]:
 		return 0, d.events.unopenedEvent("its data: set cloudevents: true")
 	}
 	return d.events.change(value, d.events.flatOp(word(e.parts[flatDeleted].of(value)), word(e.parts[flatOperation].of(value))))
@@ -115,11 +105,6 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 func (d *JSON) Key(key []byte) decode.Reason {
 	defer d.dropLargeScratch()
 	d.listed = nil
-	d.registry.reset(d.Row)
-	reason := d.events.tombstone(key)
-	if !d.registry.again(d.Row) {
-		return reason
-	}
 	return d.events.tombstone(key)
 }
 
@@ -153,7 +138,7 @@ func (d *JSON) open(text []byte, of decode.Part, doc *document) decode.Reason {
 		d.Fault.Got = fmt.Sprintf("%d bytes that start with a zero, like Avro with a schema id", len(text))
 		return d.Stop(decode.BadSyntax, -1, 0, "JSON, or the format debezium-avro")
 	}
-	if byteAt(text, at) == '"' && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) { // from the outbox router
+	if byteAt(text, at) == '"' { // from the outbox router
 		if end, fault := decode.SkipValue(text, at, 0); fault == "" && decode.Space(text, end) == len(text) {
 			*doc = document{span: span{at: at, end: end}}
 			return ""

@@ -1,7 +1,7 @@
 package debezium
 
-// Fields of a row with upper-case names, which edition 2 matches with lower-case columns. Avro gets
-// the same from its aliases.
+// Fields of a row with upper-case names, which also match lower-case columns. Avro gets the same
+// from its aliases.
 
 import (
 	"bytes"
@@ -15,9 +15,6 @@ import (
 // upperNames maps the upper-case form of each name that the settings use to that name. A field that
 // is dropped by its own name, in part or entirely, matches no other.
 func upperNames(o *decode.Options, row *decode.PathTree) map[string]string {
-	if !o.Edition2() {
-		return nil
-	}
 	names := map[string]string{}
 	add := func(name string) {
 		if upper := strings.ToUpper(name); decode.LowerAlias(upper) == name {

@@ -8,7 +8,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
-	"nyala/internal/rule"
 )
 
 // trees are the fields of a row and of the envelope around it.
@@ -92,7 +91,7 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 
 	// Other columns need fields inside the value, so it must be an object, or a string with one.
 	value := c.value()
-	inText := c.first() == '"' && rule.Applies(rule.ObjectsInStrings, d.Options.Rules) &&
+	inText := c.first() == '"' &&
 		(json.IsObject(word(value)) || isUnavailable(word(value)))
 	if inText {
 		value = word(value)

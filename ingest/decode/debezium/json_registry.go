@@ -9,18 +9,12 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
-// registered finds the schemas that records name. Edition 1 has always read such records without a
-// registry, so there a schema only decides the values that would otherwise be rejected as ambiguous.
+// registered finds the schemas that records name.
 type registered struct {
 	plans [2]*decode.Plans[*connectType] // by decode.Part
-
-	// These describe the current record. reset sets them.
-	wanted    bool // its schemas are looked up
-	ambiguous bool // a value was rejected for lack of a schema
 }
 
 func (r *registered) init(row *decode.Row) (err error) {
@@ -30,30 +24,9 @@ func (r *registered) init(row *decode.Row) (err error) {
 	return err
 }
 
-func (r *registered) reset(row *decode.Row) {
-	r.wanted = row.Options.Edition2()
-	r.ambiguous = false
-}
-
-// again reports whether the record must be read again with its schemas, and empties the row if so.
-func (r *registered) again(row *decode.Row) bool {
-	if !r.ambiguous || r.wanted || !rule.Applies(rule.DebeziumRegisteredTypes, row.Options.Rules) {
-		return false
-	}
-	for column := range row.Columns {
-		row.ClearColumns([]int{column})
-	}
-	row.ClearFault()
-	row.ResetRescue()
-	r.wanted = true
-	row.Event.Moved = false
-	row.Expanded = 0
-	return true
-}
-
-// find sets t if the schemas are wanted and a value or key names one.
+// find sets t if a value or key names one.
 func (r *registered) find(text []byte, of decode.Part, t **connectType) (reason decode.Reason) {
-	if r.wanted && r.plans[of].Framed(text) {
+	if r.plans[of].Framed(text) {
 		*t, _, reason = r.plans[of].For(text)
 	}
 	return reason
@@ -83,7 +56,7 @@ func registeredType(node any, depth int) *connectType {
 		return optionalType(branches, depth)
 	}
 	name := cmp.Or(textOf(n["connect.type"]), textOf(n["type"]))
-	t := &connectType{registered: true, kind: cmp.Or(connectKinds[name], registeredKinds[name]), byName: map[string]*connectType{}}
+	t := &connectType{kind: cmp.Or(connectKinds[name], registeredKinds[name]), byName: map[string]*connectType{}}
 	if t.kind == 0 {
 		return nil
 	}

@@ -15,17 +15,16 @@ import (
 // connectType is a Kafka Connect schema, or a part of one. nil is the type of a value without a
 // schema.
 type connectType struct {
-	field      string      // its name in the enclosing struct
-	kind       schema.Kind // JSON for a struct, an array and a map
-	optional   bool
-	isMap      bool
-	registered bool   // it comes from the registry (json_registry.go)
-	preset     string // its default, as JSON
-	logical    decode.Logical
-	fields     []*connectType // for a struct
-	byName     map[string]*connectType
-	items      *connectType   // for an array, or the values of a map
-	listed     []decode.Field // rowFields sets it once
+	field    string      // its name in the enclosing struct
+	kind     schema.Kind // JSON for a struct, an array and a map
+	optional bool
+	isMap    bool
+	preset   string // its default, as JSON
+	logical  decode.Logical
+	fields   []*connectType // for a struct
+	byName   map[string]*connectType
+	items    *connectType   // for an array, or the values of a map
+	listed   []decode.Field // rowFields sets it once
 }
 
 // connectKinds maps small integers to int32, as Avro does, because only that can be widened later.

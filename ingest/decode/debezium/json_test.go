@@ -25,7 +25,7 @@ func decimalOf(scale int) string {
 
 var shapes = []struct{ key, value, want string }{
 	{"", "\xef\xbb\xbf {\r\n\"op\" : \"u\" , \"aft\\u0065r\" : { \"id\" : 1 } }\r\n", "id=1"},
-	{"", "\x00\x00\x00\x00\x07" + `{"op":"r","after":{"id":1}}`, "id=1"},
+	{"", "\x00\x00\x00\x00\x07" + `{"op":"r","after":{"id":1}}`, "!bad_schema of type AVRO"},
 	{"", `{"payload":{"id":1,"v":1},"schema":{"fields":[{"field":"v","name":"io.debezium.time.Date","type":"int32"}],"type":"struct"}}`,
 		"id=1 v=1970-01-02"},
 	{"", `{"schema":null,"payload":{"op":"c","after":{"id":1}}}`, "id=1"},

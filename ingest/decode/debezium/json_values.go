@@ -22,14 +22,6 @@ const (
 
 // cell appends a value, which is valid JSON. It appends nothing for null and for the placeholder.
 func (d *JSON) cell(column int, value []byte, t *connectType) decode.Reason {
-	if t != nil && t.registered && !d.Options.Edition2() {
-		d.registry.ambiguous = false
-		reason := d.cell(column, value, nil)
-		if !d.registry.ambiguous {
-			return reason
-		}
-		d.ClearFault()
-	}
 	switch value[0] {
 	case 'n':
 		return ""
@@ -92,7 +84,6 @@ func (d *JSON) untypedNumber(column int, text []byte) decode.Reason {
 		}
 		return d.Decimal(column, d.binary, int(t.Scale))
 	case string(text) != "Infinity" && d.fromBase64(text):
-		d.registry.ambiguous = true
 		return d.Refuse(decode.BadType, wantNumber)
 	}
 	return d.String(column, text)
@@ -125,7 +116,6 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 		if !given {
 			form.Unit = d.Options.TimestampUnit
 			if form.Unit == decode.Milliseconds {
-				d.registry.ambiguous = true
 				return d.Refuse(decode.BadType, wantUnit)
 			}
 		}

@@ -8,8 +8,6 @@ import (
 	"nyala/store/batch"
 )
 
-var secondRules = decode.Options{Rules: decode.SecondRules}
-
 // withDefault gives the type a default, which is its value.
 func (d datum) withDefault() datum {
 	d.connectType += `,"default":` + d.json
@@ -50,7 +48,6 @@ func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 		deletion(key, "v", c.blank, "plan", text("free").withDefault()).check(t, table, decode.Options{}, "!bad_key column v", typed...)
 	}
 	const table = "id int64 key; v int32 key"
-	deletion(key, "v", number(0)).check(t, table, secondRules, "delete id=1 v=0")
 	deletion(number(1), "v", number(0)).check(t, table, decode.Options{}, "!bad_key")
 	change{key, object("id", number(1), "v", number(0), "__deleted", text("true"))}.check(t, table, decode.Options{}, "!bad_key column v")
 
@@ -59,8 +56,6 @@ func TestDeleteWithoutItsWholeKeyIsRejected(t *testing.T) {
 	deletion(key).check(t, "id int64 key; __source_lsn int64 key", decode.Options{}, "!bad_key write: insert")
 	byOffset := decode.Options{Add: map[string]string{"at": "offset"}}
 	deletion(key).check(t, "at int64 key", byOffset, "!bad_key write: insert")
-	byOffset.Rules = decode.SecondRules
-	deletion(key).check(t, "at int64 key", byOffset, "delete at=0")
 }
 
 func TestDeletionsNameTheirSourceTable(t *testing.T) {
@@ -69,11 +64,9 @@ func TestDeletionsNameTheirSourceTable(t *testing.T) {
 	plain, routed := object("id", number(0)), object("id", number(0), RoutedField, text("pg.public.orders"))
 	change{plain, event("d", "before", plain)}.check(t, table, o, "delete shard=orders id=0")
 	change{key: routed}.check(t, table, o, "delete shard=orders id=0")
-	change{key: plain}.check(t, table, o, "!bad_key edition: 2")
-	change{key: object("id", number(0), RoutedField, text("eu"))}.check(t, table, o, "!bad_key edition: 2")
-
-	o.Edition = 2
 	change{key: plain}.check(t, table, o, "no row")
+	change{key: object("id", number(0), RoutedField, text("eu"))}.check(t, table, o, "no row")
+
 	flat := func(fields ...any) datum { return object(append(fields, "id", number(0))...) }
 	change{plain, flat("__source_table", text("orders"))}.check(t, table, o, "!bad_key rewrite")
 	change{routed, flat("__source_table", text("Bestellungen"))}.check(t, table, o, "!bad_key rewrite")
@@ -90,11 +83,10 @@ func TestUpdateWithANewKeyCannotKeepValues(t *testing.T) {
 	update(1).check(t, table, decode.Options{}, "id=1 keep:v")
 	update(2).check(t, table, decode.Options{}, "!missing_value REPLICA IDENTITY FULL")
 	update(0).check(t, table, decode.Options{}, "id=1 keep:v") // before has a blank
-	update(2).check(t, table, secondRules, "id=1 keep:v")
 }
 
 func TestHistoryHasARowForEachEvent(t *testing.T) {
-	o := decode.Options{Op: batch.Insert, Edition: 2, Fields: map[string]string{"op": "op"}, Add: map[string]string{"at": "offset"}}
+	o := decode.Options{Op: batch.Insert, Fields: map[string]string{"op": "op"}, Add: map[string]string{"at": "offset"}}
 	const table = "at int64 key; op string; v string null"
 	row := object("v", text("a"))
 	for op, side := range map[string]string{"c": "after", "r": "after", "u": "after", "d": "before"} {

@@ -78,14 +78,14 @@ func (e *events) routedOrigin() (values [][]byte, reason decode.Reason) {
 // tombstoneOfOrigin fills a tombstone's key if the primary key has columns that name the source
 // table.
 //
-// Edition 2 skips a tombstone that does not name its table, because it only repeats the preceding
+// It skips a tombstone that does not name its table, because it only repeats the preceding
 // delete. requireDeletes rejects the streams in which that does not hold.
 func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
 	origin, reason := e.routedOrigin()
 	switch {
 	case reason != "":
 		return reason
-	case origin == nil && e.row.Options.Edition2():
+	case origin == nil:
 		return decode.NoRow
 	case len(e.keyOrigin) < len(e.key):
 		if reason := e.readKey(key); reason != "" {
@@ -93,15 +93,8 @@ func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
 		}
 	}
 	for i, column := range e.keyOrigin {
-		switch {
-		case origin != nil:
-			e.row.ClearColumns(e.keyOrigin[i : i+1])
-			reason = e.row.Took(column, 0, e.row.String(column, origin[i]))
-		case e.lacks(column):
-			e.row.Fault.Got = "a tombstone that does not name its source table"
-			reason = e.row.Stop(decode.BadKey, column, 0, "no tombstones: set edition: 2, or Debezium's tombstones.on.delete=false")
-		}
-		if reason != "" {
+		e.row.ClearColumns(e.keyOrigin[i : i+1])
+		if reason := e.row.Took(column, 0, e.row.String(column, origin[i])); reason != "" {
 			return reason
 		}
 	}
@@ -111,7 +104,7 @@ func (e *events) tombstoneOfOrigin(key []byte) decode.Reason {
 // requireDeletes rejects a flattened row whose only delete would be a tombstone that is skipped or
 // names another table.
 func (e *events) requireDeletes() decode.Reason {
-	if len(e.keyOrigin) == 0 || !e.row.Options.Edition2() || e.history || e.row.Record.Key == nil {
+	if len(e.keyOrigin) == 0 || e.history || e.row.Record.Key == nil {
 		return ""
 	}
 	if s := e.encoding.currentShape(); s.isEnvelope() || s.has[flatDeleted] {

@@ -51,7 +51,7 @@ func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
 
 // forEvents returns the options with the settings that change events imply.
 func forEvents(o decode.Options) decode.Options {
-	if history := o.Op == batch.Insert && o.Edition2(); !history {
+	if o.Op != batch.Insert { // which keeps a history
 		o.Op = batch.Upsert
 	}
 	o.Changes = true

@@ -124,6 +124,6 @@ func (c change) check(t *testing.T, table string, o decode.Options, want string,
 		if err != nil {
 			t.Fatal(err)
 		}
-		expect(t, fmt.Sprintf("%s, rules %d: %.200s", form, o.Rules, c.value.json), f, []decode.Record{c.in(form, registry)}, want)
+		expect(t, fmt.Sprintf("%s: %.200s", form, c.value.json), f, []decode.Record{c.in(form, registry)}, want)
 	}
 }

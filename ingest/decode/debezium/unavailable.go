@@ -37,7 +37,7 @@ func isUnavailable(value []byte) bool {
 // unavailableHex is the placeholder with binary.handling.mode=hex.
 var unavailableHex = hex.EncodeToString([]byte(unavailable))
 
-// isOtherUnavailable recognizes the forms of rule.DebeziumPlaceholderForms: the placeholder of an
+// isOtherUnavailable recognizes the placeholder in hexadecimal, and that of an
 // array of any element type, however its JSON is spaced. Text and bytes are the array's only
 // element. Numbers and times have one element for each byte of the placeholder.
 func isOtherUnavailable(value []byte) bool {

@@ -39,7 +39,6 @@ func TestPlaceholderOfAnArrayKeepsTheValue(t *testing.T) {
 			items = append(items, element(int64(b)))
 		}
 		updateOf(array(items...)).check(t, table, decode.Options{}, "id=1 keep:v")
-		updateOf(array(items...)).check(t, table, decode.Options{Rules: decode.SecondRules}, "id=1 v=[...", "schemas")
 		updateOf(array(items[1:]...)).check(t, table, decode.Options{}, "id=1 v=[...")
 		updateOf(array(append(items, items[0])...)).check(t, table, decode.Options{}, "id=1 v=[...")
 		items[len(items)-1] = element(7)
@@ -65,7 +64,6 @@ func TestZoneAppliesToTimestampsWithoutOne(t *testing.T) {
 		updateOf(v).check(t, table, own, inShanghai, typed...)
 		updateOf(v).check(t, table, common, inShanghai, typed...)
 		updateOf(v).check(t, table, decode.Options{}, inUTC, typed...)
-		updateOf(v).check(t, table, decode.Options{TimeZone: common.TimeZone, Rules: decode.SecondRules}, inUTC, typed...)
 	}
 	updateOf(datetime).check(t, table, own, inShanghai, "bare")
 	updateOf(text("2026-11-20T20:00:00.001Z").named("io.debezium.time.ZonedTimestamp")).check(t, table, own, inUTC)
@@ -78,8 +76,6 @@ func TestZoneAppliesToTimestampsWithoutOne(t *testing.T) {
 	withTime.check(t, table, decode.Options{TimeZone: common.TimeZone, Fields: map[string]string{"v": "ts_ms"}}, inUTC)
 
 	const keyed = "id int64 key; v timestamp key"
-	updateOf(datetime).check(t, keyed, own, inUTC)
-	own.Edition = 2
 	updateOf(datetime).check(t, keyed, own, inShanghai)
 	change{key: object("id", number(1), "v", datetime)}.check(t, keyed, own, "delete "+inShanghai)
 }

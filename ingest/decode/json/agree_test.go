@@ -126,12 +126,11 @@ func drawRecord(t *rapid.T) []byte {
 }
 
 // TestAgreement decodes random records in four ways and compares the results: with a fresh decoder,
-// a used one, one without the fast path, and encoding/json. A row under FirstRules must be the same
-// row under the newest rules.
+// a used one, one without the fast path, and encoding/json, which accepts fewer records.
 func TestAgreement(t *testing.T) {
 	s := fuzzSchema()
-	decoder := func(rules decode.Rules, careful bool) *Decoder {
-		d, err := New(decode.Options{Schema: s, Fields: map[string]string{"o": "n.o"}, Rules: rules})
+	decoder := func(careful bool) *Decoder {
+		d, err := New(decode.Options{Schema: s, Fields: map[string]string{"o": "n.o"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,38 +138,26 @@ func TestAgreement(t *testing.T) {
 		return d
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		first, newest := decoder(decode.FirstRules, false), decoder(decode.NewestRules, false)
+		used := decoder(false)
 		for range rapid.IntRange(0, 3).Draw(t, "before") {
-			before := drawRecord(t)
-			read(first, before)
-			read(newest, before)
+			read(used, drawRecord(t))
 		}
 		record := drawRecord(t)
-		got, err := read(first, record)
-		gotNewest, errNewest := read(newest, record)
+		got, err := read(used, record)
 		for _, careful := range []bool{false, true} {
-			if other, errOther := read(decoder(decode.FirstRules, careful), record); fmt.Sprint(got, err) != fmt.Sprint(other, errOther) {
+			if other, errOther := read(decoder(careful), record); fmt.Sprint(got, err) != fmt.Sprint(other, errOther) {
 				t.Fatalf("%q: got %v, %v; with nothing before it, careful %v: %v, %v", record, got, err, careful, other, errOther)
 			}
-			if other, errOther := read(decoder(decode.NewestRules, careful), record); fmt.Sprint(gotNewest, errNewest) != fmt.Sprint(other,
-				errOther) {
-				t.Fatalf("%q, newest rules: got %v, %v; with nothing before it, careful %v: %v, %v", record, gotNewest, errNewest, careful,
-					other, errOther)
-			}
 		}
-		want, ok := oracle(s, record)
-		if ok != (err == nil) || ok && !reflect.DeepEqual(got, want) {
-			t.Fatalf("%q: got %v, %v; by encoding/json %v, %v", record, got, err, want, ok)
-		}
-		if ok && !reflect.DeepEqual(gotNewest, want) {
-			t.Fatalf("%q: got %v, under the newest rules %v, %v", record, got, gotNewest, errNewest)
+		if want, ok := oracle(s, record); ok && !reflect.DeepEqual(got, want) {
+			t.Fatalf("%q: got %v, %v; by encoding/json %v", record, got, err, want)
 		}
 	})
 }
 
-// FuzzNewestRules compares the fast path with the slow one where encoding/json cannot serve as an
+// FuzzFastPath compares the fast path with the slow one where encoding/json cannot serve as an
 // oracle: on arbitrary records and keys.
-func FuzzNewestRules(f *testing.F) {
+func FuzzFastPath(f *testing.F) {
 	for _, seed := range [][2]string{
 		{`{"a":1,"z":NaN}`, ""}, {"\ufeff{\"a\":1}\x00", ""}, {`"{\"a\":1,\"n\":{\"o\":2}}"`, ""},
 		{`{"n":"{\"o\":5}","__deleted":"true"}`, ""}, {"\x00\x00\x00\x00\x01{}", ""},

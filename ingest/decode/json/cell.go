@@ -4,7 +4,6 @@ package json
 
 import (
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -59,10 +58,6 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 // slowCell appends any value that the column accepts, and otherwise returns the reason.
 func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
 	builder := &d.Columns[column]
-	if !rule.Applies(rule.LenientConversions, d.Options.Rules) && !builder.Type.Nested() {
-		return d.firstCell(s, i, column, depth)
-	}
-
 	switch {
 	case i >= len(s):
 		return 0, d.Stop(decode.BadSyntax, column, i, "a value")

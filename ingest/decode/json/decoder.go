@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -63,7 +62,7 @@ var wants = map[decode.Reason]string{
 
 // compile builds the trees of the fields that map to columns.
 func (d *Decoder) compile() {
-	if d.Options.Changes && rule.Applies(rule.DeletedField, d.Options.Rules) {
+	if d.Options.Changes {
 		d.deleted = &fieldTree{}
 	}
 
@@ -101,7 +100,7 @@ func (d *Decoder) compile() {
 		d.key.drop(path)
 	}
 	for name, source := range d.Options.Add {
-		if source == "key" && d.Options.Edition2() {
+		if source == "key" {
 			d.key.drop([]string{name}) // keyColumn takes it
 		}
 	}
@@ -168,12 +167,10 @@ func (d *Decoder) value(s []byte) (op batch.Op, reason decode.Reason) {
 	i := decode.Space(s, 0)
 	if i < len(s) && s[i] == '{' {
 		op, reason = d.document(s, i)
-	} else if !rule.Applies(rule.WrappedJSON, d.Options.Rules) {
-		return 0, d.Stop(decode.BadSyntax, -1, i, "a JSON object")
 	} else {
 		op, reason = d.unwrap(s)
 	}
-	if reason == decode.BadSyntax && rule.Applies(rule.OtherFormatAdvice, d.Options.Rules) {
+	if reason == decode.BadSyntax {
 		if got, want := otherFormat(s); got != "" {
 			d.Fault = decode.Fault{Column: -1, Got: got, Want: want}
 		} else {
@@ -198,8 +195,7 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 	if n.notes && (d.unknown || tooNarrow || d.Rescuing()) {
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
-	if d.Filled == 0 && d.wanted > 0 && rule.Applies(rule.RejectEnvelopes, d.Options.Rules) &&
-		(reason == "" || reason == decode.UnknownField) {
+	if d.Filled == 0 && d.wanted > 0 && (reason == "" || reason == decode.UnknownField) {
 		if got, want := envelope(s, i, n, &d.Options); got != "" {
 			d.Fault.Got = got
 			return op, d.Stop(decode.Envelope, -1, i, want)
@@ -209,7 +205,7 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 		return op, reason
 	}
 	next = decode.Space(s, next)
-	if next != len(s) && (!rule.Applies(rule.TrailingZeroBytes, d.Options.Rules) || !onlyEnd(s[next:])) {
+	if next != len(s) && !onlyEnd(s[next:]) {
 		return op, d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 	}
 	if d.paths != nil && op != batch.Delete && d.Rescuing() {
@@ -293,10 +289,8 @@ func (d *Decoder) pair(s []byte, i int, tree *fieldTree, last, depth int) (next,
 	// counts only if a delimiter follows.
 	if f < 0 {
 		next, fault := decode.SkipValue(s, i, depth)
-		if rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
-			if fault != "" || (next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}') {
-				next, fault = decode.SkipLoose(s, i, depth)
-			}
+		if fault != "" || (next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}') {
+			next, fault = decode.SkipLoose(s, i, depth)
 		}
 		if fault != "" {
 			return 0, 0, d.Stop(fault, -1, i, "")
@@ -331,9 +325,7 @@ func (d *Decoder) fieldName(s []byte, i int, tree *fieldTree) (f, next int, reas
 	// Names are looked up without their escapes, because producers differ in what they escape.
 	if escaped {
 		var ok bool
-		if d.name, ok = decode.AppendUnescaped(d.name[:0], name); !ok && !rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
-			return 0, 0, d.Stop(decode.BadUTF8, -1, at, "")
-		}
+		d.name, ok = decode.AppendUnescaped(d.name[:0], name)
 		name = d.name
 		if !ok {
 			name = nil // no column's name has an unpaired surrogate
@@ -393,10 +385,7 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 	}
 	if f.child != nil {
 		if i >= len(s) || s[i] != '{' {
-			next, reason = 0, ""
-			if rule.Applies(rule.JSONObjectsInStrings, d.Options.Rules) {
-				next, reason = d.objectInString(s, i, f, depth)
-			}
+			next, reason = d.objectInString(s, i, f, depth)
 			if next == 0 && reason == "" {
 				reason = d.Stop(decode.BadType, firstColumn(f), i, "an object on the path to it")
 			}

@@ -5,10 +5,12 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -35,8 +37,8 @@ func fuzzSchema() *schema.Schema {
 	return s
 }
 
-// FuzzJSON compares with encoding/json and math/big: the same records are accepted, with the same
-// values.
+// FuzzJSON compares with encoding/json and math/big. The decoder accepts more spellings, and rejects some
+// doubtful values. But it finds no fault in the syntax of a record that they accept, and it gives the same values.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{
 		`{"a":1,"b":true,"c":-128,"d":1e2,"e":"7","f":1.5,"g":-0.0,"h":12.345,"i":"x\u00e4\ud83d\ude00","j":"AAE=","k":"00112233445566778899aabbccddeeff","l":"2024-02-29","m":"2026-11-20T12:00:00.123456+01:00","n":{"o":[1,2,{}]}}`,
@@ -48,7 +50,7 @@ func FuzzJSON(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	s := fuzzSchema()
-	d, err := New(decode.Options{Schema: s, Fields: map[string]string{"o": "n.o"}, Rules: decode.FirstRules})
+	d, err := New(decode.Options{Schema: s, Fields: map[string]string{"o": "n.o"}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -66,12 +68,13 @@ func FuzzJSON(f *testing.F) {
 			t.Fatalf("%q: got %v, with care %v", record, err, errCareful)
 		}
 		want, ok := oracle(s, record)
-		if (err == nil) != ok {
-			t.Fatalf("%q: got %v, want accepted %v", record, err, ok)
+		bad, _ := errors.AsType[*decode.BadRecord](err)
+		if ok && bad != nil && slices.Contains([]decode.Reason{decode.BadSyntax, decode.BadUTF8, decode.TooDeep}, bad.Reason) {
+			t.Fatalf("%q: got %v, but it is valid JSON", record, err)
 		}
 		for i := range rows.Columns {
 			c := rows.Columns[i].View()
-			if !ok {
+			if err != nil {
 				if c.Rows != 0 {
 					t.Fatalf("%q: column %d keeps %d rows of a bad record", record, i, c.Rows)
 				}
@@ -79,6 +82,9 @@ func FuzzJSON(f *testing.F) {
 			}
 			if c.Rows != 1 {
 				t.Fatalf("%q: column %d has %d rows", record, i, c.Rows)
+			}
+			if !ok {
+				continue
 			}
 			got := c.Value(0)
 			same := got.Null == want[i].Null && got.Int == want[i].Int && bytes.Equal(got.Bytes, want[i].Bytes) &&

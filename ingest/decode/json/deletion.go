@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -34,12 +33,8 @@ func isMarkedDeleted(s []byte, i int) (yes bool) {
 // tombstone fills the key columns of the row to delete from the record's key. It rejects an
 // ambiguous key, because a guess could delete the wrong row.
 func (d *Decoder) tombstone(key []byte) decode.Reason {
-	if !rule.Applies(rule.TombstoneKeyForms, d.Options.Rules) {
-		return d.plainKey(key)
-	}
 	columns := d.KeyColumns()
-	if len(columns) == 0 && rule.Applies(rule.TombstoneKeyFromAdd, d.Options.Rules) &&
-		slices.ContainsFunc(d.Options.Schema.Key, d.takesKey) {
+	if len(columns) == 0 && slices.ContainsFunc(d.Options.Schema.Key, d.takesKey) {
 		return "" // add fills the primary key
 	}
 	if d.Options.KeyFormat.Bare() {
@@ -149,11 +144,9 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 	}
 
 	// A string column would take nearly any key as text, and the wrong row would be deleted.
-	if rule.Applies(rule.RejectUnreadableKeys, d.Options.Rules) {
-		if got, want := foreignKey(key, d.keyKind(columns)); got != "" {
-			d.Fault.Got = got
-			return d.Stop(decode.BadKey, -1, 0, want)
-		}
+	if got, want := foreignKey(key, d.keyKind(columns)); got != "" {
+		d.Fault.Got = got
+		return d.Stop(decode.BadKey, -1, 0, want)
 	}
 	if len(columns) != 1 || key == nil {
 		d.Fault.Got = fmt.Sprintf("a key of %d bytes that is not an object", len(key))

@@ -90,12 +90,8 @@ func TestValuesThatSayDeleted(t *testing.T) {
 	if got := decodeAll(t, o, &decode.Record{Value: []byte(`{"a":5,"v":1,"x":{"__deleted":"true"}}`)}); got != "0|5|1" {
 		t.Errorf("the field deeper inside: %s", got)
 	}
-	for _, change := range []func(*decode.Options){func(o *decode.Options) { o.Changes = false },
-		func(o *decode.Options) { o.Rules = decode.FirstRules }} {
-		o := keyed(schema.Int64)
-		change(&o)
-		if got := decodeAll(t, o, &decode.Record{Value: []byte(`{"a":5,"v":1,"__deleted":"true"}`)}); got != "0|5|1" {
-			t.Errorf("without changes, and under the first rules: %s", got)
-		}
+	o.Changes = false
+	if got := decodeAll(t, o, &decode.Record{Value: []byte(`{"a":5,"v":1,"__deleted":"true"}`)}); got != "0|5|1" {
+		t.Errorf("without changes: %s", got)
 	}
 }

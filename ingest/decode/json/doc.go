@@ -31,10 +31,4 @@
 //
 // Defaults are never substituted for missing parts of the key, and a key that is a binary number or
 // a printed Struct is rejected. Either would delete the wrong row.
-//
-// # The first rules
-//
-// Under the first version of [decode.Rules], unmapped fields must be valid JSON too, only
-// whitespace may surround the object, envelopes are not detected, and a tombstone's key accepts
-// defaults and any text.
 package json

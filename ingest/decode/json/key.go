@@ -9,7 +9,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -28,15 +27,14 @@ func (d *Decoder) bareKey(columns []int, key []byte) decode.Reason {
 	return ""
 }
 
-// keyColumn implements decode.Row.KeyColumn. In edition 1 a column takes the key's text. In edition
-// 2 a JSON key is treated like an Avro key: the column takes the field with its name, or else the
-// only field, or else the entire key.
+// keyColumn implements decode.Row.KeyColumn. A JSON key is treated like an Avro key: the column
+// takes the field with its name, or else the only field, or else the entire key.
 func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 	kind := d.table[column].Type.Kind
 	switch {
 	case d.Options.KeyFormat.Bare():
 		return d.BareKey(column, key)
-	case !d.Options.Edition2() || kind == schema.Binary:
+	case kind == schema.Binary:
 		return d.BareText(column, key)
 	}
 
@@ -87,7 +85,7 @@ func (d *Decoder) unframedKey(key []byte, kind schema.Kind) []byte {
 	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
 		return nil
 	}
-	if framed && mayBeLong && kind != schema.String && kind != schema.JSON && rule.Applies(rule.StrictEightByteKeys, d.Options.Rules) {
+	if framed && mayBeLong && kind != schema.String && kind != schema.JSON {
 		return nil
 	}
 	if members, payload := membersOf(value, "payload"); members == 2 && payload != nil {

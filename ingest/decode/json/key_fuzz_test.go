@@ -22,7 +22,7 @@ func FuzzKeyColumn(f *testing.F) {
 	}
 	var decoders []*Decoder
 	for _, kind := range []string{"json", "string", "int64", "timestamp"} {
-		d, err := New(decode.Options{Schema: decodetest.Table("a " + kind + " null"), Add: map[string]string{"a": "key"}, Edition: 2})
+		d, err := New(decode.Options{Schema: decodetest.Table("a " + kind + " null"), Add: map[string]string{"a": "key"}})
 		if err != nil {
 			f.Fatal(err)
 		}

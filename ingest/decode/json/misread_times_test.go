@@ -12,24 +12,22 @@ func TestNumberInACoarserUnitIsRejectedIfItWouldStay(t *testing.T) {
 	const stored, rejected = "1970-01-21T18:36:40.001Z", "! out_of_range"
 	for _, c := range []struct {
 		merge      schema.MergeRule
-		rules      decode.Rules
 		unit       decode.Unit
 		json, want string
 	}{
-		{schema.MergeMin, decode.SixthRules, decode.Milliseconds, `1795000001`, rejected},
-		{schema.MergeMin, decode.FifthRules, decode.Milliseconds, `1795000001`, stored},
-		{"", decode.SixthRules, decode.Milliseconds, `1795000001`, stored},
-		{schema.MergeMax, decode.SixthRules, decode.Milliseconds, `"1795000001"`, rejected},
-		{schema.MergeFirst, decode.SixthRules, decode.Milliseconds, `1795000001.25`, rejected},
-		{schema.MergeMin, decode.SixthRules, decode.Microseconds, `1795000001000`, rejected},
-		{schema.MergeMin, decode.SixthRules, decode.Nanoseconds, `1795000000`, rejected},
-		{schema.MergeMin, decode.SixthRules, decode.Milliseconds, `"` + stored + `"`, stored},
-		{schema.MergeMin, decode.SixthRules, decode.Milliseconds, `0`, "1970-01-01T00:00:00Z"},
-		{schema.MergeMin, decode.SixthRules, decode.Milliseconds, `1500`, "1970-01-01T00:00:01.5Z"},
-		{schema.MergeMin, decode.SixthRules, decode.Seconds, `1795000.001`, stored},
+		{schema.MergeMin, decode.Milliseconds, `1795000001`, rejected},
+		{"", decode.Milliseconds, `1795000001`, stored},
+		{schema.MergeMax, decode.Milliseconds, `"1795000001"`, rejected},
+		{schema.MergeFirst, decode.Milliseconds, `1795000001.25`, rejected},
+		{schema.MergeMin, decode.Microseconds, `1795000001000`, rejected},
+		{schema.MergeMin, decode.Nanoseconds, `1795000000`, rejected},
+		{schema.MergeMin, decode.Milliseconds, `"` + stored + `"`, stored},
+		{schema.MergeMin, decode.Milliseconds, `0`, "1970-01-01T00:00:00Z"},
+		{schema.MergeMin, decode.Milliseconds, `1500`, "1970-01-01T00:00:01.5Z"},
+		{schema.MergeMin, decode.Seconds, `1795000.001`, stored},
 	} {
 		got := oneColumn(t, "timestamp", c.json, func(o *decode.Options) {
-			o.Rules, o.TimestampUnit = c.rules, c.unit
+			o.TimestampUnit = c.unit
 			o.Schema.Columns[len(o.Schema.Columns)-1].Merge = c.merge
 		})
 		if got != c.want {

@@ -210,9 +210,4 @@ func TestAddedForms(t *testing.T) {
 	if got, want := decodeAll(t, o, r), "0|7|NULL|true|2019-08-07T05:05:04Z"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	o.Rules = decode.FirstRules
-	r.Key, r.Headers = []byte("7"), nil
-	if got, want := decodeAll(t, o, r), "0|7|1969-12-31T23:59:59.999Z|NULL|NULL"; got != want {
-		t.Errorf("by the first rules: got %s, want %s", got, want)
-	}
 }

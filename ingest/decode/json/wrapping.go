@@ -6,11 +6,8 @@ import (
 	"bytes"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
-
-// Under FirstRules a value is one object in UTF-8, and nothing here applies.
 
 // byteOrderMark is prepended to text by some editors and by .NET.
 const byteOrderMark = "\xef\xbb\xbf"
@@ -33,7 +30,7 @@ func afterHeader(s []byte) int {
 // linear.
 func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
 	i := afterHeader(s)
-	if decode.HasGlueHeader(s) && rule.Applies(rule.GlueHeaders, d.Options.Rules) {
+	if decode.HasGlueHeader(s) {
 		i = decode.GlueBytes
 	}
 	if bytes.HasPrefix(s[i:], []byte(byteOrderMark)) {
@@ -157,7 +154,7 @@ func envelope(s []byte, i int, tree *fieldTree, o *decode.Options) (got, want st
 	case before && after && op:
 		return "an envelope of before, after and op, as Debezium writes it",
 			"the row alone: set format: debezium-json, or name paths such as after.id in the connector's fields"
-	case rule.Applies(rule.RejectChangeEnvelopes, o.Rules) && o.Envelope == nil:
+	case o.Envelope == nil:
 		if like := decode.EnvelopeLike(s, i); like != "" {
 			return "a change event of " + like, "the row alone: set the connector's envelope: " + like
 		}

@@ -8,8 +8,7 @@ import (
 	"nyala/store/schema"
 )
 
-// TestWrappedValues decodes values that programs have wrapped, under SecondRules. FirstRules reject
-// every value that is rejected here, and also every wrapped object.
+// TestWrappedValues decodes values that programs have wrapped.
 func TestWrappedValues(t *testing.T) {
 	const row = `0|1|none|NULL|NULL|NULL|0.5`
 	header := "\x00\x00\x00\x01\x07"
@@ -32,10 +31,6 @@ func TestWrappedValues(t *testing.T) {
 		o := decode.Options{Schema: shape(), Fields: map[string]string{"user_id": "user.id"}}
 		if got := strings.TrimPrefix(decodeAll(t, o, &decode.Record{Value: []byte(c.value)}), "decode: "); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.value, got, c.want)
-		}
-		o.Rules = decode.FirstRules
-		if got := decodeAll(t, o, &decode.Record{Value: []byte(c.value)}); !strings.HasPrefix(got, "decode: bad_syntax") {
-			t.Errorf("%q under the first rules: %s", c.value, got)
 		}
 	}
 }
@@ -128,9 +123,5 @@ func TestEnvelopes(t *testing.T) {
 		if got := decodeAll(t, decode.Options{Schema: all, Fields: c.fields}, &decode.Record{Value: []byte(c.value)}); got != c.want {
 			t.Errorf("%s with %v: got %s, want %s", c.value, c.fields, got, c.want)
 		}
-	}
-	if got := decodeAll(t, decode.Options{Schema: all, Rules: decode.FirstRules},
-		&decode.Record{Value: []byte(connect)}); got != "0|7|none|NULL|NULL|NULL|0.5" {
-		t.Errorf("under the first rules: %s", got)
 	}
 }

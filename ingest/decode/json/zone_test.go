@@ -60,7 +60,7 @@ func TestTimesOfColumns(t *testing.T) {
 	for _, bad := range []decode.Options{
 		{Schema: s, TimeZone: "Mars/Olympus"}, {Schema: s, Times: map[string]decode.TimeForm{"x": {}}},
 		{Schema: s, Times: map[string]decode.TimeForm{"a": {Zone: "CEST"}}},
-		{Schema: shape(), Times: map[string]decode.TimeForm{"id": {}}}, {Schema: s, Rules: decode.NewestRules + 1},
+		{Schema: shape(), Times: map[string]decode.TimeForm{"id": {}}},
 	} {
 		if _, err := New(bad); err == nil {
 			t.Errorf("accepted: %+v", bad)
@@ -86,7 +86,7 @@ func TestEmptyAsNull(t *testing.T) {
 	o := decode.Options{Schema: shape(), EmptyAsNull: true}
 	for json, want := range map[string]string{
 		// kind cannot be null, score has a default
-		`{"id":1,"kind":"","score":""}`:                `0|1||NULL|NULL|NULL|0.5`,
+		`{"id":1,"kind":"","score":""}`:                `0|1||NULL|NULL|NULL|NULL`,
 		`{"id":1,"user_id":5,"user_id":"", "a.b" :""}`: `0|1|none|NULL|NULL|NULL|0.5`,
 	} {
 		if got := decodeAll(t, o, &decode.Record{Value: []byte(json)}); got != want {

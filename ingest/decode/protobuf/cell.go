@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -167,11 +166,11 @@ func (b *binding) addOneof(name string, column int) bool {
 	return o != nil
 }
 
-// fillOneof fills a string column. For other types and under older rules, a oneof is absent.
+// fillOneof fills a string column. For other types, a oneof is absent.
 func (d *Decoder) fillOneof(m *message, o oneofColumn, slots []slot) {
 	k := &d.Columns[o.column]
 	set := slots[o.slot].n
-	if set > 0 && k.Type.Kind == schema.String && rule.Applies(rule.OneofNames, d.Options.Rules) {
+	if set > 0 && k.Type.Kind == schema.String {
 		name := m.fields[set-1].name
 		k.AppendScratch(append(k.Scratch(), name...))
 		d.Filled++

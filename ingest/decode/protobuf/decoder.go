@@ -7,7 +7,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -201,7 +200,7 @@ func (d *Decoder) fill(t *target, data []byte, s *slot) decode.Reason {
 func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 	if t.blocked != nil {
 		text := data[s.from:s.to]
-		if t.rest.All != nil && rule.Applies(rule.ObjectsInStrings, d.Options.Rules) && (len(text) == 0 || json.IsObject(text)) {
+		if t.rest.All != nil && (len(text) == 0 || json.IsObject(text)) {
 			return d.descendText(t, text)
 		} else if d.Misfit(decode.BadType, t.blocked...) {
 			return ""

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 )
 
 // file is one decoder's compiled form of a schema.
@@ -71,9 +70,8 @@ func (f *file) root(d protoreflect.MessageDescriptor) *root {
 }
 
 // follow reads a message path: a count and that many indexes, all as zigzag varints. A count of 0
-// means the first message. The root is nil if the path is invalid. Without byText, as before
-// rule.DeclaredMessageIndexes, indexes count the descriptor's messages.
-func (f *file) follow(path []byte, byText bool) (r *root, size int) {
+// means the first message. The root is nil if the path is invalid.
+func (f *file) follow(path []byte) (r *root, size int) {
 	count, size := binary.Varint(path)
 	if size <= 0 || count < 0 {
 		return nil, 0
@@ -85,7 +83,7 @@ func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 	for siblings := f.descriptor.Messages(); count > 0; count-- {
 		position, n := binary.Varint(path[size:])
 		m = declared(siblings, position, f.unwritten)
-		if m == nil || !byText {
+		if m == nil {
 			m = numbered(siblings, position)
 		}
 		if n <= 0 || m == nil {
@@ -108,7 +106,7 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	// precedes the body, and without one the usual message applies.
 	prefixBytes := 0
 	switch {
-	case frame.Given && decode.HasGlueHeader(data) && rule.Applies(rule.GlueHeaders, d.Options.Rules): // no field has the tag 3
+	case frame.Given && decode.HasGlueHeader(data): // no field has the tag 3
 		index, n := binary.Uvarint(data[decode.GlueBytes:])
 		r, prefixBytes = f.usual, decode.GlueBytes+n
 		if n <= 0 || index != f.glueIndex {
@@ -119,9 +117,9 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	case frame.Given || (frame.InHeader && len(frame.Rest) == 0):
 		r = f.usual
 	case frame.InHeader:
-		r, _ = f.follow(frame.Rest, rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
+		r, _ = f.follow(frame.Rest)
 	default:
-		r, prefixBytes = f.follow(data[frame.At:], rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
+		r, prefixBytes = f.follow(data[frame.At:])
 	}
 
 	switch {

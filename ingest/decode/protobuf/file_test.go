@@ -24,33 +24,31 @@ func TestMessagePathsCountTheMessagesOfTheText(t *testing.T) {
 	for _, c := range []struct {
 		text     string
 		position byte
-		rules    decode.Rules
 		want     string
 	}{
-		{withMap, 0, 0, "a=7"},
-		{withMap, 1, 0, "b=7"},
-		{withMap, 2, 0, "b=7"}, // only a serializer that counts the map's entry writes this
-		{withMap, 1, decode.SecondRules, "a=7"},
-		{withBoth, 0, 0, "a=7"},
-		{withBoth, 1, 0, "b=7"},
-		{printed, 1, 0, "a=7"},
-		{printed, 2, 0, "b=7"},
-		{descriptor, 1, 0, "a=7"},
-		{descriptor, 2, 0, "b=7"},
+		{withMap, 0, "a=7"},
+		{withMap, 1, "b=7"},
+		{withMap, 2, "b=7"}, // only a serializer that counts the map's entry writes this
+		{withBoth, 0, "a=7"},
+		{withBoth, 1, "b=7"},
+		{printed, 1, "a=7"},
+		{printed, 2, "b=7"},
+		{descriptor, 1, "a=7"},
+		{descriptor, 2, "b=7"},
 	} {
 		value := append([]byte(prefix+"\x04\x00"), 2*c.position, 0x08, 7)
-		if got := decodetest.Outcome(registered(c.text, abc, decode.Options{Rules: c.rules}), decode.Record{Value: value}); got != c.want {
-			t.Errorf("%s: position %d under rules %d: got %s, want %s", c.text, c.position, c.rules, got, c.want)
+		if got := decodetest.Outcome(registered(c.text, abc, decode.Options{}), decode.Record{Value: value}); got != c.want {
+			t.Errorf("%s: position %d: got %s, want %s", c.text, c.position, got, c.want)
 		}
 	}
 }
 
-func TestBytesAndStringsArePromotedInEditionTwo(t *testing.T) {
+func TestBytesAndStringsArePromoted(t *testing.T) {
 	const text, table = proto3 + `message M { bytes a = 1; string b = 2; }`, "a string null; b binary null"
 	r := decode.Record{Value: []byte(prefix + "\x00\x0a\x03Ann\x12\x04Anna")}
-	for edition, want := range map[int]string{1: "a=QW5u b=Anna", 2: "a=Ann b=QW5uYQ=="} {
-		if got := decodetest.Outcome(registered(text, table, decode.Options{Edition: edition}), r); got != want {
-			t.Errorf("edition %d: got %s, want %s", edition, got, want)
+	for asBase64, want := range map[bool]string{true: "a=QW5u b=Anna", false: "a=Ann b=QW5uYQ=="} {
+		if got := decodetest.Outcome(registered(text, table, decode.Options{Base64: asBase64}), r); got != want {
+			t.Errorf("base64 %t: got %s, want %s", asBase64, got, want)
 		}
 	}
 }

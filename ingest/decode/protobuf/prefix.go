@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 )
 
 // openValue is open for a value that is one message.
@@ -28,8 +27,7 @@ func (d *Decoder) openValue(data []byte) (r *root, body []byte, reason decode.Re
 		return r, body, ""
 	}
 	r, body, reason = d.open(d.values, data)
-	if reason == "" && d.Options.Given.Value != "" && rule.Applies(rule.RejectLengthPrefix, d.Options.Rules) &&
-		r.message.looksPrefixed(body) {
+	if reason == "" && d.Options.Given.Value != "" && r.message.looksPrefixed(body) {
 		d.Fault.Got = "a message with its length in front"
 		return nil, nil, d.Stop(decode.BadSyntax, -1, 0, "a bare message: set length_prefixed: true")
 	}

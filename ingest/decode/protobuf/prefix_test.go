@@ -14,8 +14,10 @@ import (
 const flowSchema = `syntax = "proto3"; message Flow { uint32 kind = 1; uint64 seen = 2; string name = 3; uint32 sequence = 4;
 	bytes source = 6; uint64 size = 9; }`
 
-func flows(rules decode.Rules, prefixed bool) *Decoder {
-	return must(New(decode.Options{Schema: decodetest.Table("kind int64 key; seen int64; sequence int64; size int64"), Rules: rules,
+const flowTable = "kind int64 key; seen int64; sequence int64; size int64"
+
+func flows(prefixed bool) *Decoder {
+	return must(New(decode.Options{Schema: decodetest.Table(flowTable),
 		Given: decode.Given{Value: flowSchema, LengthPrefixed: prefixed}}))
 }
 
@@ -27,22 +29,20 @@ func TestLengthPrefix(t *testing.T) {
 		flawless   = "\x08" + "\x08\x10\x20\x20\x80\x01\x48\x05"
 	)
 	for _, c := range []struct {
-		rules       decode.Rules
 		prefixed    bool
 		value, want string
 	}{
-		{0, true, "\x04" + flow, "kind=1 seen=0 sequence=0 size=5"},
-		{0, true, "\x00", "kind=0 seen=0 sequence=0 size=0"},
-		{0, true, flow, "!bad_syntax remove length_prefixed"},
-		{0, true, "\x04" + flow + "\x04" + flow, `!bad_syntax rows: "."`},
-		{0, false, "\x04" + flow, "!bad_syntax set length_prefixed"},
-		{0, false, "\x04" + flow + "\x04" + flow, "!bad_syntax set length_prefixed"},
-		{0, false, binaryName, "!bad_syntax set length_prefixed"},
-		{decode.ThirdRules, false, binaryName, "kind=0 seen=0 sequence=0 size=4458"},
-		{0, false, flawless, "kind=8 seen=32 sequence=128 size=5"},
-		{0, false, "", "kind=0 seen=0 sequence=0 size=0"},
+		{true, "\x04" + flow, "kind=1 seen=0 sequence=0 size=5"},
+		{true, "\x00", "kind=0 seen=0 sequence=0 size=0"},
+		{true, flow, "!bad_syntax remove length_prefixed"},
+		{true, "\x04" + flow + "\x04" + flow, `!bad_syntax rows: "."`},
+		{false, "\x04" + flow, "!bad_syntax set length_prefixed"},
+		{false, "\x04" + flow + "\x04" + flow, "!bad_syntax set length_prefixed"},
+		{false, binaryName, "!bad_syntax set length_prefixed"},
+		{false, flawless, "kind=8 seen=32 sequence=128 size=5"},
+		{false, "", "kind=0 seen=0 sequence=0 size=0"},
 	} {
-		if got := decodetest.Outcome(flows(c.rules, c.prefixed), decode.Record{Value: []byte(c.value)}); !decodetest.Matches(got, c.want) {
+		if got := decodetest.Outcome(flows(c.prefixed), decode.Record{Value: []byte(c.value)}); !decodetest.Matches(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
@@ -67,12 +67,14 @@ func TestLengthPrefixIsToldFromChance(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	random, old, d := rand.New(rand.NewPCG(1, 2)), flows(decode.ThirdRules, false), flows(0, false)
+	random, d := rand.New(rand.NewPCG(1, 2)), flows(false)
+	unchecked := registered(flowSchema, flowTable, decode.Options{}) // a record with a schema id is never checked for a length
 	outcome := func(d *Decoder, value []byte) string { return decodetest.Outcome(d, decode.Record{Value: value}) }
-	lookalikes, misreadBefore := 0, 0
+	asBare := func(value []byte) string { return outcome(unchecked, append([]byte(prefix+"\x00"), value...)) }
+	lookalikes, misread := 0, 0
 	for i := range 40_000 {
 		bare := randomFlow(random, i%2 == 0)
-		want, prefixed := outcome(old, bare), protowire.AppendBytes(nil, bare)
+		want, prefixed := asBare(bare), protowire.AppendBytes(nil, bare)
 		if got := outcome(d, bare); got != want {
 			t.Errorf("the bare message %x: got %s, want %s", bare, got, want)
 		}
@@ -82,12 +84,12 @@ func TestLengthPrefixIsToldFromChance(t *testing.T) {
 		if got := outcome(d, prefixed); got != want && !strings.Contains(got, "length_prefixed") && len(bare) > 0 {
 			t.Errorf("the prefixed message %x: got %s, want %s", prefixed, got, want)
 		}
-		if got := outcome(old, prefixed); got != want && got[0] != '!' {
-			misreadBefore++
+		if got := asBare(prefixed); got != want && got[0] != '!' {
+			misread++
 		}
 	}
-	t.Log(lookalikes, misreadBefore)
-	if lookalikes < 100 || misreadBefore < 20 {
-		t.Errorf("only %d bare messages start with their length, and the old rules misread only %d", lookalikes, misreadBefore)
+	t.Log(lookalikes, misread)
+	if lookalikes < 100 || misread < 20 {
+		t.Errorf("only %d bare messages start with their length, and only %d prefixed ones would be misread", lookalikes, misread)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -25,7 +24,7 @@ func (c *Converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *Rejec
 	}
 	rowsBefore, bytesBefore := rows.Rows(), measure()
 	recorded := r.Timestamp.UnixMilli()
-	limit := c.batchRowsLimit(r)
+	limit := batchRowsLimit(r)
 	c.ops = c.ops[:0]
 
 	// The limits are checked after each element, because a small record can expand to more rows than
@@ -77,10 +76,7 @@ const smallCellBytes = 64 << 10
 const expandedBatchBytesMax = 52 << 20
 
 // batchRowsLimit returns the bytes that the rows of a batch may have.
-func (c *Converter) batchRowsLimit(r *kgo.Record) int64 {
-	if !rule.Applies(rule.LargerBatches, c.row.Options.Rules) {
-		return RecordBytesMax
-	}
+func batchRowsLimit(r *kgo.Record) int64 {
 	return int64(max(RecordBytesMax, expandedBatchBytesMax-KafkaBytes(r)))
 }
 

@@ -86,8 +86,6 @@ func batchSettings(name string) Settings {
 			}
 		case "unmapped":
 			s.Fields = map[string]string{}
-		case "rules3":
-			s.Rules = decode.ThirdRules
 		case "hash":
 			s.Transforms.Hash, s.Transforms.Secret = []string{"db"}, "secret"
 		case "drop":
@@ -148,14 +146,12 @@ var batchCases = []struct{ settings, value, want string }{
 	{"strict", `{"in":{"data":[{"id":1},{"id":2,"more":1}]}}`, "!unknown_field element 1"},
 	{"evolve", `{"in":{"data":[{"id":1},{"id":2,"more":1}]}}`, batchNeeds + "more:int64"},
 	{"evolve", `{"x":1,"y":null,"old":[{}],"in":{"n":"a","data":[{"id":1}]}}`, batchNeeds + "x:int64 in_n:string"},
-	{"evolve rules3", `{"x":1,"db":"x","in":{"data":[{"id":1},{"id":2}]}}`, twoRows},
 	{"nested", groups(group("x", 1, 2), `{"in":{"data":[]}}`, `{"db":[]}`, "null", group("y", 3)), threeRows},
 	{"nested", groups(group("x", 1), `{"in":{"data":[{"id":2}]}}`), "id=1 db=x i=0; id=2 i=1"},
 	{"nested", groups(`{"in":{"data":[]}}`), "!no_row"},
 	{"nested", groups(`{"in":{"date":[{"id":1}]}}`), "!envelope without that field"},
 	{"nested", groups(group("x", 1), "7"), "!envelope"},
 	{"nested", groups(group("x", 1), `{"db":[],"in":{"data":[{"id":2}]}}`), "!bad_type an array for element 1 at byte 53"},
-	{"nested rules3", groups(group("x", 1)), "!envelope"},
 	{"nested drop", groups(group("x", 1), group("y", 2)), twoBareRows},
 	{"nested drop evolve", groups(group("x", 1), group("y", 2)), twoBareRows},
 	{"nested strict", groups(`{"db":"x","more":1,"in":{"data":[{"id":1},{"id":2}]}}`), twoRows},
@@ -195,7 +191,7 @@ var batchCases = []struct{ settings, value, want string }{
 }
 
 func TestPathsLeadIntoAttributes(t *testing.T) {
-	s := Settings{Options: decode.Options{Format: "otlp-logs", Rows: ".", Edition: 2, Add: map[string]string{"i": "index"},
+	s := Settings{Options: decode.Options{Format: "otlp-logs", Rows: ".", Add: map[string]string{"i": "index"},
 		Fields: map[string]string{"route": `attributes.http\.route`}, Drop: []string{`attributes.user\.email`}}}
 	value := `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"attributes":[{"key":"http.route","value":{"stringValue":"/pay"}},` +
 		`{"key":"user.email","value":{"stringValue":"ann"}}]}]}]}]}`
@@ -280,18 +276,14 @@ func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
 		t.Skip("slow")
 	}
 	value := `{"db":"` + strings.Repeat("x", 6000) + `","in":{"data":[` + strings.Repeat(`{"id":1},`, 8191) + `{"id":1}]}}`
-	for rules, want := range map[decode.Rules]int{decode.FourthRules: 0, decode.FifthRules: 8192} {
-		settings, table := batchSettings(""), decodetest.Table(batchTable)
-		settings.Rules = rules
-		c, err := New(&settings, table, nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rows := batch.NewBuilder(table.Columns, 1)
-		_, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows)
-		if rows.Rows() != want {
-			t.Errorf("rules %d: got %d rows, want %d: %v", rules, rows.Rows(), want, why)
-		}
+	settings, table := batchSettings(""), decodetest.Table(batchTable)
+	c, err := New(&settings, table, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := batch.NewBuilder(table.Columns, 1)
+	if _, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows); rows.Rows() != 8192 {
+		t.Errorf("got %d rows, want 8192: %v", rows.Rows(), why)
 	}
 }
 

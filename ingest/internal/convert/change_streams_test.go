@@ -28,8 +28,8 @@ func expectChanges(t *testing.T, table string, s Settings, cases ...changeCase) 
 	}
 }
 
-func changeSettings(edition int) Settings {
-	return Settings{Options: decode.Options{Format: "debezium-json", Changes: true, Edition: edition}}
+func changeSettings() Settings {
+	return Settings{Options: decode.Options{Format: "debezium-json", Changes: true}}
 }
 
 func TestMongoDBEvents(t *testing.T) {
@@ -39,7 +39,7 @@ func TestMongoDBEvents(t *testing.T) {
 		return `{"before":null,"after":` + after + `,"updateDescription":null,"source":{},"op":"` + op + `"}`
 	}
 	created := event("c", strconv.Quote(`{"_id": {"$oid": "ab"},"n": {"$numberLong": "5"},"at": {"$date": 1},"__deleted": true}`))
-	s := changeSettings(1)
+	s := changeSettings()
 	s.Fields = map[string]string{"op": "op"}
 	expectChanges(t, table, s, []changeCase{
 		{"", created, "_id=ab n=5 op=c"},
@@ -57,14 +57,12 @@ func TestMongoDBEvents(t *testing.T) {
 	expectChanges(t, "_id string key; n int64 key; op string null", s, changeCase{key("7"), event("d", "null"), "!bad_key column n"})
 	s.Evolve, s.Drop = true, []string{"__deleted"}
 	expectChanges(t, table, s, changeCase{"", created, "needs _id:string n:int64 op:string at:timestamp"})
-	s.Edition, s.Op, s.Changes = 2, batch.Insert, false
+	s.Op, s.Changes = batch.Insert, false
 	expectChanges(t, table, s, changeCase{key(`"ab"`), event("d", "null"), "_id=ab op=d"}, changeCase{key("7"), "", "!no_row"})
-	s.Rules = decode.SecondRules
-	expectChanges(t, table, s, changeCase{"", created, "!envelope"}, changeCase{key("7"), "", "!bad_key"})
 }
 
 func TestOutboxPayloads(t *testing.T) {
-	s, payload := changeSettings(1), strconv.Quote(`{"id":1}`)
+	s, payload := changeSettings(), strconv.Quote(`{"id":1}`)
 	expectChanges(t, "id int64 key", s, changeCase{"", payload, "id=1"}, changeCase{"", `"text"`, "!envelope"},
 		changeCase{"", `{"schema":{"type":"string"},"payload":` + payload + "}", "id=1"})
 	s.Format, s.Given.Value = "debezium-avro", `["null","string"]`
@@ -77,7 +75,7 @@ func TestChangesAsCloudEvents(t *testing.T) {
 		return `{"specversion":"1.0","iodebeziumop":"` + op + `","iodebeziumtable":"` + origin + `","iodebeziumtsms":"1795176000000","data":` +
 			data + "}"
 	}
-	s := changeSettings(2)
+	s := changeSettings()
 	s.Fields = map[string]string{"origin": "source.table", "at": "source.ts_ms"}
 	expectChanges(t, table, s, changeCase{"", event("c", "a", `{"after":{"id":1}}`), "!envelope cloudevents: true"})
 	s.Transforms.CloudEvents, s.Transforms.Where = true, "origin = 'a'"
@@ -96,7 +94,7 @@ func TestDecimalsWithoutSchemas(t *testing.T) {
 		"text":   {"v=1234.00", "v=12.50", "v=1.00 n=1234"},
 		"base64": {"v=-26588.24", "!bad_type decimals: text", "!bad_type column n"},
 	} {
-		s := changeSettings(1)
+		s := changeSettings()
 		s.Decimals = setting
 		expectChanges(t, "v decimal(10,2) key; n int64 null", s, changeCase{"", `{"v":"1234"}`, want[0]},
 			changeCase{"", `{"v":"12.50"}`, want[1]}, changeCase{"", `{"v":1,"n":"1234"}`, want[2]})
@@ -111,26 +109,22 @@ func TestJSONSchemaConverter(t *testing.T) {
 			{"type":"null"},{"type":"number","title":"org.apache.kafka.connect.data.Decimal","connect.type":"bytes",
 			"connect.parameters":{"scale":"1"}}]}}}`
 	)
-	expectChanges(t, table, changeSettings(1), changeCase{"", framing + `{"v":1.5}`, "v=1.50"},
-		changeCase{"", framing + `{"v":"MDk="}`, "!unknown_schema kafka.schema_registry"})
-	for edition, day := range map[int]string{1: "1", 2: "1970-01-02"} {
-		o := changeSettings(edition).Options
-		o.Schema = decodetest.Table(table)
-		for _, o.Schemas = range []decode.Schemas{nil, decodetest.Schemas{{Number: 7}: {Type: decode.JSONSchema, Text: text}}} {
-			f, err := NewFormat(o)
-			if err != nil {
-				t.Fatal(err)
+	o := changeSettings().Options
+	o.Schema = decodetest.Table(table)
+	for _, o.Schemas = range []decode.Schemas{nil, decodetest.Schemas{{Number: 7}: {Type: decode.JSONSchema, Text: text}}} {
+		f, err := NewFormat(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range []changeCase{
+			{"", framing + `{"day":1,"v":"MDk="}`, "v=1234.50 day=1970-01-02"}, {framing + `{"v":"MDk="}`, "", "delete v=1234.50"},
+		} {
+			if o.Schemas == nil {
+				c.want = "not fetched yet"
 			}
-			for _, c := range []changeCase{
-				{"", framing + `{"day":1,"v":"MDk="}`, "v=1234.50 day=" + day}, {framing + `{"v":"MDk="}`, "", "delete v=1234.50"},
-			} {
-				if o.Schemas == nil {
-					c.want = "not fetched yet"
-				}
-				got := decodetest.Outcome(f, decode.Record{Key: c.record().Key, Value: c.record().Value})
-				if !strings.HasSuffix(got, c.want) {
-					t.Errorf("edition %d: got %s, want %s", edition, got, c.want)
-				}
+			got := decodetest.Outcome(f, decode.Record{Key: c.record().Key, Value: c.record().Value})
+			if !strings.HasSuffix(got, c.want) {
+				t.Errorf("got %s, want %s", got, c.want)
 			}
 		}
 	}
@@ -138,28 +132,26 @@ func TestJSONSchemaConverter(t *testing.T) {
 
 func TestUpperCaseNames(t *testing.T) {
 	for _, c := range []struct {
-		edition           int
 		names, drop, want string // each field's value is its name
 	}{
-		{2, "ID NAME", "", "id=ID name=NAME"},
-		{1, "id NAME", "", "needs id:string name:string NAME_2:string"},
-		{2, "ID NAME name", "", "needs id:string name:string NAME_2:string"},
-		{2, "ID Name", "", "needs id:string name:string Name_2:string"},
-		{2, "ID NAME", "NAME", "id=ID"},
-		{2, "ID CARD", "card", "id=ID"},
+		{"ID NAME", "", "id=ID name=NAME"},
+		{"ID NAME name", "", "needs id:string name:string NAME_2:string"},
+		{"ID Name", "", "needs id:string name:string Name_2:string"},
+		{"ID NAME", "NAME", "id=ID"},
+		{"ID CARD", "card", "id=ID"},
 	} {
 		var members, pairs []string
 		body := ""
 		for name := range strings.FieldsSeq(c.names) {
 			members, pairs, body = append(members, `"`+name+`":"`+name+`"`), append(pairs, name, `"string"`), body+avroText(name)
 		}
-		s := changeSettings(c.edition)
+		s := changeSettings()
 		s.Evolve, s.Drop = true, strings.Fields(c.drop)
 		expectChanges(t, "id string key; name string null", s, changeCase{"", "{" + strings.Join(members, ",") + "}", c.want})
 		s.Format, s.Given.Value = "debezium-avro", avroRecord("R", pairs...)
 		expectChanges(t, "id string key; name string null", s, changeCase{"", body, c.want})
 	}
-	expectChanges(t, "id int64 key", changeSettings(2), changeCase{"", `{"id":1,"ID":2}`, "id=1"}, changeCase{`{"ID":2}`, "", "delete id=2"})
+	expectChanges(t, "id int64 key", changeSettings(), changeCase{"", `{"id":1,"ID":2}`, "id=1"}, changeCase{`{"ID":2}`, "", "delete id=2"})
 }
 
 func TestPathsIntoJSONText(t *testing.T) {
@@ -181,8 +173,6 @@ func TestPathsIntoJSONText(t *testing.T) {
 		if strings.HasPrefix(format, "debezium") { // a kept column needs no value
 			expectChanges(t, "id int64 key; n int64", s, changeCase{"", f.write("__debezium_unavailable_value"), "id=1 n=0"})
 		}
-		s.Rules = decode.SecondRules
-		expectChanges(t, table, s, changeCase{"", good, "!bad_type"})
 	}
 }
 
@@ -194,10 +184,7 @@ func TestInfiniteDates(t *testing.T) {
 		"!out_of_range":  "-2147472690",
 	} {
 		for form := range strings.FieldsSeq(forms) {
-			expectChanges(t, "day date key", changeSettings(1), changeCase{"", `{"day":` + form + "}", want})
+			expectChanges(t, "day date key", changeSettings(), changeCase{"", `{"day":` + form + "}", want})
 		}
 	}
-	old := changeSettings(1)
-	old.Rules = decode.SecondRules
-	expectChanges(t, "day date key", old, changeCase{"", `{"day":-2147472692}`, "!out_of_range"})
 }

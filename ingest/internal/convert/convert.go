@@ -19,6 +19,7 @@ type Settings struct {
 	Transforms       transform.Options
 	Bounds           []Bounds // a row is checked against them in this order
 	SkipsTruncations bool
+	SourcesUnchecked bool // as in ingest.Settings
 }
 
 // Converter converts records to the rows of one schema, or rejects them. It is not safe for concurrent
@@ -61,7 +62,7 @@ func New(settings *Settings, table *schema.Schema, client *registry.Client, mirr
 	options.IgnoreDroppedColumns()
 	schemas := NewSchemas(&options, client)
 	options.Schemas = schemas
-	source := &sourceCheck{mirrors: mirrors}
+	source := &sourceCheck{mirrors: mirrors, enforces: !settings.SourcesUnchecked}
 	options.Check = source
 
 	transforms, err := transform.New(settings.Transforms, options, NewFormat)

@@ -40,21 +40,15 @@ func TestHashedFieldReachesNoOtherColumn(t *testing.T) {
 		{column: "list<map<string,json>>", path: "$.all", value: `{"all":[{"id":1,"pad":"` + long + `","user":` + user + "}]}",
 			want: `v=[{"id":1,"pad":"` + long + `","user":{"n":2}}]`, edit: func(s *Settings) { s.Rows = "all" }},
 	} {
-		s := Settings{Options: decode.Options{Edition: 2, Fields: map[string]string{"mail": "user.mail", "v": cmp.Or(c.path, "user")}},
+		s := Settings{Options: decode.Options{Fields: map[string]string{"mail": "user.mail", "v": cmp.Or(c.path, "user")}},
 			Transforms: transform.Options{Hash: []string{"mail"}}}
 		if c.edit != nil {
 			c.edit(&s)
 		}
-		convert := func() string {
-			got := convertedRows(t, "id int64 key; mail string; v "+c.column+" null", s, &kgo.Record{Value: []byte(cmp.Or(c.value, row))})
-			return strings.ReplaceAll(got, string(s.Transforms.Secret.Hash(schema.String, []byte("77"))), "HASH")
-		}
-		if got, want := convert(), strings.TrimSpace("id=1 mail=HASH "+c.want); got != want {
+		got := convertedRows(t, "id int64 key; mail string; v "+c.column+" null", s, &kgo.Record{Value: []byte(cmp.Or(c.value, row))})
+		got = strings.ReplaceAll(got, string(s.Transforms.Secret.Hash(schema.String, []byte("77"))), "HASH")
+		if want := strings.TrimSpace("id=1 mail=HASH " + c.want); got != want {
 			t.Errorf("%s from %s: got %s, want %s", c.column, c.path, got, want)
-		}
-		s.Rules = decode.FourthRules
-		if got := convert(); !strings.Contains(got, "77") && !strings.HasPrefix(got, "needs") {
-			t.Errorf("%s from %s: older rules have changed their outcome to %s", c.column, c.path, got)
 		}
 	}
 }
@@ -89,7 +83,7 @@ func TestHashedFieldStaysHiddenInAnotherLetterCase(t *testing.T) {
 		{column: "json", path: "before.user", value: `{"op":"u","source":{},"before":` + row + `,"after":` + row + "}", want: `v={"n":2}`,
 			edit: func(s *Settings) { s.Format = "debezium-json" }},
 	} {
-		s := Settings{Options: decode.Options{Edition: 2, Fields: map[string]string{"mail": "user.mail"}},
+		s := Settings{Options: decode.Options{Fields: map[string]string{"mail": "user.mail"}},
 			Transforms: transform.Options{Hash: []string{"mail"}}}
 		if c.path == "" {
 			s.Rescue = "v"
@@ -99,16 +93,10 @@ func TestHashedFieldStaysHiddenInAnotherLetterCase(t *testing.T) {
 		if c.edit != nil {
 			c.edit(&s)
 		}
-		convert := func() string {
-			record := &kgo.Record{Value: []byte(cmp.Or(c.value, row))}
-			return convertedRows(t, "id int64 key; mail string null; v "+c.column+" null", s, record)
-		}
-		if got, want := convert(), strings.TrimSpace("id=1 "+c.want); got != want {
+		record := &kgo.Record{Value: []byte(cmp.Or(c.value, row))}
+		got := convertedRows(t, "id int64 key; mail string null; v "+c.column+" null", s, record)
+		if want := strings.TrimSpace("id=1 " + c.want); got != want {
 			t.Errorf("%s from %q of %s: got %s, want %s", c.column, c.path, c.value, got, want)
-		}
-		s.Rules = decode.FifthRules
-		if got := convert(); !strings.Contains(got, "77") {
-			t.Errorf("%s from %q of %s: older rules have changed their outcome to %s", c.column, c.path, c.value, got)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestKeyFormatHoldsInEveryFormat(t *testing.T) {
 	} {
 		for _, format := range append(plainFormats, "debezium-avro") {
 			for _, add := range []map[string]string{nil, {"id": "key"}} {
-				o := decode.Options{Format: format, KeyFormat: c.format, Add: add, Edition: 2}
+				o := decode.Options{Format: format, KeyFormat: c.format, Add: add}
 				got := tombstoneOutcome(t, "id "+c.kind+" key; value string null", o, c.key)
 				if got != c.want && got[:1] != c.want {
 					t.Errorf("%s, add %v, %s key %q for %s: got %s, want %s", format, add, c.format, c.key, c.kind, got, c.want)
@@ -70,7 +70,7 @@ func TestKeysInBinaryNameTheSetting(t *testing.T) {
 	}
 }
 
-func TestAddedKeyLosesItsFramingInEditionTwo(t *testing.T) {
+func TestAddedKeyLosesItsFraming(t *testing.T) {
 	const header = "\x00\x00\x00\x00\x07"
 	for _, c := range []struct{ kind, key, want string }{
 		{"string", `Oslo`, "Oslo"},
@@ -97,7 +97,7 @@ func TestAddedKeyLosesItsFramingInEditionTwo(t *testing.T) {
 			if c.key[0] == 0 && (format == "avro" || format == "protobuf" || format == "json-schema" && c.key == header+`"5"`) {
 				continue // it names a schema
 			}
-			o := decode.Options{Format: format, Add: map[string]string{"city": "key"}, Edition: 2, RefuseUnknownFields: true}
+			o := decode.Options{Format: format, Add: map[string]string{"city": "key"}, RefuseUnknownFields: true}
 			table, want := "city "+c.kind+" key; value string null", c.want
 			if want[0] != '!' {
 				want = "delete city=" + want
@@ -105,23 +105,12 @@ func TestAddedKeyLosesItsFramingInEditionTwo(t *testing.T) {
 			if got := tombstoneOutcome(t, table, o, c.key); !decodetest.Matches(got, want) {
 				t.Errorf("%s, key %q: got %s, want %s", format, c.key, got, want)
 			}
-			o.Edition = 1
+			o.KeyFormat = decode.TextKeys
 			if c.kind == "string" {
 				if got := tombstoneOutcome(t, table, o, c.key); got != "delete city="+c.key {
-					t.Errorf("%s in edition 1, key %q: got %s", format, c.key, got)
+					t.Errorf("%s with key_format: text, key %q: got %s", format, c.key, got)
 				}
 			}
 		}
-	}
-}
-
-func TestKeysKeepTheirVerdictsUnderOlderRules(t *testing.T) {
-	o := decode.Options{Rules: decode.SecondRules, Add: map[string]string{"id": "key"}}
-	if got := tombstoneOutcome(t, "id int64 key", o, "7"); !decodetest.Matches(got, "!bad_key") {
-		t.Errorf("a bare key for an added column: got %s", got)
-	}
-	o = decode.Options{Rules: decode.SecondRules, Format: "avro"}
-	if got := tombstoneOutcome(t, "id int64 key", o, longKey(2)); !decodetest.Matches(got, "!unknown_schema") {
-		t.Errorf("a key in binary: got %s", got)
 	}
 }

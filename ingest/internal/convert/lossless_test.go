@@ -31,8 +31,8 @@ var waysIn = map[string]wayIn{
 		`{"type":"insert","data":{"id":1,"v":%s}}`},
 }
 
-func (w wayIn) convert(t *testing.T, kind, value, rescue string, rules decode.Rules) string {
-	w.options.Rescue, w.options.Rules = rescue, rules
+func (w wayIn) convert(t *testing.T, kind, value, rescue string) string {
+	w.options.Rescue = rescue
 	table := "id int64 key; v " + fmt.Sprintf(w.column, kind) + " null; x json null"
 	return convertedRows(t, table, Settings{Options: w.options}, &kgo.Record{Value: fmt.Appendf(nil, w.record, value)})
 }
@@ -49,11 +49,11 @@ func TestValueFitsOnlyIfItConvertsBack(t *testing.T) {
 	} {
 		for name, way := range waysIn {
 			for value := range strings.FieldsSeq(c.fitting + " " + c.changed) {
-				lossy := way.convert(t, c.kind, value, "", decode.FifthRules)
-				if old := way.convert(t, c.kind, value, "x", decode.FourthRules); old != lossy || !strings.Contains(old, "v=") {
-					t.Errorf("%s: %s as %s: got %s without rescue, and %s under older rules", name, value, c.kind, lossy, old)
+				lossy := way.convert(t, c.kind, value, "")
+				if !strings.Contains(lossy, "v=") {
+					t.Errorf("%s: %s as %s: got %s without rescue", name, value, c.kind, lossy)
 				}
-				got := way.convert(t, c.kind, value, "x", decode.FifthRules)
+				got := way.convert(t, c.kind, value, "x")
 				if strings.Contains(" "+c.fitting+" ", " "+value+" ") {
 					if got != lossy {
 						t.Errorf("%s: %s as %s: got %s, want %s", name, value, c.kind, got, lossy)
@@ -115,7 +115,7 @@ func TestEveryPrintedFloatFits(t *testing.T) {
 		double := math.Ldexp(r.NormFloat64(), r.IntN(200)-100)
 		for kind, v := range map[string]float64{"float64": double, "float32": float64(float32(double))} {
 			values := fmt.Sprintf("%v,%.9[1]g,%.15[1]g,%.16[1]g,%.17[1]g,%.18[1]e,%[1]f,%v", v, float32(v))
-			if got := waysIn["list"].convert(t, kind, values, "x", decode.FifthRules); strings.Contains(got, "x=") {
+			if got := waysIn["list"].convert(t, kind, values, "x"); strings.Contains(got, "x=") {
 				t.Fatalf("%s as %s: got %s", values, kind, got)
 			}
 		}

@@ -16,7 +16,6 @@ import (
 	"nyala/ingest/decode/debezium"
 	"nyala/internal/ingest/translate/envelope"
 	"nyala/internal/mirror"
-	"nyala/internal/rule"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -56,7 +55,7 @@ type sourceCheck struct {
 	only    string   // the envelope's
 	mirrors Mirrors  // nil: local is the history, and nothing is reported
 	local   *mirror.History
-	// enforces is false under the rules of earlier releases, whose outcomes must not change.
+	// enforces is false with Settings.SourcesUnchecked, because those records are already stored.
 	enforces bool
 	reports  bool
 	topic    offsets.TopicID             // set by Watch, to record each source table's first event
@@ -114,7 +113,6 @@ func (s *sourceCheck) init(row *decode.Row, o *decode.Options) {
 	}
 
 	s.guard = guard
-	s.enforces = rule.Applies(rule.SourceChecks, o.Rules)
 	s.local = &mirror.History{}
 	s.known = map[string]mirror.Outcome{}
 }

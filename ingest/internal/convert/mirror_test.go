@@ -75,10 +75,10 @@ func wantGuarded(t *testing.T, s Settings, want string, records ...changeCase) {
 
 func enveloped(like string) Settings {
 	if like == "debezium" {
-		return changeSettings(2)
+		return changeSettings()
 	}
 	return Settings{Options: decode.Options{Envelope: &decode.ChangeEnvelope{Like: like}, Rows: decode.WholeValue,
-		Changes: true, Edition: 2}}
+		Changes: true}}
 }
 
 // sourceForms has an insert of each source. In it, %T is the table, %N the key's names, and %K the key.
@@ -109,7 +109,7 @@ func TestEventsOfAnotherSourceTable(t *testing.T) {
 		s.Source.Shared = true
 		wantGuarded(t, s, "no_row row", other, own)
 	}
-	s, tombstone := changeSettings(2), changeCase{key: `{"id":1}`}
+	s, tombstone := changeSettings(), changeCase{key: `{"id":1}`}
 	s.Source.Table = "d.t"
 	wantGuarded(t, s, "row envelope no_row +other_table", tombstone, sourceInsert("debezium", "u", "id"), tombstone)
 	s.Source.Shared = true
@@ -126,20 +126,20 @@ func TestEventsWithAnotherKey(t *testing.T) {
 		wantGuarded(t, s, "row +wider_key", wider)
 		wantGuarded(t, s, "row", sourceInsert(form, "t", "n"))
 		wantGuarded(t, s, "row row +changed_key", sourceInsert(form, "t", "n"), wider)
-		s.Rules = decode.FourthRules
+		s.SourcesUnchecked = true
 		wantGuarded(t, s, "row row", first, wider)
-		s.Rules, s.Source.Key = 0, []string{"id"}
+		s.SourcesUnchecked, s.Source.Key = false, []string{"id"}
 		wantGuarded(t, s, "bad_key +other_key", wider)
 		s.Source.Key = []string{"n", "id"}
 		wantGuarded(t, s, "row row", first, wider)
 	}
-	wantGuarded(t, changeSettings(2), "row bad_key +other_key", sourceInsert("debezium", "t", "id"), changeCase{key: `{"id":1,"n":2}`})
+	wantGuarded(t, changeSettings(), "row bad_key +other_key", sourceInsert("debezium", "t", "id"), changeCase{key: `{"id":1,"n":2}`})
 	keyless := changeCase{key: `{"_uuid":"1"}`, value: sourceInsert("maxwell", "t").value}
 	wantGuarded(t, enveloped("maxwell"), "row bad_key +other_key", sourceInsert("maxwell", "t", "id"), keyless)
 }
 
 func TestSourceOfAvroEvents(t *testing.T) {
-	s := changeSettings(2)
+	s := changeSettings()
 	s.Format, s.Given.Key = "debezium-avro", avroRecord("K", "id", `"long"`, "n", `"long"`)
 	s.Given.Value = avroRecord("E", "after", avroRecord("R", "id", `"long"`), "op", `"string"`,
 		"source", avroRecord("S", "ts_ms", `"long"`, "db", `"string"`, "table", `["null","string"]`))
@@ -207,7 +207,10 @@ func FuzzSourceOfEvents(f *testing.F) {
 	table := decodetest.Table("id int64 key; a string null")
 	f.Fuzz(func(t *testing.T, like, key, value string) {
 		s := enveloped(like)
-		s.Evolve, s.Edition = true, 1 // which needs no registry
+		s.Evolve = true
+		if strings.HasPrefix(key, "\x00") || strings.HasPrefix(value, "\x00") {
+			t.Skip("a schema id waits for a registry")
+		}
 		c, err := New(&s, table, nil, &localMirrors{})
 		if err != nil {
 			t.Skip(err)

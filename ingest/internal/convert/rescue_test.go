@@ -21,7 +21,7 @@ const rescueTable = "id int64 key; age int32 null; at timestamp null; code int64
 
 // rescueSettings has rescue into x, and the variations that the words name.
 func rescueSettings(words string) Settings {
-	s := Settings{Options: decode.Options{Rescue: "x", Edition: 2, Fields: map[string]string{"code": "error.code", "mail": "user.mail"}}}
+	s := Settings{Options: decode.Options{Rescue: "x", Fields: map[string]string{"code": "error.code", "mail": "user.mail"}}}
 	for word := range strings.FieldsSeq(words) {
 		switch key, value, _ := strings.Cut(word, "="); key {
 		case "format":

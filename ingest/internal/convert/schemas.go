@@ -19,8 +19,8 @@ import (
 // between conversions. No chunk is therefore open while it waits for the registry.
 type Schemas struct {
 	registry *registry.Client // nil if none is configured
-	// optional is set for json-schema, and for debezium-json in edition 1, which do not require a
-	// registry. Without one, a schema is unknown instead of blocking its partition.
+	// optional is set for json-schema, which does not require a registry. Without one, a schema is
+	// unknown instead of blocking its partition.
 	optional bool
 	// answers holds the registry's responses for the current records; a nil value means that the
 	// schema does not exist. The client's cache is not enough: it may evict a schema before the
@@ -31,8 +31,7 @@ type Schemas struct {
 
 // NewSchemas returns the schemas for a format with these options. client may be nil.
 func NewSchemas(o *decode.Options, client *registry.Client) *Schemas {
-	format := recordformat.Of(o.Format)
-	return &Schemas{registry: client, optional: format.JSONSchemas || (format.InlineSchemas && !o.Edition2())}
+	return &Schemas{registry: client, optional: recordformat.Of(o.Format).JSONSchemas}
 }
 
 // answersMax bounds the answers that a converter keeps.

@@ -10,7 +10,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/rounding"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -63,7 +62,7 @@ func newTimeBounds(o *Settings, s *schema.Schema) (ofDeletes, ofWrites []*timeBo
 		if ahead := check.ForDeletes(); ahead != nil {
 			ofDeletes = append(ofDeletes, ahead.forRecords(o))
 		}
-		if ofKeys := bounds.forKeysOfDeletes(o, s); ofKeys != nil {
+		if ofKeys := bounds.forKeysOfDeletes(s); ofKeys != nil {
 			ofDeletes = append(ofDeletes, ofKeys)
 		}
 	}
@@ -93,8 +92,8 @@ func (p *TimeCheck) forRecords(o *Settings) *timeBounds {
 //
 // With a wrong unit, the rows become dead letters. Their deletes must do so too. Otherwise they would
 // miss, and a replay with the right unit would store the deleted rows.
-func (p *timeBounds) forKeysOfDeletes(o *Settings, s *schema.Schema) *timeBounds {
-	if p.isDate || p.copied || !slices.Contains(s.Key, p.Position) || !rule.Applies(rule.MisreadDeletes, o.Rules) {
+func (p *timeBounds) forKeysOfDeletes(s *schema.Schema) *timeBounds {
+	if p.isDate || p.copied || !slices.Contains(s.Key, p.Position) {
 		return nil
 	}
 	ofKeys := *p

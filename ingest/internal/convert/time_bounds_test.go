@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -42,11 +41,6 @@ func TestTimeBounds(t *testing.T) {
 	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
 	day := 24 * time.Hour
 	inUnit := func(at time.Time, unit time.Duration) string { return fmt.Sprint(at.UnixNano() / int64(unit)) }
-	first := func(unit decode.Unit) Settings { // later rules already reject years after 9999
-		s := bounded(unit)
-		s.Rules = decode.FirstRules
-		return s
-	}
 	text := func(at time.Time) string { return `"` + at.Format(time.RFC3339Nano) + `"` }
 	for _, c := range []struct {
 		name     string
@@ -65,10 +59,10 @@ func TestTimeBounds(t *testing.T) {
 			[]string{"too_far_ahead: ", "400 days after", "want at most 366 days", "raise future"}},
 		{"seconds as ms", bounded(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Second),
 			[]string{"too_old: ", "1970-01-21", "numbers are read as ms", "as s it would be 2026-12-18T07:00:00"}},
-		{"microseconds as ms", first(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Microsecond),
-			[]string{"too_far_ahead: ", "as us it would be 2026-12-18"}},
-		{"nanoseconds as us", first(decode.Microseconds), schema.Timestamp, now, inUnit(now, time.Nanosecond),
-			[]string{"too_far_ahead: ", "as ns it would be 2026-12-18"}},
+		{"microseconds as ms", bounded(decode.Milliseconds), schema.Timestamp, now, inUnit(now, time.Microsecond),
+			[]string{"out_of_range: "}},
+		{"nanoseconds as us", bounded(decode.Microseconds), schema.Timestamp, now, inUnit(now, time.Nanosecond),
+			[]string{"out_of_range: "}},
 		{"a column's own unit", Settings{Options: decode.Options{Times: map[string]decode.TimeForm{"at": {Unit: decode.Seconds}}},
 			Bounds: rangeBounds(1, 0)}, schema.Timestamp, now, text(now.Add(-day)), []string{"read as s ", "24h0m0s before"}},
 		{"a backfill with the times of then", bounded(decode.Milliseconds), schema.Timestamp, now.Add(-5000 * day),
@@ -107,9 +101,8 @@ func TestTimeBounds(t *testing.T) {
 func TestDeleteIsRejectedOnlyForAnotherUnit(t *testing.T) {
 	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
 	old := time.Date(2005, 1, 1, 0, 0, 0, 0, time.UTC)
-	earlierRules, onlyPast := bounded(decode.Milliseconds), Settings{Bounds: rangeBounds(microsPerDay, 0)}
+	onlyPast := Settings{Bounds: rangeBounds(microsPerDay, 0)}
 	wide := Settings{Bounds: rangeBounds(15_000*microsPerDay, 400*microsPerDay)}
-	earlierRules.Rules = decode.Rules(rule.MisreadDeletes - 1)
 
 	for _, c := range []struct {
 		name     string
@@ -130,7 +123,6 @@ func TestDeleteIsRejectedOnlyForAnotherUnit(t *testing.T) {
 		{"milliseconds as us", bounded(decode.Microseconds), now, now.UnixMilli(), "as ms it would be 2026-12-18"},
 		{"no bounds, which accept the row too", Settings{}, now, now.Unix(), ""},
 		{"no timestamp, which accepts the row too", bounded(decode.Milliseconds), time.UnixMilli(-1), now.Unix(), ""},
-		{"earlier rules", earlierRules, now, now.Unix(), ""},
 	} {
 		s := timeTable(schema.Timestamp)
 		c.settings.Changes = true

@@ -9,7 +9,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/recordformat"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -38,7 +37,7 @@ type deleteEvent struct {
 // newRepeatedDeletes returns nil if every tombstone is applied.
 func newRepeatedDeletes(o *decode.Options, s *schema.Schema) *repeatedDeletes {
 	hasRowVersions := s.VersionColumn() >= 0 && s.CellVersionsColumn() < 0
-	if !hasRowVersions || !recordformat.Of(o.Format).Debezium || !rule.Applies(rule.SkipRepeatedDeletes, o.Rules) {
+	if !hasRowVersions || !recordformat.Of(o.Format).Debezium {
 		return nil
 	}
 	return &repeatedDeletes{version: s.VersionColumn(), last: map[topicPartition]deleteEvent{}}

@@ -21,26 +21,24 @@ func avroSettings(kind string) Settings {
 	return Settings{Options: decode.Options{Format: "avro", Given: decode.Given{Value: avroRecord("R", "v", kind)}, TimeZone: "Asia/Tokyo"}}
 }
 
-func TestConversionsOfTheFourthRules(t *testing.T) {
-	for _, c := range []struct{ avro, column, value, third, fourth string }{
-		{`"double"`, "int64", avroDouble(1e18 + 128), "v=1000000000000000100", "v=1000000000000000128"},
-		{`"double"`, "decimal(20,0)", avroDouble(1e18 + 128), "v=1000000000000000100", "v=1000000000000000128"},
-		{`"double"`, "decimal(4,2)", avroDouble(0.1), "v=0.10", "v=0.10"},
-		{`{"type":"int","logicalType":"date"}`, "timestamp", "\x02", "!bad_type", "v=1970-01-01T15:00:00Z"},
-		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00Z"), "!bad_type", "v=2024-01-03T00:00:00Z"},
-		{`"string"`, "timestamp", avroText("2024-12-31 24:00:00.000"), "!bad_type", "v=2024-12-31T15:00:00Z"},
-		{`"string"`, "timestamp", avroText("2024-01-02T24:00:01Z"), "!bad_type", "!bad_type"},
-		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00.0000001Z"), "!bad_type", "!bad_type"},
-		{`"string"`, "timestamp", avroText("9999-12-31T24:00:00Z"), "!bad_type", "!out_of_range"},
-		{`/* a " */ "string" // b` + "\n" + `,"doc":"http://a \" /*"`, "string", avroText("x"), "v=x", "v=x"},
+func TestConversionsAtTheEdgesOfTypes(t *testing.T) {
+	for _, c := range []struct{ avro, column, value, want string }{
+		{`"double"`, "int64", avroDouble(1e18 + 128), "v=1000000000000000128"},
+		{`"double"`, "decimal(20,0)", avroDouble(1e18 + 128), "v=1000000000000000128"},
+		{`"double"`, "decimal(4,2)", avroDouble(0.1), "v=0.10"},
+		{`{"type":"int","logicalType":"date"}`, "timestamp", "\x02", "v=1970-01-01T15:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00Z"), "v=2024-01-03T00:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-12-31 24:00:00.000"), "v=2024-12-31T15:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:01Z"), "!bad_type"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00.0000001Z"), "!bad_type"},
+		{`"string"`, "timestamp", avroText("9999-12-31T24:00:00Z"), "!out_of_range"},
+		{`/* a " */ "string" // b` + "\n" + `,"doc":"http://a \" /*"`, "string", avroText("x"), "v=x"},
 	} {
-		for rules, want := range map[decode.Rules]string{decode.ThirdRules: c.third, decode.FourthRules: c.fourth} {
-			s := avroSettings(c.avro)
-			s.Rules, s.Add = rules, map[string]string{"id": "offset"}
-			got := convertedText(t, "id int64 key; v "+c.column, s, &kgo.Record{Value: []byte(c.value)})
-			if !decodetest.Matches(got, want) && got != "id=0 "+want {
-				t.Errorf("%s %q for %s under rules %d: got %s, want %s", c.avro, c.value, c.column, rules, got, want)
-			}
+		s := avroSettings(c.avro)
+		s.Add = map[string]string{"id": "offset"}
+		got := convertedText(t, "id int64 key; v "+c.column, s, &kgo.Record{Value: []byte(c.value)})
+		if !decodetest.Matches(got, c.want) && got != "id=0 "+c.want {
+			t.Errorf("%s %q for %s: got %s, want %s", c.avro, c.value, c.column, got, c.want)
 		}
 	}
 }
@@ -48,20 +46,18 @@ func TestConversionsOfTheFourthRules(t *testing.T) {
 func TestAvroIntegerThatBecomesAFloat(t *testing.T) {
 	for _, c := range []struct {
 		column, where string
-		rules         decode.Rules
 		value         float64
 		want          string
 	}{
-		{"int32 null", "", 0, 2, "id=0 v=2"},
-		{"int32 null", "", 0, 1.5, "id=0 v_float64=1.5"},
-		{"int64 null", "", 0, 1e30, "id=0 v_float64=1e+30"},
-		{"int32 null", "", 0, math.Inf(1), "id=0 v_float64=+Inf"},
-		{"int32 null", "", decode.ThirdRules, 1.5, "!inexact"},
-		{"int32 null", "v > 1", 0, 1.5, "!inexact --rebuild"},
-		{"int32", "", 0, 1.5, "!inexact --rebuild"},
+		{"int32 null", "", 2, "id=0 v=2"},
+		{"int32 null", "", 1.5, "id=0 v_float64=1.5"},
+		{"int64 null", "", 1e30, "id=0 v_float64=1e+30"},
+		{"int32 null", "", math.Inf(1), "id=0 v_float64=+Inf"},
+		{"int32 null", "v > 1", 1.5, "!inexact --rebuild"},
+		{"int32", "", 1.5, "!inexact --rebuild"},
 	} {
 		settings := avroSettings(`"double"`)
-		settings.Rules, settings.Evolve, settings.Add, settings.Transforms.Where = c.rules, true, map[string]string{"id": "offset"}, c.where
+		settings.Evolve, settings.Add, settings.Transforms.Where = true, map[string]string{"id": "offset"}, c.where
 		s, got := decodetest.Table("id int64 key; v "+c.column), "no end of changes"
 		for range 2 {
 			converter, err := New(&settings, s, nil, nil)

@@ -16,7 +16,6 @@ import (
 	"nyala/ingest/decode"
 	"nyala/internal/ingest/translate"
 	"nyala/internal/mirror"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -44,7 +43,7 @@ type translator struct {
 
 // New creates the format for Options.Envelope.
 func New(o decode.Options) (decode.Format, error) {
-	s, err := resolve(o.Envelope, rule.Applies(rule.MoreEnvelopeOperations, o.Rules))
+	s, err := Resolve(o.Envelope)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +52,6 @@ func New(o decode.Options) (decode.Format, error) {
 	t.options.Unread = nil
 	o.Fields = maps.Clone(o.Fields)
 	o.Changes = true
-	t.types.pads = rule.Applies(rule.PaddedBinary, o.Rules)
 	t.types.labels = o.Source.Labels
 	var origin []int
 	for i, c := range o.Schema.Columns {
@@ -93,7 +91,7 @@ func reject(reason decode.Reason, got, want string) *decode.BadRecord {
 
 // Translate implements translate.Translator.
 func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
-	event, text := open(r.Value, t.validated)
+	event, text := open(r.Value, standardized)
 	if event == nil {
 		return reject(decode.BadSyntax, decode.DescribeJSON(r.Value, 0), "a change event as one object of standard JSON")
 	}
@@ -180,12 +178,12 @@ func (t *translator) rows(a action, event Object, text []byte, outer Object, out
 	add := func(op batch.Op, row Object) {
 		padded, fields := t.types.pad(row)
 		if !t.history && slices.ContainsFunc(t.key, func(column int) bool { return slices.Contains(fields, t.fields[column]) }) {
-			emit(batch.Delete, row) // earlier rules stored the row under its short key
+			emit(batch.Delete, row) // releases up to 0.4.0 stored the row under its short key
 		}
 		emit(op, padded)
 	}
 	op := Content(event.At(t.Op))
-	logged := t.Binlog && rule.Applies(rule.KeepUnloggedColumns, t.options.Rules) && bytes.EqualFold(op, []byte("update"))
+	logged := t.Binlog && bytes.EqualFold(op, []byte("update"))
 	moves := false
 	for i := 0; i < len(changes) && !t.history; i++ {
 		if former, err := t.check(&changes[i]); err != nil {
@@ -237,7 +235,7 @@ func (t *translator) changes(a action, event Object, text []byte) (all []change,
 			if of == nil {
 				return nil
 			}
-			return t.types.convert(parse(objectIn(of[i], t.validated)))
+			return t.types.convert(parse(objectIn(of[i], standardized)))
 		}
 		c, key := change{a, part(rows), part(befores)}, part(keys)
 		if t.BeforePrefix != "" {

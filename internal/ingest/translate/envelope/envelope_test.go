@@ -33,7 +33,7 @@ func history(s *ingest.Settings) { s.Op, s.Changes = batch.Insert, false }
 func (c connector) try(t testing.TB, values ...string) (*ingest.Trial, *schema.Schema) {
 	t.Helper()
 	v := &ingest.SettingsVersion{Schema: &schema.Schema{Version: 1, Key: []int{0}}, Settings: ingest.Settings{Options: decode.Options{
-		Envelope: &c.envelope, Rows: decode.WholeValue, Edition: 2, Changes: true, TimeZone: "UTC", Fields: map[string]string{}}}}
+		Envelope: &c.envelope, Rows: decode.WholeValue, Changes: true, TimeZone: "UTC", Fields: map[string]string{}}}}
 	for i, text := range strings.Fields(c.columns) {
 		parts := strings.Split(text, ":")
 		kind, err := schema.ParseType(parts[1])
@@ -122,7 +122,6 @@ func cases() []testCase {
 		plain, nil}
 	filtered, filteredOwn := like("goldengate", plain, where("a = 'x'")), own
 	filteredOwn.edit = filtered.edit
-	released := func(s *ingest.Settings) { s.Rules = decode.FourthRules }
 	short := canal("INSERT", `"mysqlType":{"id":"binary(3)"},"data":[{"id":"a"}]`)
 	enums := canal("INSERT", `"mysqlType":{"a":"enum('','it''s')","b":"set('x','y','z')"},"data":[{"id":"1","a":"2","b":"5"}]`)
 	nan := mongo("insert", `"fullDocument":{"_id":1,"a":"NaN","f":NaN}`)
@@ -132,13 +131,10 @@ func cases() []testCase {
 		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"},{"id":"3","a":"y"}],"old":[{"id":"1"},{"id":"2"}]`),
 			"delete 1; delete 2; upsert 2 x null; upsert 3 y null"},
 		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"}],"old":[{"id":"2","a":"w"}]`), "merge 2 x ~"},
-		{like("canal", plain, released), canal("UPDATE", `"data":[{"id":"2","a":"x"}],"old":[{"id":"2","a":"w"}]`), "upsert 2 x null"},
 		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"},{"id":"3","a":"y"}],"old":[{"id":"1"},{"id":"2","a":"x"}]`),
 			"delete 1; delete 2; upsert 3 y null"},
 		{c, canal("INIT", `"data":[{"id":"1"}]`), "upsert 1 null null"},
-		{like("canal", plain, released), canal("INIT", `"data":[{"id":"1"}]`), "!an unknown operation"},
 		{like("canal", "id:binary", nil), short, "delete YQ==; upsert YQAA"},
-		{like("canal", "id:binary", released), short, "upsert YQ=="},
 		{like("canal", plain, func(s *ingest.Settings) { s.Source.Labels = true }), enums, "upsert 1 it's x,z"},
 		{c, enums, "upsert 1 2 5"},
 		{c, canal("UPDATE", `"data":[{"id":"2"},{"id":"3"}],"old":[{"id":"1"}]`), "!different numbers of rows"},
@@ -212,9 +208,7 @@ func cases() []testCase {
 		{like("mongodb", "_id:string", nil), mongo("delete", `"x":1`), "!two documents"},
 		{like("mongodb", "_id:string", nil), mongo("insert", `"fullDocument":{"_id":{"$numberLong":"1"}}`), "!two documents"},
 		{like("mongodb", "_id:int64 a:string f:float64", nil), fmt.Sprintf("%q", nan), "upsert 1 NaN NaN"},
-		{like("mongodb", document, released), nan, "!bad_syntax"},
 		{m, deleted, ""},
-		{like("mongodb", document, released), deleted, "!updateLookup"},
 		{m, mongo("invalidate", `"x":1`), "!ends the source table"},
 		{m, fmt.Sprintf(`{"schema":{"type":"string"},"payload":%q}`, mongo("delete", `"x":1`)), "delete 1"},
 		{m, fmt.Sprintf("%q", mongo("delete", `"x":1`)), "delete 1"},
@@ -254,13 +248,11 @@ func TestColumnsEvolveWithMySQLTypes(t *testing.T) {
 }
 
 func TestPlainJSONNamesTheEnvelope(t *testing.T) {
-	for rules, want := range map[decode.Rules]string{decode.ThirdRules: "upsert 0 null", decode.FourthRules: "envelope: canal"} {
-		c := like("", "n:int64 a:string", func(s *ingest.Settings) {
-			s.Envelope, s.Rows, s.Rules, s.Add = nil, "", rules, map[string]string{"n": "offset"}
-		})
-		if got := c.outcome(t, canal("INSERT", `"data":[{"a":"x"}]`)); !strings.Contains(got, want) {
-			t.Errorf("rules %d: got %s, want %s", rules, got, want)
-		}
+	c := like("", "n:int64 a:string", func(s *ingest.Settings) {
+		s.Envelope, s.Rows, s.Add = nil, "", map[string]string{"n": "offset"}
+	})
+	if got := c.outcome(t, canal("INSERT", `"data":[{"a":"x"}]`)); !strings.Contains(got, "envelope: canal") {
+		t.Errorf("got %s, want the advice to set envelope: canal", got)
 	}
 }
 

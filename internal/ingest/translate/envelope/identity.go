@@ -8,7 +8,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
-	"nyala/internal/rule"
 )
 
 // RowField returns the field of the source's rows that a column reads, or "".
@@ -33,8 +32,8 @@ func (t *translator) admits(a action, event Object, r *decode.Record) bool {
 	if !t.options.Check.Admits(&t.about, r) {
 		return false
 	}
-	ofPartition := a == truncate && t.about.Changes != nil && !t.history
-	return !ofPartition || !rule.Applies(rule.SkipPartitionTruncations, t.options.Rules)
+	truncatesPartition := a == truncate && t.about.Changes != nil && !t.history
+	return !truncatesPartition
 }
 
 // Describe fills to from an event and the key of its record.

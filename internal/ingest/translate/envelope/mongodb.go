@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -26,7 +25,7 @@ type edit struct {
 // if the update changes only a part of one.
 func (t *translator) patch(update Object) (row Object, ok bool) {
 	var edits []edit
-	set := parse(objectIn(update.get("updatedFields"), t.validated))
+	set := parse(objectIn(update.get("updatedFields"), standardized))
 	for _, name := range Elements(update.get("removedFields")) {
 		set = append(set, Member{Content(name), null})
 	}
@@ -131,15 +130,7 @@ func ordinal(v []byte) []byte {
 // lookupFoundNothing reports whether updateLookup found an update's document deleted, so that its
 // delete follows. An event with a schema has a null document even without a lookup, and its key is text.
 func (t *translator) lookupFoundNothing(event Object) bool {
-	return rule.Applies(rule.MongoDBEmptyLookups, t.options.Rules) && !t.history && event.index(t.Row) >= 0 &&
-		bytes.HasPrefix(event.At(t.Key), []byte("{"))
-}
-
-func (t *translator) validated(text []byte) []byte {
-	if rule.Applies(rule.MongoDBBareNaN, t.options.Rules) {
-		return standardized(text)
-	}
-	return validated(text)
+	return !t.history && event.index(t.Row) >= 0 && bytes.HasPrefix(event.At(t.Key), []byte("{"))
 }
 
 var stringOrNamedNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)

@@ -63,7 +63,7 @@ type types struct {
 	widths map[string]int         // of the fields of type binary(n)
 	enums  map[string]enum
 
-	pads, labels bool // whether widths and enums are filled; set once
+	labels bool // whether enums is filled; set once
 }
 
 // read replaces the types unless they are the same. A string column takes the text as it is.
@@ -73,7 +73,7 @@ func (t *types) read(text []byte, kindOf func(name string) schema.Kind) {
 		return
 	}
 	*t = types{text: string(text), kinds: map[string]schema.Kind{}, widths: map[string]int{}, enums: map[string]enum{},
-		pads: t.pads, labels: t.labels}
+		labels: t.labels}
 	for _, m := range parse(text) {
 		f := mysqlField(string(m.Name), string(Content(m.Value)))
 		t.fields = append(t.fields, f)
@@ -84,7 +84,7 @@ func (t *types) read(text []byte, kindOf func(name string) schema.Kind) {
 		name, arguments, _ := strings.Cut(string(Content(m.Value)), "(")
 		switch name := strings.ToLower(name); name {
 		case "binary":
-			if width, err := strconv.ParseUint(strings.TrimSuffix(arguments, ")"), 10, 8); err == nil && t.pads && column != schema.String {
+			if width, err := strconv.ParseUint(strings.TrimSuffix(arguments, ")"), 10, 8); err == nil && column != schema.String {
 				t.widths[f.Name] = int(width)
 			}
 		case "enum", "set":

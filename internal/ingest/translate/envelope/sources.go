@@ -5,15 +5,14 @@ package envelope
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
 )
 
-// Source describes the events of one producer. Stored settings name the built-in ones, so changing
-// what one of them does to a record needs new decode.Rules.
+// Source describes the events of one producer. Stored settings name the built-in ones, so a change
+// of one of them changes the outcomes of stored connectors.
 type Source struct {
 	decode.ChangeEnvelope
 	Drop       []string // operations after which the source table no longer exists
@@ -24,8 +23,6 @@ type Source struct {
 	Binlog     bool     // the events are those of MySQL's binary log, and sql has their DDL
 	// Effects are those of the operations that change rows without an event for each.
 	Effects effects
-	// Added are the operations that rule.MoreEnvelopeOperations adds.
-	Added map[string]action
 
 	// These name the settings at the source with which its events have the key, and the entire row.
 	ForKey, ForRow string
@@ -42,12 +39,11 @@ var sources = map[string]Source{
 	"": {ForKey: "send it in row, before or key", ForRow: "send all columns in row or before"},
 	"canal": {
 		ChangeEnvelope: decode.ChangeEnvelope{Op: "type", Row: "data", Before: "old", Types: "mysqlType", Table: list{"database", "table"},
-			Upsert: list{"INSERT", "UPDATE"}, Delete: list{"DELETE"}, Truncate: list{"TRUNCATE"},
+			Upsert: list{"INSERT", "UPDATE", "INIT"}, Delete: list{"DELETE"}, Truncate: list{"TRUNCATE"},
 			Skip: list{"CREATE", "ALTER", "RENAME", "CINDEX", "DINDEX", "QUERY", "GTID", "XACOMMIT", "XAROLLBACK", "MHEARTBEAT",
-				"TIDB_WATERMARK"}},
+				"TIDB_WATERMARK", "DDL"}},
 		Drop: list{"ERASE"}, Incomplete: list{"_tidb.onlyHandleKey", "_tidb.claimCheckLocation"}, KeyNames: "pkNames",
 		Binlog: true, Effects: effects{"ERASE": mirror.DroppedTable, "RENAME": mirror.RenamedTable},
-		Added:  map[string]action{"INIT": upsert, "DDL": skip},
 		ForKey: "give the source table a primary key, and set binlog_row_image=FULL",
 		ForRow: "set binlog_format=ROW and binlog_row_image=FULL; in TiCDC, set large-message-handle-option=none",
 	},
@@ -64,10 +60,10 @@ var sources = map[string]Source{
 		ChangeEnvelope: decode.ChangeEnvelope{Op: "metadata.operation", Row: "data", Before: "before-image",
 			Table:  list{"metadata.schema-name", "metadata.table-name"},
 			Upsert: list{"load", "insert", "update"}, Delete: list{"delete"}, Truncate: list{"truncate-table"},
-			Skip: list{"create-table", "rename-table", "add-column", "drop-column", "rename-column", "column-type-change"}},
+			Skip: list{"create-table", "rename-table", "add-column", "drop-column", "rename-column", "column-type-change",
+				"change-columns"}},
 		Drop: list{"drop-table"}, KeyNames: "control.table-def.primary-key",
 		Effects: effects{"drop-table": mirror.DroppedTable, "rename-table": mirror.RenamedTable, "rename-column": mirror.RenamedColumn},
-		Added:   map[string]action{"change-columns": skip},
 		ForKey:  "give the source table a primary key, and set IncludeControlDetails=true on the endpoint or partition by the key",
 		ForRow:  "log all columns at the source, and set ColumnFilter=all in the task's BeforeImageSettings",
 	},
@@ -105,10 +101,7 @@ const (
 func (a action) changesRows() bool { return a == upsert || a == merge || a == remove }
 
 // Resolve returns the built-in envelope that e is like, with the paths and operations that e sets.
-func Resolve(e *decode.ChangeEnvelope) (*Source, error) { return resolve(e, true) }
-
-// resolve includes Source.Added if added is set.
-func resolve(e *decode.ChangeEnvelope, added bool) (*Source, error) {
+func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
 	s, ok := sources[e.Like]
 	if !ok {
 		return nil, fmt.Errorf("envelope %q needs a newer release: upgrade nyala on this node", e.Like)
@@ -126,9 +119,6 @@ func resolve(e *decode.ChangeEnvelope, added bool) (*Source, error) {
 	s.BeforePrefix = e.BeforePrefix
 	s.actions = map[string]action{}
 	s.listed = map[string]bool{}
-	if added {
-		maps.Copy(s.actions, s.Added)
-	}
 	for _, op := range slices.Concat(e.Upsert, e.Truncate, e.Skip) {
 		s.listed[op] = true
 	}

@@ -32,7 +32,7 @@ func decodeInto(t testing.TB, typ string, o decode.Options, record []byte) strin
 	columns, _ := schema.Numbered([]schema.Column{{Name: "key", Type: schema.Type{Kind: schema.Binary}}, c,
 		{Name: "version", Type: schema.Type{Kind: schema.Int64}, IsVersion: true},
 		{Name: "cells", Type: schema.Type{Kind: schema.JSON}, Nullable: true, IsCellVersions: true}}, 0)
-	o.Schema, o.Format, o.Rows, o.Edition = &schema.Schema{Columns: columns, Key: []int{0}}, decode.FormatHBase, decode.WholeValue, 2
+	o.Schema, o.Format, o.Rows = &schema.Schema{Columns: columns, Key: []int{0}}, decode.FormatHBase, decode.WholeValue
 	o.TimestampUnit = decode.Milliseconds
 	f, err := decode.NewBatches(o, New)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 // keyReader returns a function that decodes a row key into the key columns a, b and so on. The parts
 // are JSON without the quotes around names.
 func keyReader(t testing.TB, types, parts string) (func(key []byte) (string, error), error) {
-	o := decode.Options{Format: decode.FormatHBase, Rows: decode.WholeValue, Edition: 2, Changes: true, Schema: &schema.Schema{}}
+	o := decode.Options{Format: decode.FormatHBase, Rows: decode.WholeValue, Changes: true, Schema: &schema.Schema{}}
 	parts = regexp.MustCompile(`(\w+): `).ReplaceAllString(parts, `"$1":`)
 	if err := json.Unmarshal([]byte("["+parts+"]"), &o.HBase.RowKey); err != nil {
 		t.Fatal(parts, err)

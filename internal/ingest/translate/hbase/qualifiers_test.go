@@ -18,7 +18,7 @@ func TestFamilyDeleteHasTheZeroQualifier(t *testing.T) {
 			{Name: "version", Type: schema.Type{Kind: schema.Int64}, IsVersion: true},
 			{Name: "cells", Type: schema.Type{Kind: schema.JSON}, Nullable: true, IsCellVersions: true}}, 0)
 		f, err := decode.NewBatches(decode.Options{Schema: &schema.Schema{Columns: columns, Key: []int{0, 1}, Qualifiers: 1},
-			Format: decode.FormatHBase, Rows: decode.WholeValue, Edition: 2, TimestampUnit: decode.Milliseconds, TimeZone: "+02:00",
+			Format: decode.FormatHBase, Rows: decode.WholeValue, TimestampUnit: decode.Milliseconds, TimeZone: "+02:00",
 			EmptyAsNull: true, HBase: decode.HBase{Encoding: Phoenix, Qualifier: []decode.KeyPart{{Column: "q"}}}}, New)
 		if err != nil {
 			t.Fatalf("%s: %v", typ, err)

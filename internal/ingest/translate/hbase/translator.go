@@ -12,7 +12,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/ingest/translate"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -71,7 +70,7 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	cell, qualified := t.qualifiers.cellOf(&r)
 	column, known := t.columns[cell]
 	unwanted := column == nil && (known || (!t.Evolve && !t.RefuseUnknownFields)) && !strings.HasSuffix(cell, batch.AllCells)
-	if unwanted && r.Delete && rule.Applies(rule.HBaseDroppedCellDeletes, t.Rules) {
+	if unwanted && r.Delete {
 		// It may be the last cell of a row from before the drop.
 		unwanted = !slices.ContainsFunc(t.Schema.Dropped, func(d schema.Former) bool { return d.Cell == cell })
 	}
@@ -159,7 +158,7 @@ func (t *translator) kindOfNew(cell string, value []byte) schema.Kind {
 		return schema.Bool
 	case t.HBase.Encoding == Phoenix:
 		return PhoenixKindOf(value)
-	case IsZero(value), len(value) == 0 && rule.Applies(rule.HBaseEmptyCellsAreBinary, t.Rules):
+	case IsZero(value), len(value) == 0:
 		return schema.Binary
 	}
 	return KindOf(value)

@@ -14,7 +14,7 @@ const table = "i int32 key; measurement string; time timestamp null; tags map<st
 
 // outcome returns the rows of a value, separated by semicolons, or its error.
 func outcome(t testing.TB, unit decode.Unit, value string) string {
-	f, err := decode.NewBatches(decode.Options{Schema: decodetest.Table(table), Rows: decode.WholeValue, Edition: 2, TimestampUnit: unit,
+	f, err := decode.NewBatches(decode.Options{Schema: decodetest.Table(table), Rows: decode.WholeValue, TimestampUnit: unit,
 		Add: map[string]string{"i": "index"}}, New)
 	if err != nil {
 		t.Fatal(err)

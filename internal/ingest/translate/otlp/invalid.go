@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
-	"nyala/internal/rule"
 )
 
 // invalidField is the field of the row that stands for an unreadable element.
@@ -29,7 +28,7 @@ type tolerance struct {
 func toleranceOf(o *decode.Options) tolerance {
 	// Inference lists the fields of records with a table in which no column reads a field. Invalid text
 	// cannot reach a column there, and must not hide the fields of its record.
-	noColumnReadsFields := o.RescueTree().All == nil && rule.Applies(rule.OTLPListsInvalidText, o.Rules)
+	noColumnReadsFields := o.RescueTree().All == nil
 
 	// An unreadable element is rescued as it is. No condition could test it, and a field that must be
 	// dropped or hashed would stay in it.

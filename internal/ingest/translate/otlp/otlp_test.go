@@ -41,7 +41,7 @@ func decoderOf(format, table string) *decode.Batches {
 	s := decodetest.Table(strings.TrimSuffix("i int32 key;"+table, ";"))
 	if table == "" {
 		for _, f := range signals()[format].columns {
-			c := evolve.Typed(f, true, 100)
+			c := evolve.Typed(f, 100)
 			c.Name, c.Nullable, c.ID = f.Name, true, 0
 			s.Columns = append(s.Columns, c)
 		}
@@ -52,7 +52,7 @@ func decoderOf(format, table string) *decode.Batches {
 	if s.Position("x") >= 0 {
 		rescue = "x"
 	}
-	return must(decode.NewBatches(decode.Options{Schema: s, Rescue: rescue, Format: format, Rows: decode.WholeValue, Edition: 2,
+	return must(decode.NewBatches(decode.Options{Schema: s, Rescue: rescue, Format: format, Rows: decode.WholeValue,
 		RefuseUnknownFields: table == "", Add: map[string]string{"i": "index"}}, New))
 }
 
@@ -295,11 +295,8 @@ func TestInvalidElementDoesNotCostItsBatch(t *testing.T) {
 		if got := outcome(f, []byte(c[1])); !strings.Contains(got, "=good") || !strings.Contains(got, c[2]) || strings.Contains(got, "!") {
 			t.Errorf("%.300q: got %.600s, want the good row and %s", c[1], got, c[2])
 		}
-		old, dropping := f.AsRow().Options, f.AsRow().Options
-		old.Rules, dropping.Drop = decode.FourthRules, []string{"attributes.card"}
-		if got := outcome(must(decode.NewBatches(old, New)), []byte(c[1])); got[0] != '!' {
-			t.Errorf("%.300q: older rules have changed their outcome to %s", c[1], got)
-		}
+		dropping := f.AsRow().Options
+		dropping.Drop = []string{"attributes.card"}
 		if got := outcome(must(decode.NewBatches(dropping, New)), []byte(c[1])); strings.Contains(got, invalidField) {
 			t.Errorf("%.300q: a dropped field could be in %s", c[1], got)
 		}

@@ -19,7 +19,6 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/ingest/translate"
-	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -38,7 +37,7 @@ type translator struct {
 // New creates the decoder for Logs, Traces or Metrics.
 func New(o decode.Options) (decode.Format, error) {
 	t := &translator{format: o.Format, typed: map[string]bool{}, tolerates: toleranceOf(&o)}
-	t.readsLogTime = rule.Applies(rule.OTLPLogTime, o.Rules) && o.RescueTree().Inside[LogTime] != nil
+	t.readsLogTime = o.RescueTree().Inside[LogTime] != nil
 	for i := range o.Schema.Columns {
 		if path := o.Path(i); len(path) == 1 && o.Schema.Columns[i].Holds(schema.JSON) {
 			t.typed[path[0]] = true
