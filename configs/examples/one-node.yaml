@@ -19,7 +19,6 @@ tables:
 
 connectors:
   - name: app-events
-    edition: 2
     topics: [app-events]
     table: events
     fields: {event_time: ts}                       # a column's path in the record, if it is not its name

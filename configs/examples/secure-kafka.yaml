@@ -28,7 +28,6 @@ tables:
 
 connectors:
   - name: invoices
-    edition: 2
     topics: [invoices]
     table: invoices
     start_from: 2026-01-01T00:00:00Z

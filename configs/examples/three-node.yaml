@@ -50,7 +50,6 @@ tables:
 
 connectors:
   - name: app-events
-    edition: 2
     topics: [app-events]
     table: events
     write: insert                                      # the first record for a key wins
@@ -60,7 +59,6 @@ connectors:
     add: {kafka_partition: partition, kafka_offset: offset}
 
   - name: users
-    edition: 2
     topics_regex: users\.[a-z]+
     table: users
     write: changes                                     # a tombstone deletes the row with its key

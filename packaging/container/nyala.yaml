@@ -16,4 +16,4 @@ tables:
     primary_key: [event_id]
     hash: {buckets: 3}
 connectors:
-  - {name: app-events, edition: 2, topics: [app-events], table: events}
+  - {name: app-events, topics: [app-events], table: events}

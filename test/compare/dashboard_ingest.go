@@ -24,7 +24,7 @@ import (
 	"nyala/test/internal/rig"
 )
 
-const dashboardConnector = "connectors:\n  - {name: %[1]s, edition: 2, topics: [%[2]s], table: %[3]s, format: json}\n"
+const dashboardConnector = "connectors:\n  - {name: %[1]s, topics: [%[2]s], table: %[3]s, format: json}\n"
 
 // viewer is a dashboard that is open during ingestion, with its measurements.
 type viewer struct {

@@ -84,7 +84,6 @@ tables:
     range: {column: event_time, every: 1d, ahead: 1}
 connectors:
   - name: app-events
-    edition: 2
     topics: [%s]
     table: events
     format: json
