@@ -14,7 +14,7 @@ import (
 // the upgraded nodes accepted it, the replicas of the catalog would differ from then on.
 func TestNewKindsOfJobsWaitForTheirFormat(t *testing.T) {
 	// The kinds that the release with RollingFormat knows. Add others only when that format is raised.
-	released := strings.Fields("rebuild restore delete purge cleanup replay backup export clear expire pause gaps write")
+	released := strings.Fields("rebuild restore delete purge cleanup replay backup export clear expire pause gaps write offload sweep")
 	for _, kind := range append(JobKinds(), "unknown") {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

@@ -180,6 +180,9 @@ func (w *world) storeOldState(format int) {
 	ctx, name := context.Background(), w.current().Summary[stateKey]
 	_, s, err := load(ctx, on(w.disk))
 	must(0, err)
+	for _, p := range s.pages {
+		s.retire(s.Number, p.names()...) // no later snapshot shared a manifest
+	}
 	s.Format, s.Pages, s.Spec = format, nil, spec{}
 	must(0, on(w.disk).Put(ctx, name, must(json.Marshal(s))))
 }
