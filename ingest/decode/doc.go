@@ -41,8 +41,8 @@
 // After that, a column with from is filled from its source, as from a field of JSON (promoted.go), and a
 // column with round is rounded. A date with round also takes what a timestamp takes.
 //
-// For an absent value or null, the column gets its default, or null if it has none, or
-// else the record is a bad record. But an explicit null stays null in a nullable column, unless
+// For an absent value or null, the column gets its default, or null if it has none, or else the
+// record is a bad record. But an explicit null stays null in a nullable column, unless
 // [Options.NullIsDefault] is set. In a merge, an absent value keeps that of the stored row.
 //
 // A rejected record yields a *BadRecord with a fixed reason, the column, what was found and what

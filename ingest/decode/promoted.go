@@ -14,8 +14,9 @@ import (
 
 // promoter fills such columns from the other columns of their row.
 //
-// A value depends on nothing but that row: not on a connector's unit, zone or rules. Otherwise a put, a load
-// or a rebuild could compute another value for the same row.
+// A value depends on nothing but that row: not on a connector's unit or zone. Otherwise a put, a load
+// or a rebuild could compute another value for the same row. For that reason, a later release must not
+// convert a promoted value differently either.
 type promoter struct {
 	columns []promotedColumn
 	sources []*origin // the roots, each of which is a column

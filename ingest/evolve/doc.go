@@ -8,8 +8,8 @@
 //
 // The result depends only on the fields and the settings version. No owner can therefore decide
 // such a record under that version, and the next version starts at or before it
-// (docs/internals/exactly-once.md). For the same reason, changing the limits in this package requires a new
-// version of the decoder's rules.
+// (docs/internals/exactly-once.md). For the same reason, changing the limits in this package changes
+// the outcomes of records, like a change of the decoder.
 //
 // The package has no goroutines and does no I/O.
 package evolve

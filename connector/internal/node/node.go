@@ -390,5 +390,3 @@ func nodeConfig(c *configs.Config, name string) (configs.ClusterNode, error) {
 	}
 	return c.Cluster.Nodes[i], nil
 }
-
-// rules returns the newest version of the decoder's rules that this node knows.
