@@ -1,13 +1,6 @@
 #!/bin/sh
 # Creates the users of the node and of the SQL gateway. It starts nothing, because both must be configured first.
 set -e
-# An upgrade replaces an environment file that nobody has edited, but must not change the results of
-# a gateway. Release 0.6.0 left the gateway's home directory, and no mark that it knew of editions.
-if [ -d /var/lib/nyala-sql ] && [ ! -e /etc/nyala-sql/.knows-editions ] && [ -e /etc/nyala-sql/environment ]; then
-	sed -i 's/^EDITION="--edition 2"$/EDITION="--edition 1"/' /etc/nyala-sql/environment
-fi
-mkdir -p /etc/nyala-sql
-touch /etc/nyala-sql/.knows-editions
 for user in nyala nyala-sql; do
 	if ! getent passwd $user >/dev/null; then
 		if command -v systemd-sysusers >/dev/null; then

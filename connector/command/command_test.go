@@ -116,6 +116,8 @@ func TestUsageErrors(t *testing.T) {
 		{"scan a --aggregate median(x)", `--aggregate: "median(x)": want count,`},
 		{"sql --max-cold-bytes 1GiB", "applies only to the gateway"},
 		{"sql --listen :5432 --max-cold-bytes 0", "want a size of at least 1 B"},
+		{"sql --listen :5432 --edition 1", "write a::float / b where you want a fraction, and remove the flag"},
+		{"sql --listen :5432 --edition 2 --concurrency -1", "--concurrency -1"},
 		{"scan a --time-zone UTC", "applies only to the buckets"},
 		{"scan a --group-by x,x", `--group-by and --aggregate have "x" twice`},
 		{"scan a --server nohost", "want host:port"},

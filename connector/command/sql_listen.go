@@ -35,7 +35,7 @@ token, and the gateway needs a certificate. It fails over between the nodes of -
 several --server addresses. See docs/query/sql.md.`
 
 const listenExample = `
-  nyala sql --listen 127.0.0.1:5432 --edition 2 --server n1:7481,n2:7481,n3:7481 --max-cold-bytes 10GiB`
+  nyala sql --listen 127.0.0.1:5432 --server n1:7481,n2:7481,n3:7481 --max-cold-bytes 10GiB`
 
 const (
 	engineMemoryMin = 64 << 20
@@ -52,6 +52,7 @@ type listenOptions struct {
 	memory, maxResult    string
 	maxCold, maxSpool    string
 	logFormat            string
+	edition              int
 }
 
 // repeatedValue remembers all values of a flag, of which the flag itself keeps only the last.
@@ -104,7 +105,6 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&o.httpAddress, "http", "", "gateway: serve /ready, /health and /metrics at this `address`")
 	f.StringVar(&o.CertFile, "cert-file", "", "gateway: `file` with its certificate; clients must then use TLS")
 	f.StringVar(&o.KeyFile, "key-file", "", "gateway: `file` with the certificate's key")
-	f.IntVar(&o.Edition, "edition", 1, "gateway: 2 for PostgreSQL's division and types of results, 1 for those of release 0.6.0")
 	f.IntVar(&o.Concurrency, "concurrency", 0, "gateway: how many statements run at a time (default: the number of cores)")
 	f.StringVar(&o.memory, "memory", "1GiB", "gateway: `size` of the memory for each statement")
 	f.StringVar(&o.maxResult, "max-result", "1GiB", "gateway: maximum `size` of a statement's result")
@@ -113,6 +113,11 @@ func (o *listenOptions) addFlags(c *cobra.Command) {
 	f.DurationVar(&o.Timeout, "timeout", 5*time.Minute, "gateway: how long a statement may take")
 	f.DurationVar(&o.Slow, "slow", 10*time.Second, "gateway: log the statements that take longer")
 	f.StringVar(&o.logFormat, "log-format", "text", "gateway: log format: text or json")
+
+	// The manual of release 0.7.0 has --edition 2 in each command that starts a gateway.
+	f.IntVar(&o.edition, "edition", 2, "")
+	f.Lookup("edition").Hidden = true
+
 	c.Flags().AddFlagSet(f)
 	c.MarkFlagsRequiredTogether("cert-file", "key-file")
 }
@@ -122,8 +127,9 @@ func (o *listenOptions) validate() (err error) {
 	if _, _, err := net.SplitHostPort(o.address); err != nil {
 		return usageError("--listen %q: want host:port, such as 127.0.0.1:5432, or :5432 for all interfaces", o.address)
 	}
-	if o.Edition != 1 && o.Edition != 2 {
-		return usageError("--edition %d: want 2, or 1 for the results of release 0.6.0", o.Edition)
+	if o.edition != 2 {
+		return usageError("--edition %d is not supported, because the gateway always computes as PostgreSQL does, where 7 / 2 is 3: "+
+			"write a::float / b where you want a fraction, and remove the flag. See docs/operate/release-notes.md", o.edition)
 	}
 	if o.Concurrency < 0 || o.Concurrency > concurrencyMax {
 		return usageError("--concurrency %d: want 1 to %d", o.Concurrency, concurrencyMax)

@@ -40,7 +40,7 @@ services:
     profiles: [sql]
     image: localhost/nyala-sql:dev
     command: >-
-      sql --listen :5432 --edition 2 --http :7490 --server n1:7481,n2:7481,n3:7481 --concurrency 2 --memory 256MiB
+      sql --listen :5432 --http :7490 --server n1:7481,n2:7481,n3:7481 --concurrency 2 --memory 256MiB
       --max-cold-bytes 10GiB --log-format json
     ports: ["127.0.0.1:${NYALA_SQL_PORT:-5432}:5432", "127.0.0.1:7490:7490"]
     read_only: true

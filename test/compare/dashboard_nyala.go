@@ -103,7 +103,7 @@ func (n *runningNyala) startGateway(ctx context.Context, env []string) error {
 	address := rig.Loopback(ports[0])
 	log := filepath.Join(n.cluster.Dir, "gateway.log")
 	servers := strings.Join(n.cluster.Addresses(), ",")
-	cmd := exec.Command(n.cluster.Binary, "sql", "--listen", address, "--edition", "2", "--server", servers)
+	cmd := exec.Command(n.cluster.Binary, "sql", "--listen", address, "--server", servers)
 	cmd.Env = env
 	if n.gateway, err = child.StartWithLog(cmd, log); err != nil {
 		return err

@@ -62,7 +62,7 @@ func (c *cluster) startGateway() error {
 		log:     filepath.Join(c.dir, "logs", "sql.log"),
 	}
 	g.Process, err = child.StartLogged(g.log, c.program, "sql", "--config", c.config, "--listen", g.address, "--http", g.http,
-		"--edition", "2", "--concurrency", "2", "--memory", "512MiB")
+		"--concurrency", "2", "--memory", "512MiB")
 	if err != nil {
 		return err
 	}

@@ -39,8 +39,7 @@ func (cur *cursor) adapt(arguments []dialect.Argument) (dialect.Query, error) {
 
 func (cur *cursor) dialectOptions(arguments []dialect.Argument) dialect.Options {
 	return dialect.Options{
-		Edition: cur.session.server.options.Edition, Zone: cur.zone.String(), Arguments: arguments, PrimaryKey: cur.primaryKey,
-		Describe: cur.describeIfValid,
+		Zone: cur.zone.String(), Arguments: arguments, PrimaryKey: cur.primaryKey, Describe: cur.describeIfValid,
 	}
 }
 

@@ -46,9 +46,6 @@ type Options struct {
 	CertFile, KeyFile string         // with them, clients must use TLS
 	ClusterCAs        *x509.CertPool // to recognize a node's certificate; may be nil
 
-	// Edition is 2 if statements get PostgreSQL's results even where release 0.6.0 documented others. 0 means 1.
-	Edition int
-
 	Concurrency int           // how many statements run at a time; 0 means the number of cores
 	MemoryBytes int64         // of each engine
 	ResultBytes int64         // of each statement's rows
@@ -95,7 +92,6 @@ func New(ctx context.Context, o Options) (*Server, error) {
 
 func newServer(ctx context.Context, o Options) (_ *Server, err error) {
 	o.Concurrency = cmp.Or(o.Concurrency, runtime.GOMAXPROCS(0))
-	o.Edition = cmp.Or(o.Edition, 1)
 	s := &Server{
 		options: o, cluster: relay.NewCluster(o.Nodes, o.Logger), stopping: make(chan struct{}), logins: make(chan struct{}, loginsMax),
 	}
@@ -166,11 +162,7 @@ func (s *Server) logStart(address net.Addr) {
 	o := s.options
 	o.Logger.Info("gateway listening", "address", address.String(), "tls", s.certificate != nil, "duckdb", o.Program.Version,
 		"concurrency", o.Concurrency, "memory", o.MemoryBytes, "max_result", o.ResultBytes, "max_spool", o.SpoolBytes,
-		"timeout", o.Timeout, "edition", o.Edition)
-	if o.Edition < 2 {
-		o.Logger.Warn("some results differ from PostgreSQL's, as in release 0.6.0, where 7 / 2 is 3.5: add --edition 2 unless your " +
-			"statements rely on that")
-	}
+		"timeout", o.Timeout)
 	if tcp, ok := address.(*net.TCPAddr); ok && !tcp.IP.IsLoopback() && !s.cluster.IsSecured() {
 		o.Logger.Warn("the cluster is not secured, so anyone who reaches the gateway can read all tables", "address", address.String())
 	}

@@ -76,6 +76,5 @@ func FuzzCommands(f *testing.F) {
 		f.Add(c[0])
 	}
 	s := serverWithoutDuckDB(f, &emptyNode{})
-	s.options.Edition = 2
 	f.Fuzz(func(t *testing.T, text string) { checkSession(t, s, encode(startup(), &pgproto3.Query{String: text})) })
 }

@@ -18,8 +18,8 @@ const savepointsMax = 100
 // transaction is a session's current one. As in PostgreSQL, there always is one: without BEGIN, it ends with the client's
 // request, and an error rolls it back.
 //
-// Unlike in PostgreSQL, an error does not abort a block. No write can be half done, release 0.6.0 has documented that, and
-// drivers learn the state from each ReadyForQuery.
+// Unlike in PostgreSQL, an error does not abort a block. No write can be half done, and drivers learn
+// the state from each ReadyForQuery.
 type transaction struct {
 	isBlock    bool            // BEGIN has been sent
 	hasQueried bool            // so the isolation level can no longer change
@@ -56,7 +56,7 @@ var errIdleInTransaction = sqlstate.Errorf(sqlstate.IdleInTransaction, "terminat
 // idleDeadline returns nil if the client may stay silent for any time.
 func (c *session) idleDeadline() <-chan time.Time {
 	timeout := c.settings.duration(idleInTransaction)
-	if !c.transaction.isBlock || timeout == 0 || c.server.options.Edition < 2 {
+	if !c.transaction.isBlock || timeout == 0 {
 		return nil
 	}
 	return time.After(timeout)
@@ -143,13 +143,10 @@ func (c *session) endTransaction(commits bool) {
 	c.transaction = transaction{portalsBefore: c.portalsAdded}
 }
 
-// hasSavepoints reports false for edition 1, in which a savepoint is accepted and undoes nothing.
-func (c *session) hasSavepoints() bool { return c.server.options.Edition >= 2 }
-
 // addSavepoint runs what follows SAVEPOINT.
 func (c *session) addSavepoint(r *reader) error {
 	name := r.savepointName()
-	if err := r.end(); err != nil || !c.hasSavepoints() {
+	if err := r.end(); err != nil {
 		return err
 	}
 	t := &c.transaction
@@ -175,7 +172,7 @@ func (c *session) returnToSavepoint(r *reader, rollsBack bool) error {
 		r.expect("savepoint")
 	}
 	name := r.savepointName()
-	if err := r.end(); err != nil || !c.hasSavepoints() {
+	if err := r.end(); err != nil {
 		return err
 	}
 	t := &c.transaction
@@ -215,9 +212,6 @@ func (c *session) change(name, value string, isLocal bool) error {
 	if isSettled && c.settings.current[isolation] != before.current[isolation] {
 		c.settings.settingsState = before
 		return sqlstate.Errorf(sqlstate.ActiveTransaction, "SET TRANSACTION ISOLATION LEVEL must be called before any query or savepoint")
-	}
-	if name == idleInTransaction && c.settings.duration(name) > 0 && c.server.options.Edition < 2 {
-		c.sendWarning(sqlstate.Errorf(sqlstate.Warning, "%s has no effect, because the gateway runs without --edition 2", name))
 	}
 	return nil
 }

@@ -15,30 +15,19 @@ func (c *testClient) wantFor(text, want string) {
 	c.want(want, &pgproto3.Query{String: text})
 }
 
-func serverOfEdition(t *testing.T, edition int) *Server {
-	s := serverWithoutDuckDB(t, &emptyNode{})
-	s.options.Edition = edition
-	return s
-}
-
-func TestSavepointsUndoSettingsFromEdition2(t *testing.T) {
-	const text = "begin; savepoint a; set time zone 'Asia/Tokyo'; rollback to a"
-	logIn(t, serverOfEdition(t, 1)).wantFor(text+"; release b", "BEGIN SAVEPOINT SET ROLLBACK RELEASE Asia/Tokyo T")
-	c := logIn(t, serverOfEdition(t, 2))
-	c.wantFor(text+"; release b", "BEGIN SAVEPOINT SET ROLLBACK 3B001 T")
+func TestSavepointsUndoSettings(t *testing.T) {
+	c := logIn(t, serverWithoutDuckDB(t, &emptyNode{}))
+	c.wantFor("begin; savepoint a; set time zone 'Asia/Tokyo'; rollback to a; release b", "BEGIN SAVEPOINT SET ROLLBACK 3B001 T")
 	c.wantFor("set transaction isolation level serializable", "25001 T")
 	c.exchange(&pgproto3.Query{String: strings.Repeat("savepoint b;", savepointsMax)})
 	c.wantFor("rollback to b; rollback to a", "ROLLBACK 3B001 T")
 }
 
-func TestIdleTransactionEndsFromEdition2(t *testing.T) {
+func TestIdleTransactionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const set = "set idle_in_transaction_session_timeout = '10s'"
-		old, c := logIn(t, serverOfEdition(t, 1)), logIn(t, serverOfEdition(t, 2))
-		old.wantFor(set+"; begin", "NoticeResponse SET BEGIN T")
-		c.wantFor(set, "SET I")
+		c := logIn(t, serverWithoutDuckDB(t, &emptyNode{}))
+		c.wantFor("set idle_in_transaction_session_timeout = '10s'", "SET I")
 		time.Sleep(11 * time.Second)
-		old.wantFor("commit", "COMMIT I")
 		c.wantFor("begin", "BEGIN T")
 		time.Sleep(9 * time.Second)
 		c.wantFor("savepoint a", "SAVEPOINT T")

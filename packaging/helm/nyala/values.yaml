@@ -43,7 +43,6 @@ volumeMounts: []
 sql:
   enabled: false
   image: ""                    # required: the image that `make image IMAGE_SQL=NAME:TAG` built, in your registry
-  edition: 0                   # 2 for PostgreSQL's results, 1 for those of 0.6.0; 0 means 2 for a new gateway, and no change otherwise
   replicas: 2
   tlsSecret: ""                # has the gateway's own tls.crt and tls.key; by default NAME-sql-tls
   concurrency: 2               # statements at a time in each pod

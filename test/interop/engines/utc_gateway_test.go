@@ -19,7 +19,7 @@ import (
 // gateway leaves a call unchanged if its argument has another call.
 func TestTimeMacrosInTheGateway(t *testing.T) {
 	c, address := startForSQL(t), rig.Loopback(rig.FreePort(t))
-	gateway := rig.StartServer(t, "gateway", c.Any().CLI().Command(t.Context(), "sql", "--listen", address, "--edition", "2"))
+	gateway := rig.StartServer(t, "gateway", c.Any().CLI().Command(t.Context(), "sql", "--listen", address))
 	gateway.AwaitListening(t, time.Minute, address)
 	forms := append([]string{"@::date", "cast(@ as date)", "date(@)", "extract(isodow from @)"}, usualForms...)
 	events := "with events as (" + randomTimes() + ") "

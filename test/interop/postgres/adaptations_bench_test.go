@@ -153,7 +153,7 @@ func BenchmarkAdaptations(b *testing.B) {
 	rig.Check(b, plain.run(fmt.Sprintf(attach, c.Addresses()[0])))
 
 	address := rig.Loopback(rig.FreePort(b))
-	command := sqlCommand(b, c, "--listen", address, "--edition", "2", "--server", c.Addresses()[0])
+	command := sqlCommand(b, c, "--listen", address, "--server", c.Addresses()[0])
 	g := rig.StartServer(b, "gateway", command)
 	g.AwaitListening(b, time.Minute, address)
 

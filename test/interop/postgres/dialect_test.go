@@ -81,11 +81,9 @@ func isSameValue(a, b string) bool {
 func TestDialectPageIsTrue(t *testing.T) {
 	const examples = `select %s from (select timestamptz '2026-07-04 10:00:01.5+00' as ts,
 		'{"a": 9, "b": 120, "c": 1.4, "/d": 1}'::%s as props) example`
-	cluster := startCluster(t, twinTables)
-	ours := connect(t, startGateway(t, cluster, "--edition", "2").url())
-	first := connect(t, startGateway(t, cluster, "--edition", "1").url())
+	ours := connect(t, startGateway(t, startCluster(t, twinTables)).url())
 	theirs := superuser(t, rig.StartPostgres(t), "postgres")
-	jsonTypes := map[*client]string{ours: "text", first: "text", theirs: "jsonb"}
+	jsonTypes := map[*client]string{ours: "text", theirs: "jsonb"}
 	evaluate := func(c *client, cell string) string {
 		value, err := c.text(fmt.Sprintf(examples, strings.Trim(cell, "`"), jsonTypes[c]))
 		if err != nil {
@@ -101,20 +99,15 @@ func TestDialectPageIsTrue(t *testing.T) {
 	}
 
 	ours.want(`select "A", 'B' < 'a' from (select 1 as a)`, "1|t")
-	if lines, err := first.namesAndRows("select extract(day from now())"); err != nil || lines[0][0] != "date_part" {
-		t.Errorf("got %v, %v, want a column named date_part", lines, err)
-	}
-	for heading, c := range map[string]*client{"What differs silently": ours, "Edition 1": first} {
-		for _, row := range dialectExamples(t, heading) {
-			example, postgres, gateway, instead := row[1], row[2], row[3], row[4]
-			expect(theirs, example, postgres)
-			expect(c, example, gateway)
-			if postgres == "fails" {
-				postgres = evaluate(theirs, strings.ReplaceAll(instead, "::double", "::float"))
-			}
-			if strings.HasPrefix(instead, "`") {
-				expect(c, instead, postgres)
-			}
+	for _, row := range dialectExamples(t, "What differs silently") {
+		example, postgres, gateway, instead := row[1], row[2], row[3], row[4]
+		expect(theirs, example, postgres)
+		expect(ours, example, gateway)
+		if postgres == "fails" {
+			postgres = evaluate(theirs, strings.ReplaceAll(instead, "::double", "::float"))
+		}
+		if strings.HasPrefix(instead, "`") {
+			expect(ours, instead, postgres)
 		}
 	}
 	for _, row := range dialectExamples(t, "What fails") {

@@ -54,7 +54,7 @@ func startTwinsOfKinds(t *testing.T) (twins, *rig.Postgres) {
 	admin.want("DROP SCHEMA public; CREATE SCHEMA main AUTHORIZATION ana; SET ROLE ana", "")
 	admin.want(string(rig.Must(os.ReadFile("testdata/kinds.sql"))), "")
 
-	g := startGateway(t, startCluster(t, kindsTable), "--edition", "2")
+	g := startGateway(t, startCluster(t, kindsTable))
 	g.load("kinds", "kinds.ndjson", rig.Must(admin.text(
 		`SELECT to_jsonb(kinds) || jsonb_build_object('props', props::jsonb, 'bytes', encode(bytes, 'base64')) FROM kinds`)))
 	return twins{gateway: g.address, postgres: "127.0.0.1:" + p.Port}, p

@@ -51,7 +51,7 @@ func (c *client) wantPath(sql, want string) {
 
 const grafanaWindow = "ts BETWEEN '2025-10-01T04:05:06.789Z' AND '2026-04-01T00:00:00Z'"
 
-// pathsOfPanels has statements as tools generate them, with their paths in both editions and in two zones.
+// pathsOfPanels has statements as tools generate them, with their paths in two zones.
 var pathsOfPanels = map[string][]string{
 	"node": {
 		"select ts, id, name from events where ts = '2025-10-26 00:00:01+00' and id = 1",
@@ -104,15 +104,13 @@ var pathsOfPanels = map[string][]string{
 
 func TestPanelsTakeTheirPaths(t *testing.T) {
 	tables := startChangingTables(t, rand.New(rand.NewPCG(1, 0)))
-	for _, edition := range []string{"1", "2"} {
-		g := startGateway(t, tables.cluster, "--edition", edition)
-		for _, zone := range []string{"UTC", "Europe/Berlin"} {
-			c := connect(t, g.url()+"&timezone="+zone)
-			tables.await(c)
-			for want, statements := range pathsOfPanels {
-				for _, sql := range statements {
-					c.wantPath(sql, want)
-				}
+	g := startGateway(t, tables.cluster)
+	for _, zone := range []string{"UTC", "Europe/Berlin"} {
+		c := connect(t, g.url()+"&timezone="+zone)
+		tables.await(c)
+		for want, statements := range pathsOfPanels {
+			for _, sql := range statements {
+				c.wantPath(sql, want)
 			}
 		}
 	}
@@ -296,11 +294,10 @@ func TestTransactionDoesNotChangeTablesOnEitherPath(t *testing.T) {
 	}
 }
 
-// In each pair, both buckets have the same width. But they follow other clocks, or DuckDB computes
-// one of them with floats, which puts the time in 2599 into the next bucket.
+// In each pair, both buckets have the same width. But they follow other clocks, or their
+// expressions compute them in different ways.
 func TestBucketsOfOneWidthKeepTheirOwnRules(t *testing.T) {
-	g := startGateway(t, startCluster(t, "tables:\n  - {name: times, columns: [{name: ts, type: timestamp}], primary_key: [ts]}\n"),
-		"--edition", "1")
+	g := startGateway(t, startCluster(t, "tables:\n  - {name: times, columns: [{name: ts, type: timestamp}], primary_key: [ts]}\n"))
 	g.load("times", "times.csv", "ts\n2025-06-01T21:30:00Z\n2025-06-01T22:30:00Z\n2025-06-02T00:30:00Z\n2599-01-01T00:04:59.999999Z\n")
 	fast, slow := connect(t, g.url()), connect(t, g.url()+"&nyala.fast_path=off")
 

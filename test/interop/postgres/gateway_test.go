@@ -57,16 +57,13 @@ func startSecured(t *testing.T, o rig.Options) *rig.Cluster {
 	return c
 }
 
-// startGateway starts a gateway for all nodes of a cluster, and waits until it is ready. Its edition is 2 by default.
+// startGateway starts a gateway for all nodes of a cluster, and waits until it is ready.
 func startGateway(t *testing.T, c *rig.Cluster, flags ...string) *gateway {
 	ports := rig.FreePorts(t, 2)
 	g := &gateway{t: t, cluster: c, address: rig.Loopback(ports[0]), http: rig.Loopback(ports[1])}
 	flags = append(flags, "--listen", g.address, "--http", g.http)
 	if !slices.Contains(flags, "--server") {
 		flags = append(flags, "--server", strings.Join(c.Addresses(), ","))
-	}
-	if !slices.Contains(flags, "--edition") {
-		flags = append(flags, "--edition", "2")
 	}
 	if c.CAFile != "" {
 		flags = append(flags, "--ca-file", c.CAFile, "--cert-file", "access/sql.crt", "--key-file", "access/sql.key")

@@ -29,13 +29,11 @@ var pathZones = []string{"UTC", "UTC", "Europe/Berlin", "America/New_York", "Asi
 func TestBothPathsReturnTheSame(t *testing.T) {
 	random := rand.New(rand.NewPCG(*pathsSeed, 0))
 	tables := startChangingTables(t, random)
-	gateways := []*gateway{startGateway(t, tables.cluster), startGateway(t, tables.cluster, "--edition", "1")}
+	g := startGateway(t, tables.cluster)
 	var twins []pathTwins
-	for i, zone := range slices.Concat(pathZones, pathZones[:3]) {
-		g := gateways[i/len(pathZones)]
+	for _, zone := range pathZones {
 		url := g.url() + "&timezone=" + zone
-		name := fmt.Sprintf("edition %d in %s", 2-i/len(pathZones), zone)
-		twins = append(twins, pathTwins{name, connect(t, url), connect(t, url+"&nyala.fast_path=off")})
+		twins = append(twins, pathTwins{"in " + zone, connect(t, url), connect(t, url+"&nyala.fast_path=off")})
 	}
 
 	// The statements of a round read the same rows. A third of them repeat earlier ones, so that they meet remembered groups.
@@ -65,12 +63,7 @@ func TestBothPathsReturnTheSame(t *testing.T) {
 	}
 
 	// A statement that fails, or that takes the same path twice, compares nothing.
-	taken := func(path string) (count float64) {
-		for _, g := range gateways {
-			count += g.metric(`nyala_sql_path_statements_total{path="` + path + `"}`)
-		}
-		return count
-	}
+	taken := func(path string) float64 { return g.metric(`nyala_sql_path_statements_total{path="` + path + `"}`) }
 	byNode, byBoth, all := taken("node"), taken("node_and_duckdb"), float64(*pathsCount)
 	t.Logf("of %.0f statements, the node answered %.0f, DuckDB finished %.0f, and %d failed on both paths", all, byNode, byBoth, failures)
 	if byNode < all/5 || byBoth < all/10 || float64(failures) > all/5 {

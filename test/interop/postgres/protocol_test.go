@@ -102,25 +102,6 @@ func TestParametersWithoutTypes(t *testing.T) {
 	}
 }
 
-// Release 0.6.0 has documented this. PostgreSQL takes such a parameter for an integer.
-func TestFirstEditionComparesIntegersWithFractions(t *testing.T) {
-	_, c := startWithEvents(t, "--edition", "1")
-	c.wantResults([]parameterCase{
-		{"select count(*) from events where id > $1", 1.5, "1"},
-		{"select count(*) from events where id = $1", 1.5, "0"},
-		{"select count(*) from events where id between 0 and $1", 1.5, "1"},
-		{"select count(*) from events where id > (($1))", 1.5, "1"},
-		{"select count(*) from events where id > $1", " 1.5", "1"},
-		{"select count(*) from events where $1 between id and id + 1", 1.5, "1"},
-		{"select count(*) from events where ($1) not between id and id + 1", 1.5, "1"},
-		{"select count(*) from events where id is distinct from $1", 1.5, "2"},
-		{"select count(*) from events where $1 is not distinct from id", 1.5, "0"},
-		{"select count(*) from events where id > E'1.5' and id > $$1.5$$ and id < $1", 3, "1"},
-		{"select sum(id) > $1 from events", 2.5, "true"},
-		{"select id > $1 from events where id = 2 group by id > $1", 1.5, "true"},
-	})
-}
-
 func TestTimeTravelNeverReturnsAnEmptyPast(t *testing.T) {
 	_, c := startWithEvents(t)
 	c.wantError("select count(*) from events at (timestamp => timestamp '2020-01-01')", "0A000", "events@")
@@ -128,10 +109,9 @@ func TestTimeTravelNeverReturnsAnEmptyPast(t *testing.T) {
 }
 
 func TestCastsToNumericKeepAFloatsDigits(t *testing.T) {
-	g, c := startWithEvents(t)
+	_, c := startWithEvents(t)
 	const large = "select round(1000000::real::numeric, 2), cast(1234567::real as decimal(12,2)), floor(1783159201500::float::numeric)"
 	c.want(large, "1000000.00|1234570.00|1783159201500") // PostgreSQL keeps six digits of a real
-	connect(t, startGateway(t, g.cluster, "--edition", "1").url()).want(large, "1000000.00|1234567.00|1783159201500")
 	c.want("select 1e-7::numeric(12,2), 1e20::numeric(30,1), 1.23456789e-5::numeric, 1e-300::numeric(3,1), 9e-7::numeric(3,1)",
 		"0.00|100000000000000000000.0|0.0000123456789|0.0|0.0")
 	c.want(`select '-5.5E-05'::numeric(6,5), ('{"a":6e-5}'::json->>'a')::numeric(6,2), 9e-300::double precision::numeric(3,1)`,

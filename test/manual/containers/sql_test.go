@@ -68,24 +68,9 @@ func (s *site) checkChartGateway() {
 	s.awaitProbes(c)
 	s.awaitRowsBySQL(c, "the gateway serves the rows over TLS")
 	s.stop(c)
-	s.checkChartKeepsEdition()
 	sh(`helm upgrade db $1 --reuse-values --set sql.enabled=false`, chart)
 	await(s.t, "the gateway's pods are deleted", prints("", `kubectl delete pods -l app.kubernetes.io/name=nyala-sql --force >&2
 		kubectl get replicasets,pods -l app.kubernetes.io/name=nyala-sql -o name`))
-}
-
-// checkChartKeepsEdition upgrades a new gateway, and then one without the flag, as the chart of 0.6.0 has deployed it.
-func (s *site) checkChartKeepsEdition() {
-	for _, step := range []struct {
-		value   string
-		hasFlag bool
-	}{{"0", true}, {"1", false}, {"0", false}, {"2", true}} {
-		args := sh(`helm upgrade db $1 --reuse-values --set sql.edition=$2 >&2
-			kubectl get deployment db-sql -o 'jsonpath={.spec.template.spec.containers[0].args}'`, chart, step.value)
-		if strings.Contains(args, "--edition=2") != step.hasFlag {
-			s.t.Errorf("sql.edition=%s: got %s", step.value, args)
-		}
-	}
 }
 
 // podsOf returns the names of the pods that match the selector at a path of an object.
@@ -112,14 +97,17 @@ func TestChartNeedsNoDefaultsOfTheGateway(t *testing.T) {
 	}
 }
 
-func TestChartGivesOnlyNewGatewaysTheSecondEdition(t *testing.T) {
-	for flags, want := range map[string]bool{
-		"": true, "--set sql.edition=1": false, "--is-upgrade": false, "--is-upgrade --set sql.edition=2": true,
-	} {
-		text := sh(`helm template db "$1" --set image=nyala:test,sql.enabled=true,sql.image=sql $2`, chart, flags)
-		if strings.Contains(text, "--edition=2") != want {
-			t.Errorf("with %q, want --edition=2 to be there: %t\n%s", flags, want, text)
+func TestChartAcceptsOnlyTheEditionThatItHas(t *testing.T) {
+	const values = "sql.enabled=true,sql.image=sql"
+	for _, edition := range []string{"0", "2"} {
+		if got, want := renderChart(chart, values+",sql.edition="+edition), renderChart(chart, values); got != want {
+			t.Errorf("sql.edition=%s: got\n%s\nwant\n%s", edition, got, want)
 		}
+	}
+
+	refusal := sh(`! helm template db "$1" --set image=nyala:test --set "$2" 2>&1`, chart, values+",sql.edition=1")
+	if !strings.Contains(refusal, "a::float / b") {
+		t.Errorf("sql.edition=1: got %s, want an error with the step to take", refusal)
 	}
 }
 

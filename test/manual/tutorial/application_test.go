@@ -71,7 +71,7 @@ func TestApplication(t *testing.T) {
 
 	s.stopAll()
 	s.enter(startBroker + startNode + "python3 service.py\n")
-	s.enter("until nyala status; do sleep 1; done\nnyala sql --listen " + gatewayAddress + " --edition 2\n")
+	s.enter("until nyala status; do sleep 1; done\nnyala sql --listen " + gatewayAddress + "\n")
 	s.produce(1000)
 	s.compare()
 	s.enter("until nyala status; do sleep 1; done\nnyala verify profiles\nnyala verify hourly\n")

@@ -40,8 +40,6 @@ func tooMany(what string, limit int) error {
 
 // Options has what the adaptation of a statement depends on, besides its text.
 type Options struct {
-	// Edition is 2 for PostgreSQL's results even where release 0.6.0 documented others.
-	Edition   int
 	Zone      string     // the session's time zone
 	Arguments []Argument // one for each parameter
 
@@ -65,8 +63,8 @@ type Argument struct {
 type Column struct {
 	Name string
 	Type Type
-	// IsArray is true for a list that the statement has computed, in edition 2. Clients see other lists,
-	// which come from a table's column, as JSON.
+	// IsArray is true for a list that the statement has computed. Clients see other lists, which
+	// come from a table's column, as JSON.
 	IsArray bool
 }
 
@@ -104,12 +102,7 @@ func (q Query) Columns(described []Column) []Column {
 		if known.Type == nullType {
 			columns[i].Type = Text
 		}
-
-		// In edition 1, DuckDB names a subquery's column without an alias after its text.
 		columns[i].Name = strings.TrimSuffix(c.Name, unnamedSuffix)
-		if isAligned && strings.HasSuffix(c.Name, ")") && known.Name != unnamed && !strings.EqualFold(known.Name, c.Name) {
-			columns[i].Name = known.Name
-		}
 	}
 	return columns
 }
@@ -122,7 +115,7 @@ func (s Statement) Adapt(o Options) (Query, error) {
 	}
 
 	a := &adapter{
-		Options: o, isEdition2: o.Edition >= 2, parameters: make([]Type, len(o.Arguments)), described: map[string][]Column{},
+		Options: o, parameters: make([]Type, len(o.Arguments)), described: map[string][]Column{},
 		filtersByTruncation: filtersByTruncation(outermost),
 	}
 	sql, result := a.query(outermost, nil)
@@ -144,7 +137,6 @@ func (s Statement) Adapt(o Options) (Query, error) {
 // writes instead is always a call or in parentheses.
 type adapter struct {
 	Options
-	isEdition2          bool
 	filtersByTruncation bool
 
 	scope      *scope              // of the clause that is being read

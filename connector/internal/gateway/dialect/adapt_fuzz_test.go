@@ -30,17 +30,17 @@ func FuzzSplit(f *testing.F) {
 // FuzzAdapt checks that the result is one statement, in which an argument has not become code.
 func FuzzAdapt(f *testing.F) {
 	for _, e := range expressions {
-		f.Add("select "+e[0]+", $1 from t where "+e[0]+" = $1", `it's \`, true)
+		f.Add("select "+e[0]+", $1 from t where "+e[0]+" = $1", `it's \`)
 	}
 	for _, s := range statements {
-		f.Add(s[0], "1.5", false)
+		f.Add(s[0], "1.5")
 	}
-	f.Add("select indkey[$1], indclass[:1], $1::regclass::text from pg_index where indkey = $1 or $1 = any(indclass)", "1", true)
+	f.Add("select indkey[$1], indclass[:1], $1::regclass::text from pg_index where indkey = $1 or $1 = any(indclass)", "1")
 
 	const marker = "argument_marker"
-	f.Fuzz(func(t *testing.T, text, argument string, isEdition2 bool) {
+	f.Fuzz(func(t *testing.T, text, argument string) {
 		argument += "' " + marker + ` " ` + marker
-		o := options(map[bool]int{false: 1, true: 2}[isEdition2], Argument{Text: &argument})
+		o := options(Argument{Text: &argument})
 
 		statements, _ := Split(text)
 		for _, s := range statements {

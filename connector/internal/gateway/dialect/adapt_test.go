@@ -31,8 +31,8 @@ var columnsOfT = []Column{
 func keyOfT(string) ([]string, error) { return []string{"id"}, nil }
 
 // options knows the table t, and no function.
-func options(edition int, arguments ...Argument) Options {
-	return Options{Edition: edition, Zone: "UTC", Arguments: arguments, PrimaryKey: keyOfT, Describe: func(sql string) ([]Column, error) {
+func options(arguments ...Argument) Options {
+	return Options{Zone: "UTC", Arguments: arguments, PrimaryKey: keyOfT, Describe: func(sql string) ([]Column, error) {
 		if sql == "SELECT * FROM t" || sql == "SELECT * FROM main.t" {
 			return columnsOfT, nil
 		}
@@ -59,46 +59,45 @@ func wantSQL(t *testing.T, text string, o Options, want string) {
 	}
 }
 
-// expressions has the text for edition 2, and then for edition 1. "" is the text before it.
-var expressions = [][3]string{
-	{`n + 1 > id and s = 'a ~ b::float' or not ok`, `n + 1 > id and s = 'a ~ b::float' or not ok`, ""},
-	{`n / 5 * 5`, `(n // 5) * 5`, `n / 5 * cast(5 as double)`},
-	{`id / n`, `case when (n) <> 0 then (id) // (n) else zero_divisor((id), (n)) end`, `id / n`},
-	{`id % nullif(n, 0)`, `(id % nullif(n, 0))`, `id % nullif(n, 0)`},
-	{`x / 2`, `(x / cast(2 as double))`, `x / cast(2 as double)`},
-	{`price / 4`, `(price * cast('0.25' as decimal(2,2)))`, `price / 4`},
-	{`price / 3`, `significant(((cast(price as double) / cast(3 as double))))`, `price / 3`},
-	{`mod(n + 1, 2) * 3`, `(((n + 1) % (2))) * 3`, `((n + 1) % (2)) * 3`},
-	{`id * w`, `cast(id as double) * cast(w as double)`, ""},
-	{`sum(n)`, `cast(sum(n) as bigint)`, `sum(n)`},
-	{`n::numeric`, `cast(n as decimal(10,0))`, ""},
-	{`price > '10.005'`, `price > cast('10.005' as decimal(5,3))`, ""},
-	{`raw = '\x41ff'`, `raw = unhex('41ff')`, ""},
-	{`n = any('{1, 2}')`, `((n) in (cast('1' as integer), cast('2' as integer)))`, ""},
-	{`(s, n) is not null`, `((s) is not null and (n) is not null)`, ""},
-	{`tags::text`, `cast(to_json(tags) as varchar)`, ""},
-	{`ts > '2026-07-04T10:00Z'`, `ts > cast('2026-07-04 10:00:00+00:00' as timestamp with time zone)`, ""},
-	{`ts > '2026-07-04 +02'`, `ts > cast('2026-07-04 00:00:00+02:00' as timestamp with time zone)`, ""},
-	{`ts - ts`, `(make_timestamp(epoch_us(ts)) - make_timestamp(epoch_us(ts)))`, ""},
-	{`s ~ '^[[:alpha:]\w]\W[]w]'`, `s ~@ '^[\pL\pL\p{Nd}_][^\pL\p{Nd}_][]w]'`, ""},
-	{`s operator(pg_catalog.~) 'x' collate pg_catalog.default`, `s ~@ 'x'`, ""},
-	{`s not similar to '%(a|b)_.'`, `s !~@ '^(?:.*(?:a|b).\.)$'`, ""},
-	{`substring(s from 'x+')`, `substring_matching((s), ('x+'))`, ""},
-	{`trim(leading 'x' from s)`, `ltrim(s, 'x')`, ""},
-	{`format('id-%s', id)`, `concat('', 'id-', cast(id as varchar))`, ""},
+// expressions has pairs of a text and its adaptation.
+var expressions = [][2]string{
+	{`n + 1 > id and s = 'a ~ b::float' or not ok`, `n + 1 > id and s = 'a ~ b::float' or not ok`},
+	{`n / 5 * 5`, `(n // 5) * 5`},
+	{`id / n`, `case when (n) <> 0 then (id) // (n) else zero_divisor((id), (n)) end`},
+	{`id % nullif(n, 0)`, `(id % nullif(n, 0))`},
+	{`x / 2`, `(x / cast(2 as double))`},
+	{`price / 4`, `(price * cast('0.25' as decimal(2,2)))`},
+	{`price / 3`, `significant(((cast(price as double) / cast(3 as double))))`},
+	{`mod(n + 1, 2) * 3`, `(((n + 1) % (2))) * 3`},
+	{`id * w`, `cast(id as double) * cast(w as double)`},
+	{`sum(n)`, `cast(sum(n) as bigint)`},
+	{`n::numeric`, `cast(n as decimal(10,0))`},
+	{`price > '10.005'`, `price > cast('10.005' as decimal(5,3))`},
+	{`raw = '\x41ff'`, `raw = unhex('41ff')`},
+	{`n = any('{1, 2}')`, `((n) in (cast('1' as integer), cast('2' as integer)))`},
+	{`(s, n) is not null`, `((s) is not null and (n) is not null)`},
+	{`tags::text`, `cast(to_json(tags) as varchar)`},
+	{`ts > '2026-07-04T10:00Z'`, `ts > cast('2026-07-04 10:00:00+00:00' as timestamp with time zone)`},
+	{`ts > '2026-07-04 +02'`, `ts > cast('2026-07-04 00:00:00+02:00' as timestamp with time zone)`},
+	{`ts - ts`, `(make_timestamp(epoch_us(ts)) - make_timestamp(epoch_us(ts)))`},
+	{`s ~ '^[[:alpha:]\w]\W[]w]'`, `s ~@ '^[\pL\pL\p{Nd}_][^\pL\p{Nd}_][]w]'`},
+	{`s operator(pg_catalog.~) 'x' collate pg_catalog.default`, `s ~@ 'x'`},
+	{`s not similar to '%(a|b)_.'`, `s !~@ '^(?:.*(?:a|b).\.)$'`},
+	{`substring(s from 'x+')`, `substring_matching((s), ('x+'))`},
+	{`trim(leading 'x' from s)`, `ltrim(s, 'x')`},
+	{`format('id-%s', id)`, `concat('', 'id-', cast(id as varchar))`},
 	{`(select 1) / (select n)`, `(list_transform([row((select 1 as "?column?"), (select n))], lambda once_: ` +
 		`case when struct_extract(once_, 2) <> 0 then struct_extract(once_, 1) // struct_extract(once_, 2) ` +
-		`else zero_divisor(struct_extract(once_, 1), struct_extract(once_, 2)) end)[1])`, `(select 1) / (select n)`},
-	{`list_transform(tags, lambda n: n || 'x')`, `list_transform(tags, lambda n: n || 'x')`, ""},
-	{`(ts::date)`, `(@as_date(ts))`, ""},
-	{`(hour(t.ts))`, `(@hour(t.ts))`, ""},
-	{`hour(max(ts)) + hour((select ts))`, `hour(max(ts)) + hour((select ts))`, ""},
+		`else zero_divisor(struct_extract(once_, 1), struct_extract(once_, 2)) end)[1])`},
+	{`list_transform(tags, lambda n: n || 'x')`, `list_transform(tags, lambda n: n || 'x')`},
+	{`(ts::date)`, `(@as_date(ts))`},
+	{`(hour(t.ts))`, `(@hour(t.ts))`},
+	{`hour(max(ts)) + hour((select ts))`, `hour(max(ts)) + hour((select ts))`},
 }
 
 func TestExpressionsAreAdaptedByTheirTypes(t *testing.T) {
 	for _, e := range expressions {
-		wantSQL(t, "select "+e[0]+" as c from t", options(2), "select "+e[1]+" as c from t")
-		wantSQL(t, "select "+e[0]+" as c from t", options(1), "select "+cmp.Or(e[2], e[1])+" as c from t")
+		wantSQL(t, "select "+e[0]+" as c from t", options(), "select "+e[1]+" as c from t")
 	}
 }
 
@@ -136,12 +135,12 @@ var statements = [][2]string{
 
 func TestStatementsKeepWhatNeedsNoAdaptation(t *testing.T) {
 	for _, s := range statements {
-		wantSQL(t, s[0], options(2), cmp.Or(s[1], s[0]))
+		wantSQL(t, s[0], options(), cmp.Or(s[1], s[0]))
 	}
 }
 
 func TestCallsThatDifferOnlyInANumberAreDescribedOnce(t *testing.T) {
-	o, questions := options(2), 0
+	o, questions := options(), 0
 	o.Describe = func(string) ([]Column, error) {
 		questions++
 		return []Column{{Type: Timestamptz}}, nil
@@ -155,7 +154,7 @@ func TestCallsThatDifferOnlyInANumberAreDescribedOnce(t *testing.T) {
 func TestAGroupKeyAppearsUnchangedInsideOtherExpressions(t *testing.T) {
 	key := `significant(((CAST(price AS DOUBLE) / CAST(3 AS DOUBLE))))`
 	for _, groups := range []string{"price / 3", "1", "third", "rollup (s, (price / 3))"} {
-		got := adapted(t, "select price / 3 as third, round(price / 3, 1) from t group by "+groups, options(2)).SQL
+		got := adapted(t, "select price / 3 as third, round(price / 3, 1) from t group by "+groups, options()).SQL
 		if selected, _, _ := strings.Cut(got, " FROM "); strings.Count(selected, key) != 2 {
 			t.Errorf("by %s: got %s, want %s twice", groups, got, key)
 		}
@@ -176,27 +175,11 @@ func TestParametersGetTheTypesThatPostgreSQLInfers(t *testing.T) {
 	} {
 		s := only(t, text)
 		var got []string
-		for _, typ := range adapted(t, text, options(2, make([]Argument, s.Parameters())...)).Parameters {
+		for _, typ := range adapted(t, text, options(make([]Argument, s.Parameters())...)).Parameters {
 			got = append(got, string(typ))
 		}
 		if commas(got) != want {
 			t.Errorf("%s: got %s, want %s", text, commas(got), want)
-		}
-	}
-}
-
-func TestFirstEditionKeepsTheFractionOfAComparedParameter(t *testing.T) {
-	got := adapted(t, `from t where id = $1 limit $2`, options(1, make([]Argument, 2)...)).Parameters
-	if got[0] != Numeric || got[1] != Bigint {
-		t.Errorf("got %v, want a numeric and a bigint", got)
-	}
-
-	for _, condition := range []string{
-		"id between $1 and 9", "id not between 0 and $1", "$1 between id and n", "id in ($1, n)", "id in (1, $1)",
-		"$1 in (select id from t)", "$1 < all (select n from t)", "$1 = any(array[1, 2])",
-	} {
-		if got := adapted(t, "from t where "+condition, options(1, Argument{})).Parameters; got[0] != Numeric {
-			t.Errorf("%s: got %v, want a numeric", condition, got)
 		}
 	}
 }
@@ -219,7 +202,7 @@ func TestWhatDuckDBWouldMisreadIsRejected(t *testing.T) {
 		"select 1" + strings.Repeat(" + 1", 200_000):           sqlstate.ProgramLimitExceeded,
 		"select " + strings.Repeat("sum(", 50) + "1.0 / 3" + strings.Repeat(")", 50): sqlstate.ProgramLimitExceeded,
 	} {
-		query, err := only(t, text).Adapt(options(2))
+		query, err := only(t, text).Adapt(options())
 		if got := sqlstate.Of(cmp.Or(err, query.Doubt)); got != want {
 			t.Errorf("%.50s: got %q, %v, want %s", text, got, err, want)
 		}
@@ -249,29 +232,27 @@ func TestOnlyStatementsThatNeedTheCatalogUseIt(t *testing.T) {
 }
 
 func TestColumnsAreNamedAsInPostgreSQL(t *testing.T) {
-	for expression, want := range map[string][2]string{ // in editions 1 and 2
-		`count(*)`:                 {"count", "count"},
-		`sum(n) over ()`:           {"sum", "sum"},
-		`t.n::text::bigint`:        {"n", "n"},
-		`case when ok then 1 end`:  {"case", "case"},
-		`sum(n) + 1`:               {unnamed, unnamed},
-		`1::int`:                   {unnamed, "int4"},
-		`extract(day from ts)`:     {"date_part", "extract"},
-		`sum(n) as "sum(n)"`:       {"sum(n)", "sum(n)"},
-		`(select max(n) from t) x`: {"x", "x"},
+	for expression, want := range map[string]string{
+		`count(*)`:                 "count",
+		`sum(n) over ()`:           "sum",
+		`t.n::text::bigint`:        "n",
+		`case when ok then 1 end`:  "case",
+		`sum(n) + 1`:               unnamed,
+		`1::int`:                   "int4",
+		`extract(day from ts)`:     "extract",
+		`sum(n) as "sum(n)"`:       "sum(n)",
+		`(select max(n) from t) x`: "x",
 	} {
-		for edition := 1; edition <= 2; edition++ {
-			query := adapted(t, "select "+expression+" from t", options(edition))
-			tokens := only(t, query.SQL)
-			if got := query.Columns([]Column{{Name: tokens[len(tokens)-3].Value()}})[0].Name; got != want[edition-1] {
-				t.Errorf("%s in edition %d: got %s, want %s", expression, edition, got, want[edition-1])
-			}
+		query := adapted(t, "select "+expression+" from t", options())
+		tokens := only(t, query.SQL)
+		if got := query.Columns([]Column{{Name: tokens[len(tokens)-3].Value()}})[0].Name; got != want {
+			t.Errorf("%s: got %s, want %s", expression, got, want)
 		}
 	}
 }
 
 func TestAQuotientStaysANumericThroughSubqueries(t *testing.T) {
-	query := adapted(t, `select * from (select price / 3 as third, x from t union all select null, 1) u`, options(2))
+	query := adapted(t, `select * from (select price / 3 as third, x from t union all select null, 1) u`, options())
 	got := fmt.Sprint(query.Columns([]Column{{Name: "third", Type: Double}, {Name: "x", Type: Double}}))
 	if got != "[{third NUMERIC false} {x DOUBLE false}]" {
 		t.Errorf("got %s, want a numeric and a float", got)
@@ -290,7 +271,7 @@ func BenchmarkAdapt(b *testing.B) {
 			b.SetBytes(int64(len(text)))
 			b.ReportAllocs()
 			for b.Loop() {
-				adapted(b, text, options(2))
+				adapted(b, text, options())
 			}
 		})
 	}

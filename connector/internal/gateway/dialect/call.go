@@ -82,19 +82,17 @@ func (a *adapter) call(r *reader) *value {
 
 	named := *v
 	named.isOfTable = slices.ContainsFunc(c.arguments, isOfTable)
-	named.name, named.isColumn, named.isWeakName = a.columnNameOf(function.name(), inside), false, false
+	named.name, named.isColumn, named.isWeakName = columnNameOf(function.name(), inside), false, false
 	return &named
 }
 
-func (a *adapter) columnNameOf(function string, inside items) string {
+func columnNameOf(function string, inside items) string {
 	switch {
-	case function == "extract" && !a.isEdition2:
-		return "date_part"
 	case function == "trim" && inside.at(0).Is("leading"):
 		return "ltrim"
 	case function == "trim" && inside.at(0).Is("trailing"):
 		return "rtrim"
-	case function == "trim" && a.isEdition2:
+	case function == "trim":
 		return "btrim"
 	}
 	return function
@@ -118,7 +116,7 @@ func (a *adapter) ruleFor(c *call) *value {
 		}
 	}
 
-	if integerResults[c.name] && a.isEdition2 {
+	if integerResults[c.name] {
 		return c.as(c.name, Bigint).castTo(Integer)
 	}
 	return nil

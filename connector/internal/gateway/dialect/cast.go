@@ -121,12 +121,8 @@ func (a *adapter) castCall(function string, inside items) *value {
 func (a *adapter) cast(v *value, t typeName) *value {
 	converted := *a.convert(v, t)
 	converted.name, converted.isWeakName, converted.isColumn = v.name, v.isWeakName, false
-	if a.isEdition2 && (v.name == "" || v.isWeakName) {
+	if v.name == "" || v.isWeakName {
 		converted.name, converted.isWeakName = t.name, true
-	}
-
-	if t.isTry && !a.isEdition2 {
-		converted.name = "try_cast"
 	}
 
 	// What follows the cast must apply to all of it, and ORDER BY must not take it for a position.
@@ -156,11 +152,8 @@ func (a *adapter) convert(v *value, t typeName) *value {
 		v = printed(v)
 	case v.typ.isSystem() && to != Text:
 		v = v.plain()
-	case v.isUntyped && v.constant != nil && (to.isHugeInteger() || (to.isInteger() && !a.isEdition2)):
-		if !integerPattern.MatchString(v.text()) || to.isHugeInteger() { // DuckDB rounds a fraction, as release 0.6.0 has documented
-			return v.castTo(to)
-		}
-		v = a.coerce(v, to)
+	case v.isUntyped && v.constant != nil && to.isHugeInteger():
+		return v.castTo(to)
 	case v.isUntyped:
 		v = a.coerce(v, to)
 	case v.elements != nil && t.isArray:
@@ -186,7 +179,7 @@ func (a *adapter) convert(v *value, t typeName) *value {
 		return a.toVarchar(v, t)
 	case to == JSON && v.typ.isNested():
 		return v.wrapped("to_json", JSON)
-	case to == Bytes && v.typ == Text && a.isEdition2:
+	case to == Bytes && v.typ == Text:
 		return a.macro("bytes_of", Bytes, v)
 	case to == Date:
 		return a.toDate(v)
@@ -202,7 +195,7 @@ func (a *adapter) toInteger(v *value, to Type) *value {
 	switch {
 	case v.typ == Numeric: // DuckDB would round a half to the even number
 		return v.wrapped("round", Double).castTo(to)
-	case v.typ == Text && a.isEdition2:
+	case v.typ == Text:
 		return a.macro("without_fraction", Text, v).castTo(to)
 	case v.constant != nil && v.typ.isInteger():
 		return &value{sql: castSQL(v.sql, to), typ: to, constant: v.constant}
@@ -216,7 +209,7 @@ func (a *adapter) toVarchar(v *value, t typeName) *value {
 	if t.name == "bpchar" && length == nil && v.constant == nil {
 		length = []int{1}
 	}
-	if len(length) == 0 || !a.isEdition2 {
+	if len(length) == 0 {
 		return text
 	}
 	return text.with(fmt.Sprintf("left(%s, %d)", text.sql, length[0]), Text)
@@ -233,8 +226,6 @@ func (a *adapter) toText(v *value) *value {
 		return v.wrapped("to_json", JSON).castTo(Text)
 	case v.typ == Numeric:
 		return v.wrapped("numeric_text", Text)
-	case !a.isEdition2:
-		break
 	case v.typ == Real: // PostgreSQL prints an exponent if there are more digits before the point
 		return v.with("float_text("+v.sql+", 6)", Text)
 	case v.typ == Double:

@@ -20,12 +20,12 @@ func (a *adapter) comparable(operands []*value) []*value {
 
 	hasOtherNumber := false
 	for i, v := range operands {
-		operands[i] = a.coerceCompared(v, common)
+		operands[i] = a.coerce(v, common)
 		hasOtherNumber = hasOtherNumber || (operands[i].typ.isExact() && !fitsReal(operands[i]))
 	}
 
 	// DuckDB would round the other number to a real.
-	if common == Real && hasOtherNumber && a.isEdition2 {
+	if common == Real && hasOtherNumber {
 		for i, v := range operands {
 			operands[i] = v.toDouble()
 		}
@@ -33,20 +33,11 @@ func (a *adapter) comparable(operands []*value) []*value {
 	return operands
 }
 
-// coerceCompared is coerce for an operand of a comparison. Release 0.6.0 has promised to keep a parameter's
-// fraction there, and pgx would truncate it for an integer.
-func (a *adapter) coerceCompared(v *value, t Type) *value {
-	if !a.isEdition2 && t.isInteger() && v.parameter > 0 {
-		t = Numeric
-	}
-	return a.coerce(v, t)
-}
-
 // comparableWith converts a value that is compared with the column of a subquery, which cannot be converted itself.
 func (a *adapter) comparableWith(v *value, column Type) *value {
-	v = a.coerceCompared(v, column)
+	v = a.coerce(v, column)
 	meetsReal := (v.typ == Real && column.isExact()) || (v.typ.isExact() && column == Real)
-	if meetsReal && a.isEdition2 {
+	if meetsReal {
 		return v.toDouble()
 	}
 	return v
@@ -65,7 +56,7 @@ func (a *adapter) compare(left *value, operator string, right *value) *value {
 	}
 
 	pair := a.comparable([]*value{left, right})
-	if a.isEdition2 && (pair[0].typ == JSON || pair[1].typ == JSON) {
+	if pair[0].typ == JSON || pair[1].typ == JSON {
 		pair = a.comparableJSON(pair, operator)
 	}
 
@@ -109,9 +100,6 @@ func (a *adapter) compareRows(left []*value, operator string, right []*value) *v
 	for i := range left {
 		fields = append(fields, a.comparable([]*value{left[i], right[i]})...)
 	}
-	if !a.isEdition2 {
-		return &value{sql: rowOfEvery(fields, 0) + " " + operator + " " + rowOfEvery(fields, 1), typ: Boolean}
-	}
 
 	return a.repeat(func(x []string) string {
 		last := len(x) - 2
@@ -130,15 +118,6 @@ func (a *adapter) compareRows(left []*value, operator string, right []*value) *v
 		}
 		return "(" + sql + ")"
 	}, Boolean, fields...)
-}
-
-// rowOfEvery returns the row of every second value.
-func rowOfEvery(pairs []*value, first int) string {
-	var texts []string
-	for i := first; i < len(pairs); i += 2 {
-		texts = append(texts, pairs[i].sql)
-	}
-	return "row(" + commas(texts) + ")"
 }
 
 // is reads IS NULL and its relatives.
@@ -186,7 +165,7 @@ func (a *adapter) between(r *reader, left *value, not string, isSymmetric bool) 
 	}
 	high := a.expression(r, likeLevel)
 	if !left.isUntyped { // PostgreSQL compares with each bound separately
-		low, high = a.coerceCompared(low, left.typ), a.coerceCompared(high, left.typ)
+		low, high = a.coerce(low, left.typ), a.coerce(high, left.typ)
 	}
 	x := a.comparable([]*value{left, low, high})
 	a.checkOrdered(x[0].typ)
@@ -279,7 +258,7 @@ func (a *adapter) inList(left *value, operator string, list []*value) *value {
 	if slices.ContainsFunc(list, isVariable) && !left.isUntyped {
 		common, _ := typeInCommon(append(slices.DeleteFunc(slices.Clone(list), isVariable), left))
 		for i, v := range all {
-			all[i] = a.coerceCompared(v, common)
+			all[i] = a.coerce(v, common)
 		}
 	}
 
@@ -328,7 +307,7 @@ func (a *adapter) quantified(left *value, operator string, r *reader) *value {
 	}
 
 	array := a.coerce(a.whole(inside), left.typ.array()).asArray()
-	left = a.coerceCompared(left, array.typ.Element())
+	left = a.coerce(left, array.typ.Element())
 
 	// DuckDB skips files by a list after IN. It runs ANY as a join, which it rejects in some places.
 	switch {

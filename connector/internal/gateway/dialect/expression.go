@@ -62,7 +62,7 @@ func (a *adapter) loose(s items, wanted Type) string {
 		switch {
 		case startsOperand(r.rest):
 			texts = append(texts, a.coerce(a.expression(r, lowest), wanted).sql)
-		case r.peek(0).Is("/") && a.isEdition2:
+		case r.peek(0).Is("/"):
 			a.doubt = errDivision
 			texts = append(texts, r.take().Text)
 		default:
@@ -225,7 +225,7 @@ func (a *adapter) symbolOperator(r *reader, left *value, above precedence) *valu
 	if left.isUntyped != right.isUntyped && needsSameType {
 		left, right = a.coerce(left, right.typ), a.coerce(right, left.typ)
 	}
-	if (operator == "@>" || operator == "<@") && left.typ.Element() != Unknown && a.isEdition2 {
+	if (operator == "@>" || operator == "<@") && left.typ.Element() != Unknown {
 		if operator == "<@" {
 			left, right = right, left
 		}

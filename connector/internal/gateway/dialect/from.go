@@ -288,7 +288,7 @@ func (a *adapter) seriesArguments(arguments []*value) Type {
 			common = Timestamptz
 		}
 	}
-	if common == Date && a.isEdition2 {
+	if common == Date {
 		common = Timestamptz
 	}
 
@@ -308,7 +308,7 @@ func (a *adapter) seriesArguments(arguments []*value) Type {
 	}
 
 	switch {
-	case common == Integer && a.isEdition2:
+	case common == Integer:
 		return Integer
 	case common.isInteger():
 		return Bigint

@@ -32,7 +32,7 @@ func (a *adapter) jsonOperator(document *value, operator string, step *value) *v
 	step = a.coerce(step, Text)
 	key := step.text()
 	looksLikePath := key == "*" || strings.IndexAny(key, "/$") == 0
-	if step.typ == Text && looksLikePath && a.isEdition2 {
+	if step.typ == Text && looksLikePath {
 		step = quoted("/" + pointerEscapes.Replace(key)) // DuckDB would read it as a path
 	}
 	return infix(document, operator, step, t)
@@ -45,7 +45,7 @@ var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 
 // checkOrdered rejects a use of JSON's order, in which DuckDB has 9 after 120.
 func (a *adapter) checkOrdered(t Type) {
-	if t == JSON && a.isEdition2 {
+	if t == JSON {
 		a.reject("JSON values cannot be sorted or compared by size, because DuckDB would compare their text: " +
 			"cast the value, as in (props->>'revenue')::float")
 	}
@@ -85,7 +85,7 @@ func (a *adapter) jsonCall(c *call) *value {
 		return a.coerce(x, JSON).wrapped("json_typeof", Text)
 	case name == "json_array_length" && c.name != name:
 		return c.as(name, Unknown).castTo(Integer)
-	case (name == "json_extract_path" || name == "json_extract_path_text") && (c.name != name || a.isEdition2) && len(c.arguments) > 1:
+	case (name == "json_extract_path" || name == "json_extract_path_text") && len(c.arguments) > 1:
 		operator := map[bool]string{false: "#>", true: "#>>"}[name == "json_extract_path_text"]
 		return a.jsonOperator(a.coerce(x, JSON).grouped(), operator, a.array(c.arguments[1:])).grouped()
 	}
@@ -122,7 +122,7 @@ func (a *adapter) jsonTable(function string, arguments []*value) (string, relati
 		sql := "(SELECT unnest(" + a.jsonList(name, arguments[0]).sql + ") AS " + column.Name + ")"
 		return sql, relation{columns: []Column{column}, isScalar: true}
 
-	case name == "json_each_text", name == "json_each" && (a.isEdition2 || function != name): // DuckDB's has eight columns
+	case name == "json_each_text", name == "json_each": // DuckDB's has eight columns
 		v := &value{sql: "value", typ: JSON}
 		if name == "json_each_text" {
 			v = v.with("json_extract_string(value, '$')", Text)
@@ -136,16 +136,16 @@ func (a *adapter) jsonTable(function string, arguments []*value) (string, relati
 // printForJSON converts timestamps and floats to the form that they have in PostgreSQL's JSON, in place.
 func (a *adapter) printForJSON(values []*value) {
 	for i, v := range values {
-		if a.isEdition2 && (v.typ == Timestamp || v.typ == Timestamptz) {
+		if v.typ == Timestamp || v.typ == Timestamptz {
 			values[i] = v.wrapped("json_time", Text)
 		}
-		if a.isEdition2 && v.typ.isFloat() { // DuckDB would print the real 1.1 as 1.100000023841858, and 1 as 1.0
+		if v.typ.isFloat() { // DuckDB would print the real 1.1 as 1.100000023841858, and 1 as 1.0
 			values[i] = a.toText(v).castTo(JSON)
 		}
 
 		hasTime := slices.ContainsFunc(v.fields, func(field *value) bool { return field.typ == Timestamp || field.typ == Timestamptz })
 		isTableRow := v.name != "row"
-		if a.isEdition2 && hasTime && isTableRow {
+		if hasTime && isTableRow {
 			var pairs []*value
 			for _, field := range v.fields {
 				pairs = append(pairs, quoted(field.name), field)

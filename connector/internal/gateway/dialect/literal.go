@@ -93,12 +93,8 @@ func (a *adapter) constantOf(v *value, t Type) *value {
 		return v.with(castSQL(Quote("["+commas(strings.Fields(text))+"]"), t), t)
 	case t.isNumeric():
 		return a.decimalConstant(text)
-	case t.isInteger() && !integerPattern.MatchString(text):
-		// DuckDB would round a fraction. Release 0.6.0 has compared with its exact value.
-		if a.isEdition2 || !decimalPattern.MatchString(text) {
-			return a.fail(invalidInput("integer", text))
-		}
-		return a.decimalConstant(text)
+	case t.isInteger() && !integerPattern.MatchString(text): // DuckDB would round a fraction
+		return a.fail(invalidInput("integer", text))
 	case t == Boolean && (strings.EqualFold(text, "on") || strings.EqualFold(text, "off")):
 		return &value{sql: strconv.FormatBool(strings.EqualFold(text, "on")), typ: Boolean}
 	case t.isMoment():
@@ -145,16 +141,11 @@ func (a *adapter) number(t Token) *value {
 		return v
 	}
 
-	exact := a.decimalConstant(text)
-	switch {
-	case integerPattern.MatchString(text) && len(text) <= wideDigits+1:
+	if integerPattern.MatchString(text) && len(text) <= wideDigits+1 {
 		v.typ = Hugeint
-	case (strings.ContainsAny(text, "eE") || exact.typ == Numeric) && !a.isEdition2:
-		v.typ, v.isNeverZero = Double, false
-	default:
-		return exact
+		return v
 	}
-	return v
+	return a.decimalConstant(text)
 }
 
 // decimalConstant chooses the type that holds a number exactly, if there is one.

@@ -23,8 +23,6 @@ func (a *adapter) numberCall(c *call) *value {
 		return a.roundToScale(c.name, a.coerce(x, Numeric), c.arguments[1])
 	case c.is(4, "width_bucket"):
 		return a.macro("width_bucket", Integer, x.toDouble(), c.arguments[1].toDouble(), c.arguments[2].toDouble(), c.arguments[3])
-	case !a.isEdition2:
-		return nil
 	case c.is(1, "sign") && x.typ.isNumeric():
 		return c.as(c.name, Unknown).castTo(Decimal(1, 0))
 	case c.is(1, "sign") && x.typ.isNumber():
@@ -54,8 +52,6 @@ func (a *adapter) roundToWhole(function string, x *value) *value {
 	case x.typ == Hugeint:
 		return x.grouped()
 	case !x.typ.isNumber():
-		return nil
-	case !a.isEdition2:
 		return nil
 	case function == "round":
 		return a.macro("round_to_even", Double, x.toDouble())
@@ -91,7 +87,7 @@ const exactScaleMax = 6
 // roundToScale applies round or trunc with a number of decimals.
 func (a *adapter) roundToScale(function string, x, decimals *value) *value {
 	scale, isConstant := decimals.wholeNumber()
-	if x.typ.isInteger() && a.isEdition2 {
+	if x.typ.isInteger() {
 		x = a.toNumeric(x)
 	}
 
@@ -140,8 +136,6 @@ func (a *adapter) aggregateCall(c *call) *value {
 		return infix(a.sumOfIntervals(c), "/", c.as("count", Bigint), Interval).grouped()
 	case c.is(1, "sum", "avg") && x.typ.isNumber():
 		return a.sumOrAverage(c)
-	case !a.isEdition2:
-		return nil
 	case len(c.arguments) == 1 && spreads[c.name] && (x.typ.isExact() || x.typ == Numeric):
 		return a.numeric(c.as(c.name, Double))
 	case c.is(2, "corr", "regr_slope", "regr_intercept"):
@@ -171,15 +165,15 @@ func (a *adapter) sumOrAverage(c *call) *value {
 
 	_, scale := x.typ.digits()
 	switch {
-	case c.name == "avg" && x.typ.isExact() && a.isEdition2:
+	case c.name == "avg" && x.typ.isExact():
 		return a.numeric(c.as(c.name, Double))
-	case c.name == "sum" && x.typ == Real && a.isEdition2:
+	case c.name == "sum" && x.typ == Real:
 		return c.as(c.name, Double).castTo(Real)
 	case c.name == "avg" || x.typ.isFloat():
 		return c.as(c.name, Double)
 	case strings.HasPrefix(string(x.typ), "DECIMAL"):
 		return c.as(c.name, Decimal(wideDigits, scale))
-	case x.typ.isInteger() && x.typ != Bigint && a.isEdition2:
+	case x.typ.isInteger() && x.typ != Bigint:
 		return c.as(c.name, Hugeint).castTo(Bigint)
 	}
 	return c.as(c.name, Hugeint)

@@ -29,7 +29,7 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 	}
 	left, right = a.coerceNumber(left, right), a.coerceNumber(right, left)
 	if !left.typ.isNumber() || !right.typ.isNumber() || operator == "//" || operator == "**" {
-		if operator == "/" && a.isEdition2 && !left.typ.isFloat() && !right.typ.isFloat() {
+		if operator == "/" && !left.typ.isFloat() && !right.typ.isFloat() {
 			return a.divideUnknown(left, right)
 		}
 		return a.engineInfix(left, operator, right)
@@ -38,8 +38,6 @@ func (a *adapter) arithmetic(left *value, operator string, right *value) *value 
 	// DuckDB would round the other operand to a real, and keep a literal beside a smallint small.
 	common := commonNumber(left.typ, right.typ)
 	switch {
-	case common == Real && !a.isEdition2 && (left.constant != nil || right.constant != nil):
-		break
 	case (left.typ.isFloat() || right.typ.isFloat()) && left.typ != right.typ:
 		left, right, common = left.toDouble(), right.toDouble(), Double
 	case common == Integer:
@@ -178,10 +176,6 @@ func fraction(numerator *value, denominator int64) *value {
 
 func (a *adapter) divide(left, right *value, common Type) *value {
 	switch {
-	case !a.isEdition2 && common == Real:
-		return infix(left, "/", right, Real)
-	case !a.isEdition2:
-		return infix(left, "/", right, Double)
 	case common.isInteger():
 		return a.unlessZero(left, "//", right, common)
 	case common.isFloat():
@@ -254,9 +248,6 @@ func (a *adapter) remainder(left, right *value, common Type) *value {
 	if precision, _ := common.digits(); common.isDecimal() && precision == wideDigits {
 		left, right = left.castTo(common), right.castTo(common)
 	}
-	if !a.isEdition2 {
-		return infix(left, "%", right, common)
-	}
 	return a.unlessZero(left, "%", right, common)
 }
 
@@ -265,7 +256,7 @@ func (a *adapter) power(base, exponent *value) *value {
 	v := &value{sql: "pow(" + base.sql + ", " + exponent.sql + ")", typ: Double, cost: base.cost + exponent.cost}
 
 	hasNumeric := base.typ.isNumeric() || exponent.typ.isNumeric()
-	if a.isEdition2 && hasNumeric && !base.typ.isFloat() && !exponent.typ.isFloat() {
+	if hasNumeric && !base.typ.isFloat() && !exponent.typ.isFloat() {
 		return a.numeric(v)
 	}
 	return v
@@ -277,16 +268,12 @@ func (a *adapter) toNumeric(v *value) *value {
 	switch {
 	case v.typ.isNumeric():
 		return v
-	case v.typ == Double && v.micros != "": // which have 16 digits
-		return fraction(v.with(v.micros, Bigint), 1e6)
 	case v.typ == Double:
 		converted = a.numeric(v)
 		converted.isOfFloat = true
 		return converted
-	case v.typ == Real && a.isEdition2:
+	case v.typ == Real:
 		return a.macro("significant_of_real", Numeric, v.toDouble())
-	case v.typ == Real: // release 0.6.0 has kept all the digits with which a real is printed
-		return v.with(castSQL(castSQL(v.sql, Text), Double), Numeric)
 	case v.typ == Bigint:
 		converted = v.castTo(Hugeint)
 	case v.typ.isInteger():

@@ -40,10 +40,8 @@ func startsOperand(s items) bool {
 func (a *adapter) operand(r *reader) *value {
 	first := r.peek(0)
 	switch {
-	case first.IsBits() && a.isEdition2:
-		return a.reject("strings of bits, such as %.20s, are not supported: write a number", first.Text)
 	case first.IsBits():
-		return &value{sql: r.take().Text}
+		return a.reject("strings of bits, such as %.20s, are not supported: write a number", first.Text)
 	case first.Kind == String:
 		return quoted(r.take().Value())
 	case first.Kind == Number:
@@ -114,9 +112,7 @@ func (a *adapter) parentheses(inside items) *value {
 		v := &value{sql: sql}
 		if len(result.columns) > 0 && !result.isOpen {
 			v.typ = result.columns[0].Type
-			if a.isEdition2 {
-				v.name = result.columns[0].Name
-			}
+			v.name = result.columns[0].Name
 		}
 		return v
 	}
@@ -230,7 +226,7 @@ func (a *adapter) caseExpression(r *reader) *value {
 	}
 
 	v := &value{name: "case", isWeakName: true}
-	if last := results[len(results)-1]; len(results) > len(conditions) && last.name != "" && !last.isWeakName && a.isEdition2 {
+	if last := results[len(results)-1]; len(results) > len(conditions) && last.name != "" && !last.isWeakName {
 		v.name, v.isWeakName = last.name, false
 	}
 	v.isOfTable = slices.ContainsFunc(results, isOfTable)
@@ -327,7 +323,6 @@ func (a *adapter) subscript(left *value, inside items) *value {
 	}
 
 	v := &value{name: left.name, isOfTable: left.isOfTable}
-	v.isColumn = !a.isEdition2 // in edition 1, DuckDB names it after its text
 	if _, slice := inside.cut(":"); slice != nil || len(inside) == 0 {
 		v.sql, v.typ = left.sql+"["+a.loose(inside, Integer)+"]", left.typ
 		return v
@@ -335,7 +330,7 @@ func (a *adapter) subscript(left *value, inside items) *value {
 
 	index := a.whole(inside)
 	isKeyOfColumn := left.typ == Text && index.typ == Text && !integerPattern.MatchString(index.text()) // a json column is text
-	if isKeyOfColumn || (left.typ == JSON && a.isEdition2) {
+	if isKeyOfColumn || left.typ == JSON {
 		found := a.jsonOperator(left.grouped(), "->", index.grouped()).grouped()
 		found.name = left.name
 		return found
@@ -348,7 +343,7 @@ func (a *adapter) subscript(left *value, inside items) *value {
 
 	// DuckDB counts a negative index from the end.
 	index = a.coerce(index, Integer)
-	if n, isConstant := index.wholeNumber(); a.isEdition2 && (!isConstant || n < 0) {
+	if n, isConstant := index.wholeNumber(); !isConstant || n < 0 {
 		index = index.with("greatest("+index.sql+", 0)", index.typ)
 	}
 	v.sql, v.typ = left.sql+"["+index.sql+"]", left.typ.Element()

@@ -24,7 +24,7 @@ func (a *adapter) pattern(v *value, ignoresCase bool) *value {
 	translated := translatePieces(v.text(), func(piece string, inBrackets bool) string {
 		switch {
 		case !inBrackets:
-			return a.escapeOutsideBrackets(piece)
+			return escapeOutsideBrackets(piece)
 		case ignoresCase && (piece == "[:upper:]" || piece == "[:lower:]"):
 			return letterClasses["[:alpha:]"]
 		}
@@ -65,17 +65,17 @@ func firstPiece(pattern string, inBrackets bool) string {
 	return pattern[:1]
 }
 
-func (a *adapter) escapeOutsideBrackets(piece string) string {
-	switch {
-	case piece == `\w`:
+func escapeOutsideBrackets(piece string) string {
+	switch piece {
+	case `\w`:
 		return "[" + letterClasses[`\w`] + "]"
-	case piece == `\W`:
+	case `\W`:
 		return "[^" + letterClasses[`\w`] + "]"
-	case piece == `\Z`:
+	case `\Z`:
 		return `\z`
-	case piece == `\b` && a.isEdition2:
+	case `\b`:
 		return `\x08`
-	case piece == `\B` && a.isEdition2:
+	case `\B`:
 		return `\\`
 	}
 	return piece
@@ -88,7 +88,7 @@ func (a *adapter) patternCall(c *call) *value {
 	if c.name == "regexp_replace" && (len(c.arguments) == 3 || len(c.arguments) == 4) {
 		return a.replaceMatches(c)
 	}
-	if c.name == "regexp_matches" && a.isEdition2 {
+	if c.name == "regexp_matches" {
 		return a.reject("regexp_matches is not supported: test for a match with ~, or get it with regexp_match")
 	}
 	if !c.is(2, "regexp_like", "regexp_match", "regexp_substr", "regexp_count", "regexp_split_to_array", "regexp_split_to_table") {
@@ -165,7 +165,7 @@ func (a *adapter) replaceMatches(c *call) *value {
 	if len(c.arguments) == 3 {
 		c.arguments = append(c.arguments, quoted(""))
 	}
-	if flags := c.arguments[3]; flags.constant != nil && a.isEdition2 {
+	if flags := c.arguments[3]; flags.constant != nil {
 		c.arguments[3] = quoted("s" + flags.text())
 	}
 	return c.as(c.name, Text)

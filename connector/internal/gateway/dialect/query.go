@@ -41,7 +41,7 @@ func (a *adapter) query(s items, defineItself func(relation)) (sql string, resul
 		sql, result = a.selection(r.rest)
 	}
 
-	if a.subqueries > 0 || !a.isEdition2 {
+	if a.subqueries > 0 {
 		result = result.withoutLiterals()
 	}
 	return spaced(with, sql), result
@@ -242,7 +242,7 @@ func (a *adapter) sortKeys(s items, result relation) string {
 
 		v := a.expression(r, lowest)
 		isBareName := v.isColumn && len(key)-len(r.rest) == 1
-		if output, ok := a.scope.outputs[v.name]; ok && output == nil && isBareName && a.isEdition2 {
+		if output, ok := a.scope.outputs[v.name]; ok && output == nil && isBareName {
 			a.fail(sqlstate.Errorf(sqlstate.AmbiguousColumn, "ORDER BY %.100q is ambiguous: give one of those columns an alias", v.name))
 		}
 

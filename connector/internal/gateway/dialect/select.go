@@ -7,9 +7,7 @@ import "cmp"
 const (
 	unnamed = "?column?"
 
-	// unnamedSuffix follows the name of a result's column without an alias in edition 1. There, ORDER BY
-	// must not find the column by that name, because it did not in release 0.6.0. In edition 2, it
-	// follows a name that would hide another.
+	// unnamedSuffix follows the name of a column without an alias, if that name would hide another.
 	unnamedSuffix = " (no alias)"
 )
 
@@ -74,7 +72,7 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		sql = castSQL(sql, v.typ)
 	}
 	column := Column{Name: cmp.Or(v.name, unnamed), Type: v.typ}
-	column.IsArray = a.isEdition2 && v.typ.Element() != Unknown && !v.isOfTable
+	column.IsArray = v.typ.Element() != Unknown && !v.isOfTable
 	switch {
 	case v.isUntyped && v.constant != nil:
 		column.Type = quotedType
@@ -93,9 +91,9 @@ func (a *adapter) selectColumn(s items) (string, relation) {
 		a.scope.aliases.columns = append(a.scope.aliases.columns, Column{Name: column.Name, Type: v.typ, IsArray: column.IsArray})
 	case v.isColumn:
 		break
-	case a.isEdition2 && !a.scope.wouldHide(column.Name):
+	case !a.scope.wouldHide(column.Name):
 		sql += " AS " + QuoteName(column.Name)
-	case a.isEdition2 || a.subqueries == 0:
+	default:
 		sql += " AS " + QuoteName(column.Name+unnamedSuffix)
 	}
 	return sql, relation{columns: []Column{column}}

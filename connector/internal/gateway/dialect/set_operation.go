@@ -82,7 +82,7 @@ func forRecursion(first relation) relation {
 func (a *adapter) checkRecursion(first, step relation) {
 	for i, c := range first.columns {
 		t := step.typeAt(i)
-		if _, scale := t.digits(); a.isEdition2 && c.Type.isInteger() && (scale > 0 || t == Numeric || t.isFloat()) {
+		if _, scale := t.digits(); c.Type.isInteger() && (scale > 0 || t == Numeric || t.isFloat()) {
 			a.reject("column %d of the recursive query starts as an integer, but has a fraction later: cast its start to numeric", i+1)
 		}
 	}
@@ -118,7 +118,7 @@ func (a *adapter) converted(o operandQuery, common relation) string {
 		v := &value{sql: fmt.Sprintf("#%d", i+1), typ: c.Type}
 		precision, _ := to.digits()
 		isMisread := (to.isDecimal() && precision == wideDigits) || to == Real
-		isQuoted := c.Type == quotedType && a.isEdition2 && to != Text && to != Unknown
+		isQuoted := c.Type == quotedType && to != Text && to != Unknown
 
 		if c.Type != to && c.Type != nullType && (isMisread || isQuoted) {
 			needsCast = true

@@ -20,21 +20,19 @@ func TestExpressionsKeepTheTypesOfTheSystemTables(t *testing.T) {
 		`unnest(indclass)`:      OID,
 	} {
 		text := "with u as (select * from pg_catalog.pg_type, pg_index) select " + expression + " from u"
-		if got := adapted(t, text, options(2)).result.typeAt(0); got != want {
+		if got := adapted(t, text, options()).result.typeAt(0); got != want {
 			t.Errorf("%s: got %q, want %q", expression, got, want)
 		}
 	}
 }
 
 func TestOnlyAVectorStartsAtZero(t *testing.T) {
-	for edition := 1; edition <= 2; edition++ {
-		wantSQL(t, "select indkey[0] as a, conkey[1] as b from pg_index, pg_constraint", options(edition),
-			"select indkey[if((0) < 0, 0, (0) + 1)] as a, conkey[1] as b from pg_index, pg_constraint")
-	}
+	wantSQL(t, "select indkey[0] as a, conkey[1] as b from pg_index, pg_constraint", options(),
+		"select indkey[if((0) < 0, 0, (0) + 1)] as a, conkey[1] as b from pg_index, pg_constraint")
 }
 
 func TestAResultKeepsDuckDBsTypeIfTheAdaptersDoesNotFit(t *testing.T) {
-	query := adapted(t, "select typinput, typoutput, typtype from pg_type", options(2))
+	query := adapted(t, "select typinput, typoutput, typtype from pg_type", options())
 	got := query.Columns([]Column{
 		{Name: "typinput", Type: Integer}, {Name: "typoutput", Type: Text}, {Name: "typtype", Type: Text.array()},
 	})

@@ -10,7 +10,7 @@ import (
 
 func (a *adapter) concatenate(left, right *value) *value {
 	switch {
-	case (left.typ == JSON || right.typ == JSON) && mayBeJSON(left) && mayBeJSON(right) && a.isEdition2:
+	case (left.typ == JSON || right.typ == JSON) && mayBeJSON(left) && mayBeJSON(right):
 		return a.reject("|| of two JSON values is not supported: use json_merge_patch, which also merges nested objects")
 	case left.typ == Bytes || right.typ == Bytes:
 		return infix(a.coerce(left, Bytes), "||", a.coerce(right, Bytes), Bytes)
@@ -27,7 +27,7 @@ func (a *adapter) concatenate(left, right *value) *value {
 
 func (a *adapter) concatenateArrays(left, right *value) *value {
 	left, right = a.coerce(left, right.typ), a.coerce(right, left.typ)
-	if !a.isEdition2 || left.typ == Unknown || right.typ == Unknown {
+	if left.typ == Unknown || right.typ == Unknown {
 		return infix(left, "||", right, commonType(left.typ, right.typ))
 	}
 
@@ -62,11 +62,11 @@ func (a *adapter) textCall(c *call) *value {
 		return c.as("octet_length", Bigint).castTo(Integer)
 	case c.is(2, "encode", "decode"):
 		return a.encoding(c.name, x, c.arguments[1])
-	case c.is(1, "sha256") && a.isEdition2: // DuckDB returns the digits as text
+	case c.is(1, "sha256"): // DuckDB returns the digits as text
 		return a.coerce(x, Bytes).wrapped(c.name, Text).wrapped("unhex", Bytes)
-	case c.is(1, "upper") && a.isEdition2: // DuckDB has a capital for this letter, and PostgreSQL has none
+	case c.is(1, "upper"): // DuckDB has a capital for this letter, and PostgreSQL has none
 		return x.with("replace(upper("+x.sql+"), 'ẞ', 'ß')", Text)
-	case c.is(1, "to_hex") && a.isEdition2:
+	case c.is(1, "to_hex"):
 		return c.as(c.name, Text).wrapped("lower", Text)
 	}
 	return nil
@@ -75,9 +75,9 @@ func (a *adapter) textCall(c *call) *value {
 // printed converts an argument of concat or format, which print a value as a result's column does.
 func (a *adapter) printed(v *value) *value {
 	switch {
-	case v.typ == Boolean && a.isEdition2:
+	case v.typ == Boolean:
 		return v.with("left("+castSQL(v.sql, Text)+", 1)", Text)
-	case v.typ == Unknown || (v.typ.isNested() && !a.isEdition2): // DuckDB's concat also joins lists
+	case v.typ == Unknown:
 		return v
 	}
 	return a.toText(v)
@@ -126,9 +126,7 @@ func (a *adapter) substring(c *call) *value {
 	}
 	content, start := a.coerce(c.first(), Text), c.arguments[1]
 
-	// In release 0.6.0, a parameter was always a position.
-	isPosition := start.parameter > 0 && integerPattern.MatchString(start.text()) && !a.isEdition2
-	if len(c.arguments) == 2 && start.typ == Text && !isPosition {
+	if len(c.arguments) == 2 && start.typ == Text {
 		return a.macro("substring_matching", Text, content, a.pattern(start, false))
 	}
 
@@ -139,7 +137,7 @@ func (a *adapter) substring(c *call) *value {
 		n, isConstant := c.arguments[i+1].wholeNumber()
 		isInside = isInside && isConstant && n > 0
 	}
-	if isInside || !a.isEdition2 || content.typ != Text {
+	if isInside || content.typ != Text {
 		return c.as(c.name, content.typ)
 	}
 
@@ -171,8 +169,6 @@ func (a *adapter) arrayCall(c *call) *value {
 		return c.as(c.name, x.typ.Element())
 	case c.is(1, "array_agg"):
 		return c.as(c.name, x.typ.array())
-	case !a.isEdition2:
-		return nil
 	case c.is(2, "array_to_string") && x.typ.Element() != Unknown: // DuckDB returns null if all elements are null
 		return a.macro("joined_text", Text, x, a.coerce(c.arguments[1], Text))
 	case c.is(2, "array_cat") && x.typ.Element() != Unknown:

@@ -52,7 +52,7 @@ func (a *adapter) timeCall(c *call) *value {
 // unifyMoments converts dates and timestamps to one kind of timestamp, in place.
 func (a *adapter) unifyMoments(moments []*value) Type {
 	common, isTyped := typeInCommon(moments)
-	if !isTyped || (common == Date && a.isEdition2) {
+	if !isTyped || common == Date {
 		common = Timestamptz
 	}
 	if !common.isMoment() {
@@ -79,19 +79,14 @@ func (a *adapter) extract(function string, unit, moment *value) *value {
 	part := func(unit *value) *value {
 		return a.withTimeMacro(&call{name: "date_part", arguments: []*value{unit, moment}}, Bigint)
 	}
-	name := unitOf(unit)
-
-	if !a.isEdition2 || !isTimeOrSpan(moment.typ) {
+	if !isTimeOrSpan(moment.typ) {
 		v := part(unit)
 		v.typ = a.typeOf(calling("date_part"), unit, moment)
-		if name == "epoch" && moment.typ.isMoment() {
-			v.micros = a.microseconds(moment).sql
-		}
 		return v
 	}
 
 	var v *value
-	switch name {
+	switch unitOf(unit) {
 	case "":
 		return a.macro("any_date_part", Double, unit, moment)
 	case "epoch":
@@ -128,7 +123,7 @@ var unitMicros = map[string]int64{"second": 1e6, "minute": 60e6, "hour": 3600e6}
 func (a *adapter) truncate(unit, moment *value) *value {
 	c := &call{name: "date_trunc", arguments: []*value{unit, moment}}
 	t := cmp.Or(commonType(moment.typ, Timestamp), moment.typ)
-	if !a.isEdition2 || !moment.typ.isMoment() {
+	if !moment.typ.isMoment() {
 		return a.withTimeMacro(c, t)
 	}
 

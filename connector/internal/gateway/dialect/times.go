@@ -39,7 +39,7 @@ func (a *adapter) momentConstant(text string, t Type) *value {
 			text += cmp.Or(m[5], "+00") + ":" + cmp.Or(m[6], "00")
 		}
 	}
-	if m := monthFirstPattern.FindStringSubmatch(text); m != nil && a.isEdition2 {
+	if m := monthFirstPattern.FindStringSubmatch(text); m != nil {
 		year, _ := strconv.Atoi(m[3]) // the pattern has digits there
 		if len(m[3]) == 2 {
 			year = 1970 + (year+30)%100
@@ -61,7 +61,7 @@ func (a *adapter) timeArithmetic(left *value, operator string, right *value) *va
 	switch {
 	case operator == "-" && left.typ.isMoment() && right.typ.isMoment():
 		return a.difference(left, right)
-	case operator == "/" && left.typ == Interval && a.isEdition2:
+	case operator == "/" && left.typ == Interval:
 		return a.unlessZero(left, "/", right, Interval)
 	case operator == "*" && left.unit != mixedUnits:
 		return multiplyInterval(left, right)
@@ -102,11 +102,7 @@ func looksLikeDate(text string) bool { return datePattern.MatchString(text) }
 func (a *adapter) difference(later, earlier *value) *value {
 	common := commonType(later.typ, earlier.typ)
 	if common == Date {
-		days := infix(later, "-", earlier, Bigint)
-		if a.isEdition2 {
-			return days.castTo(Integer)
-		}
-		return days
+		return infix(later, "-", earlier, Bigint).castTo(Integer)
 	}
 
 	// DuckDB counts the days of the zone's calendar, although some of them have 23 or 25 hours.
@@ -130,7 +126,7 @@ var posixPattern = regexp.MustCompile(`^(?i:utc|gmt)?([-+]?)(\d\d?)(?::(\d\d))?$
 // zone returns a zone's name for DuckDB.
 func (a *adapter) zone(v *value) *value {
 	v = a.coerce(v, Text)
-	if hours, ok := fixedOffsets[strings.ToLower(v.text())]; ok && a.isEdition2 {
+	if hours, ok := fixedOffsets[strings.ToLower(v.text())]; ok {
 		return quoted(fmt.Sprintf("Etc/GMT%+d", -hours))
 	}
 	return v
@@ -139,13 +135,13 @@ func (a *adapter) zone(v *value) *value {
 // atTimeZone also applies the function timezone.
 func (a *adapter) atTimeZone(moment, zone *value) *value {
 	moment = a.coerce(moment, Timestamptz)
-	if moment.typ == Date && a.isEdition2 {
+	if moment.typ == Date {
 		moment = moment.castTo(Timestamptz)
 	}
-	t := map[Type]Type{Timestamptz: Timestamp, Timestamp: Timestamptz, Date: Timestamptz}[moment.typ]
+	t := map[Type]Type{Timestamptz: Timestamp, Timestamp: Timestamptz}[moment.typ]
 
 	offset := zone
-	if m := posixPattern.FindStringSubmatch(zone.text()); m != nil && zone.typ == Text && a.isEdition2 {
+	if m := posixPattern.FindStringSubmatch(zone.text()); m != nil && zone.typ == Text {
 		east := map[bool]string{false: "-", true: ""}[m[1] == "-"]
 		offset = a.coerce(quoted(east+m[2]+":"+cmp.Or(m[3], "00")+":00"), Interval)
 	}

@@ -48,7 +48,7 @@ type shortcuts struct {
 	float     string    // a DOUBLE that has not been rounded to 15 digits
 	isOfFloat bool      // that DOUBLE comes from a float of the statement, and not from numerics
 	terms     [2]string // the DOUBLEs whose sum a Numeric is
-	micros    string    // those of a difference of timestamps, or of the seconds since 1970 in a DOUBLE
+	micros    string    // those of a difference of timestamps
 
 	// The value is exactly numerator / denominator, if the latter is not 0. The numerator is an integer.
 	numerator   string

@@ -19,10 +19,6 @@ type bucket struct {
 	width    int64  // in seconds, or in the units of an integer column
 	calendar string // such as 1w or 3mo, instead of a width
 	zone     string // whose clocks it follows; UTC if it counts from 1970
-
-	// DuckDB rounds such an expression towards zero, or computes it with floats. It then agrees with the
-	// node only for buckets that are not negative, and not too large.
-	needsPositive bool
 }
 
 const daySeconds = 24 * 60 * 60
@@ -60,7 +56,7 @@ func (b bucket) within(other bucket) (_ bucket, ok bool) {
 	for y != 0 {
 		x, y = y, x%y
 	}
-	return bucket{width: x, zone: b.zone, needsPositive: b.needsPositive || other.needsPositive}, b.zone == other.zone
+	return bucket{width: x, zone: b.zone}, b.zone == other.zone
 }
 
 // rounding is an expression of an operand that has one value in each bucket.
@@ -91,9 +87,8 @@ const (
 	intervalSyntax = `{?:cast(}?'{\d+}{?:\.0+}? ?{s|secs?|seconds?|m|mins?|minutes?|h|hours?}'{?: as INTERVAL)}?`
 	dateSyntax     = `{?:as_date(@)|cast(@ as DATE)}`
 
-	// Grafana's floor(extract(epoch from ts)/300), as package dialect writes it in each edition.
-	exactQuotient = `floor_quotient(epoch_us(@),{\d+}000000)`
-	floatQuotient = `floor(/(date_part('epoch',@),cast({\d+} as DOUBLE)))`
+	// Grafana's floor(extract(epoch from ts)/300), as package dialect writes it.
+	epochQuotient = `floor_quotient(epoch_us(@),{\d+}000000)`
 )
 
 var timeForms = []form{
@@ -106,10 +101,8 @@ var timeForms = []form{
 	newForm(dateSyntax, true, days(dialect.Date)),
 	newForm(`cast(`+dateSyntax+` as TIMESTAMP WITH TIME ZONE)`, true, days(dialect.Timestamptz)),
 
-	newForm(exactQuotient, false, quotient(false, dialect.Unknown)),
-	newForm(floatQuotient, false, quotient(true, dialect.Unknown)),
-	newForm(`*(cast(`+exactQuotient+` as DECIMAL(18,0)),cast({\d+} as DECIMAL(\d,0)))`, false, quotient(false, dialect.Decimal(18, 0))),
-	newForm(`*(`+floatQuotient+`,cast({\d+} as DOUBLE))`, false, quotient(true, dialect.Double)),
+	newForm(epochQuotient, false, quotient(dialect.Unknown)),
+	newForm(`*(cast(`+epochQuotient+` as DECIMAL(18,0)),cast({\d+} as DECIMAL(\d,0)))`, false, quotient(dialect.Decimal(18, 0))),
 	newForm(`time_bucket(`+intervalSyntax+`,@)`, false, partOfDay),
 	newForm(`date_bin_with_zone(`+intervalSyntax+`,@,midnight)`, false, partOfDay),
 
@@ -119,17 +112,14 @@ var timeForms = []form{
 	}),
 	newForm(`date_part('{?:dow|isodow|doy|isoyear}',@)`, true, days(dialect.Unknown)),
 	newForm(`floor_quotient(date_part('microseconds',@),{\d+}000000)`, true, partOfUnit(1)),
-	newForm(`floor(/(date_part('second',@),cast({\d+} as DOUBLE)))`, true, partOfUnit(1)),
 	newForm(`floor_quotient(date_part('minute',@),{\d+})`, true, partOfUnit(60)),
-	newForm(`floor(/(date_part('minute',@),cast({\d+} as DOUBLE)))`, true, partOfUnit(60)),
 	newForm(`date_trunc('week',+(@,cast('-?\d days?' as INTERVAL)))`, true, days(dialect.Unknown)),
 	newForm(`strftime(@,'{[^']*}')`, true, printedFields),
 }
 
-// integerForms has Grafana's floor(seconds/300) in each edition.
+// integerForms has Grafana's floor(seconds/300), whose division has no fraction.
 var integerForms = []form{
-	newForm(`//(@,{\d+})`, false, quotient(true, dialect.Unknown)),
-	newForm(`floor(/(@,{\d+}))`, false, quotient(true, dialect.Unknown)),
+	newForm(`//(@,{\d+})`, false, quotient(dialect.Unknown)),
 }
 
 func bucketOfUnit(unit string) bucket {
@@ -151,12 +141,12 @@ func days(start dialect.Type) func([]string) (bucket, dialect.Type) {
 }
 
 // quotient reads a divisor, and the factor after it if there is one.
-func quotient(needsPositive bool, start dialect.Type) func([]string) (bucket, dialect.Type) {
+func quotient(start dialect.Type) func([]string) (bucket, dialect.Type) {
 	return func(parts []string) (bucket, dialect.Type) {
 		if parts[len(parts)-1] != parts[1] {
 			return bucket{}, dialect.Unknown
 		}
-		return bucket{width: numberOf(parts[1]), needsPositive: needsPositive}, start
+		return bucket{width: numberOf(parts[1])}, start
 	}
 }
 

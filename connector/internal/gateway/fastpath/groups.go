@@ -172,7 +172,7 @@ func (g *grouping) outputOf(e tree) (o output, ok bool) {
 		return o, true
 	}
 
-	// In edition 2, the sum of smaller integers is a bigint, and that of reals a real.
+	// The sum of smaller integers is a bigint, and that of reals a real.
 	inner, to := e.cast()
 	if inner != nil {
 		e = inner

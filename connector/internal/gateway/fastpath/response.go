@@ -58,8 +58,8 @@ func (p *Plan) checkKey(key *field, c *batch.Column) error {
 				return fmt.Errorf("property %s has a value that is not a string", key.term)
 			}
 		case c.Type.Kind != schema.Timestamp:
-			if start := c.Int(row); start < 0 || start > 1<<50 { // a float divides smaller ones exactly enough
-				return fmt.Errorf("%s has a value that is negative or very large", key.term)
+			if start := c.Int(row); start < 0 { // DuckDB rounds towards zero, and the node downwards
+				return fmt.Errorf("%s has a negative value", key.term)
 			}
 		case !p.zone.agrees(key.bucket, time.UnixMicro(c.Int(row))):
 			return fmt.Errorf("%s has a time in a distant year, or near an unusual change of the clocks", key.term)

@@ -115,9 +115,6 @@ func (z *zone) agrees(b bucket, start time.Time) bool {
 	switch {
 	case year < gregorianFrom || year >= gregorianUntil:
 		return false
-	case b.needsPositive:
-		// A float has the microseconds of a time only up to 2^32 seconds.
-		return start.Unix() >= 0 && start.Unix()+b.width < 1<<32
 	case z == utc:
 		return true
 	case year < zonesFrom || year >= zonesUntil:

@@ -123,7 +123,7 @@ func FuzzArgument(f *testing.F) {
 		if err != nil {
 			return
 		}
-		query, err := statement[0].Adapt(dialect.Options{Edition: 2, Arguments: []dialect.Argument{argument}})
+		query, err := statement[0].Adapt(dialect.Options{Arguments: []dialect.Argument{argument}})
 		if err != nil {
 			return
 		}

@@ -8,15 +8,9 @@
 {{- $memoryMiB := dig "memoryMiB" 512 $sql | int }}
 {{- $maxColdBytes := dig "maxColdBytes" "10GiB" $sql }}
 
-{{- /* An upgrade must not change a gateway's results. One that cannot see the cluster assumes that a gateway exists. */}}
-{{- $edition := dig "edition" 0 $sql | int }}
-{{- if not $edition }}
-{{- $deployed := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-sql" $name) }}
-{{- if $deployed }}
-{{- $edition = has "--edition=2" (first $deployed.spec.template.spec.containers).args | ternary 2 1 }}
-{{- else if or .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
-{{- $edition = 2 }}
-{{- end }}
+{{- /* The values of release 0.7.0 have sql.edition, and --reuse-values keeps it. */}}
+{{- if eq (dig "edition" 0 $sql | int) 1 }}
+{{- fail "sql.edition=1 is not supported, because the gateway always computes as PostgreSQL does, where 7 / 2 is 3: write a::float / b where you want a fraction, and pass --set sql.edition=null" }}
 {{- end }}
 
 {{- /* Up to 3 x concurrency engines use 1.25 x memory + 128 MiB each. Another 512 MiB are for the gateway. */}}
@@ -77,9 +71,6 @@ spec:
           args:
             - sql
             - --listen=:5432
-            {{- if eq $edition 2 }}
-            - --edition=2
-            {{- end }}
             - --http=:7490
             - --log-format=json
             - --concurrency={{ $concurrency }}
