@@ -172,6 +172,7 @@ func (p *put) sendPart(ctx context.Context, body []byte) (Written, error) {
 }
 
 func (t endpoint) writeRequest(o WriteOptions, s *schema, body []byte, out any) *request {
+	// Without keep_nulls, a node of release 0.7.0 stores a column's default for null.
 	query := parameters("op", string(o.Op), "source", o.Source, "schema", s.tag, "keep_nulls", true)
 	if o.Source != "" || o.Sequence != 0 {
 		query.Set("sequence", fmt.Sprint(o.Sequence))

@@ -236,6 +236,7 @@ func (l *Loader) send(ctx context.Context, p *parts, q url.Values) (w api.Writte
 	for name, value := range map[string]string{
 		"op": l.Op, "timestamp_unit": l.TimestampUnit, "time_zone": l.File.TimeZone, "null": nullWord,
 		"ignore_unknown": strconv.FormatBool(l.File.IgnoreUnknown),
+		"keep_nulls":     "true", // a node of release 0.7.0 would otherwise store a column's default for null
 	} {
 		q.Set(name, value)
 	}

@@ -76,8 +76,11 @@ func (r *Reader) withPartition(row Row) Row {
 			row.Cells = append(row.Cells, cell)
 		case r.Format != NDJSON:
 			row.Cells, row.Values = append(row.Cells, cell), append(row.Values, value)
-		case !p.Null && !hasMember(row.Object, c.Name):
-			object, _ := json.Marshal(map[string]string{c.Name: string(cell)}) // strings cannot fail
+		case !hasMember(row.Object, c.Name):
+			if !p.Null {
+				value = string(cell)
+			}
+			object, _ := json.Marshal(map[string]any{c.Name: value}) // a string or null cannot fail
 			if rest := bytes.TrimSpace(row.Object[1:]); len(rest) > 1 {
 				object = append(append(object[:len(object)-1], ','), rest...)
 			}

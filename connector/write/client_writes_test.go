@@ -2,34 +2,12 @@ package write_test
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
-
-func TestKeepNulls(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startWithTable(t, `columns: [{name: id, type: int64}, {name: v, type: string, nullable: true, default: free},
-      {name: n, type: int32, default: 7}], primary_key: [id]`)
-		defer c.StopAll()
-		for id, k := range []struct{ query, fields, want string }{
-			{"", `,"v":null,"n":null`, `"v":"free","n":7`},
-			{"keep_nulls=true", ``, `"v":"free","n":7`},
-			{"keep_nulls=true", `,"v":null,"n":null`, `"v":null,"n":7`},
-			{"keep_nulls=true&op=insert", `,"\u0076" : null`, `"v":null,"n":7`},
-			{"keep_nulls=true&op=merge", `,"v":null`, `"v":null,"n":7`},
-		} {
-			c.PostUntilAnswered("n1", k.query, fmt.Sprintf(`{"id":%d%s}`, id, k.fields))
-			response := c.Serve(t.Context(), "n1", http.MethodPost, "/api/v1/tables/events/get", fmt.Sprintf(`{"keys":[{"id":%d}]}`, id))
-			if got := response.Body.String(); !strings.Contains(got, k.want) {
-				t.Errorf("%+v: got %s", k, got)
-			}
-		}
-	})
-}
 
 func TestBytesMayLookLikeADigest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -31,7 +31,6 @@ type request struct {
 	unit          decode.Unit
 	dry           bool
 	contiguous    bool            // sequence must not exceed the number of rows that the source has stored
-	keepNulls     bool            // an explicit null stays null in a nullable column
 	schema        string          // the tag of the schema by which the client has encoded the rows, or ""
 	file          rowfile.Options // without Columns
 	nonce         string          // distinguishes equal requests of two writers that share a source
@@ -76,7 +75,10 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
 	}
 	q.dry, q.file.IgnoreUnknown, q.sequence = v.Bool("dry_run"), v.Bool("ignore_unknown"), v.Count("sequence")
-	q.keepNulls, q.schema = v.Bool("keep_nulls"), v.Get("schema")
+	q.schema = v.Get("schema")
+	if v.Has("keep_nulls") && !v.Bool("keep_nulls") {
+		return nil, web.BadRequest("keep_nulls=false is not supported, because null always stays null: omit a column to get its default")
+	}
 	q.contiguous = v.Bool("contiguous")
 	if q.contiguous && q.source == "" {
 		return nil, web.BadRequest("contiguous needs a source")
@@ -150,7 +152,6 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 	if q.source == "" {
 		return nil
 	}
-	// The sum omits keepNulls, so that an upgraded client can complete an interrupted request.
 	h := sha256.New()
 	if q.clause.If != "" || q.nonce != "" {
 		fmt.Fprintf(h, "%q %q ", q.clause.If, q.nonce)

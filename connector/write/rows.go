@@ -146,9 +146,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	}
 	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn(), merged: overwrittenColumns(s, q.op)}
 	replaces := q.op == batch.Upsert || q.op == batch.Insert
-	f.seesNulls = q.op == batch.Update || q.keepNulls && replaces && slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
-		return c.Nullable && c.Default != nil
-	})
+	f.seesNulls = q.op == batch.Update || (replaces && slices.ContainsFunc(s.Columns, isNullableWithDefault))
 	b := &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit(), listsBad: q.schema != ""}
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
@@ -178,6 +176,8 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 		b.reserve()
 	}
 }
+
+func isNullableWithDefault(c schema.Column) bool { return c.Nullable && c.Default != nil }
 
 // reserve doubles the columns of a small body whenever its rows have doubled. append grows by only a
 // quarter, and would copy each value four times.

@@ -60,6 +60,7 @@ class Routes:
                 log.warning("table %s: %s", self.name, warning)
             return result, body.get("returned")
 
+        # Without keep_nulls, a node of release 0.7.0 stores a column's default for null.
         query = parameters | {"schema": schema.tag, "keep_nulls": "true"}
         return await Request(call, "POST", self.path + "/rows", query, body, write=write).json(written)
 

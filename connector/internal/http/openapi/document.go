@@ -33,6 +33,7 @@ type Parameter struct {
 	// something: a script's unset variable would select everything.
 	MayBeEmpty bool
 	Unlisted   []string // other values of an Enum, which the document omits
+	Hidden     bool     // the route accepts it, but the document omits it
 }
 
 // Content maps a body's media types to values of their types, or to nil for plain bytes.
@@ -78,7 +79,9 @@ func (s schemas) operation(r Route, path string) object {
 		parameters = append(parameters, object{"in": "path", "name": m[1], "required": true, "schema": s.ofValue("", true)})
 	}
 	for _, p := range r.Query {
-		parameters = append(parameters, s.parameter(p, object{"in": "query", "name": p.Name}))
+		if !p.Hidden {
+			parameters = append(parameters, s.parameter(p, object{"in": "query", "name": p.Name}))
+		}
 	}
 	out := object{"operationId": r.ID, "summary": r.Summary, "tags": []string{r.Tag}, "parameters": parameters, "responses": s.responses(r)}
 	if r.In != nil {

@@ -184,6 +184,9 @@ func parameterTable(title string, parameters []openapi.Parameter) string {
 	}
 	out := "\n| " + title + " | type | description |\n|---|---|---|\n"
 	for _, p := range parameters {
+		if p.Hidden {
+			continue
+		}
 		kind := map[reflect.Kind]string{reflect.Bool: "boolean", reflect.String: "text", reflect.Slice: "text, repeatable",
 			reflect.Uint: "integer", reflect.Int64: "integer", reflect.Struct: "RFC 3339 time"}[reflect.TypeOf(p.Type).Kind()]
 		if values, ok := p.Type.(openapi.Enum); ok {

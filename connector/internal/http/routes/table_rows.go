@@ -102,7 +102,7 @@ func (s *Routes) rowRoutes() []feature.Route {
 				openapi.Optional("returning", false, "Respond with the rows that result from a merge or an update."),
 				openapi.Optional("nonce", "",
 					"Any text. A retry must have the same, so equal rows of two writers with one name are not a retry."),
-				openapi.Optional("keep_nulls", false, "In JSON, null stays null in a nullable column, instead of taking its default."),
+				{Name: "keep_nulls", Type: false, Hidden: true}, // clients send it for the sake of nodes of release 0.7.0
 			},
 			Headers: []openapi.Parameter{
 				openapi.Optional(api.TimestampHeader, int64(0), "Reads at or after this timestamp see the rows."),

@@ -69,6 +69,7 @@ final class Routes {
   }
 
   Call write(Schema encodedBy, List<byte[]> lines, WriteOptions options, Deadline deadline) {
+    // Without keep_nulls, a node of release 0.7.0 stores a column's default for null.
     Request request = request("POST", "/rows")
         .parameter("schema", encodedBy.tag)
         .parameter("keep_nulls", true)
