@@ -15,6 +15,7 @@ import (
 
 	"nyala/configs/internal/yamldoc"
 	"nyala/internal/kafkaname"
+	"nyala/internal/topicpattern"
 )
 
 const byTopic = "{topic}"
@@ -37,14 +38,15 @@ func TableOfTopic(topic string) string {
 type share struct {
 	table   string
 	topics  []string
-	pattern string // alternative to topics
-	created bool   // the table is created_from the only topic
+	pattern topicpattern.Pattern // alternative to topics
+	created bool                 // the table is created_from the only topic
 }
 
 // template is what the expansion replaces in a connector with table: "{topic}".
 type template struct {
-	name, group, pattern string
-	start                StartFrom
+	name, group string
+	pattern     topicpattern.Pattern
+	start       StartFrom
 }
 
 // readShares reads one element of connectors, and returns the connectors that it expands to. The
@@ -111,16 +113,16 @@ func inferHint(kafka, topic string) string {
 // sharesOfPattern finds the tables whose topics match the pattern, except those that another
 // connector names.
 func (c *connectorSettings) sharesOfPattern(known tables, all []*yamldoc.Node) (shares []share) {
-	pattern, at := regexp.MustCompile(c.TopicsRegex), c.Node("topics_regex").At
+	matches, at := c.TopicsRegex.Matcher(), c.Node("topics_regex").At
 	for _, table := range known.names {
 		if slices.ContainsFunc(all, func(n *yamldoc.Node) bool { return namesTable(n, table) }) {
 			continue
 		}
 		if topic := known.byName[table].CreatedFrom; topic != "" {
-			if pattern.MatchString(topic) {
+			if matches(topic) {
 				shares = append(shares, share{table: table, topics: []string{topic}, created: true})
 			}
-		} else if topics, listed := matchingTopics(pattern, table); !listed {
+		} else if topics, listed := matchingTopics(matches, table); !listed {
 			c.Report(at, c.Label, yamldoc.Problemf("table %s has %d underscores in its name, want at most %d to find its topic",
 				table, strings.Count(table, "_"), separatorsMax).
 				WithHint("list the topics, or use a separate connector for that table"))
@@ -130,9 +132,21 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*yamldoc.Node) (
 	}
 	if len(shares) == 0 && known.complete && !c.CreateTables {
 		c.Report(at, c.Object("topics_regex"), yamldoc.Problem{Message: "no table is named after a matching topic",
-			Hint: "the table of topic shop.orders is shop_orders, and " + inferHint(c.Kafka, "TOPIC")})
+			Hint: c.hintForNoTable(known)})
 	}
 	return shares
+}
+
+// hintForNoTable says what to do about a pattern that matches the topic of no table.
+func (c *connectorSettings) hintForNoTable(known tables) string {
+	partial := topicpattern.Pattern(c.TopicsRegex.String())
+	matchesPart := partial.Matcher()
+	for _, table := range known.names {
+		if topics, _ := matchingTopics(matchesPart, table); len(partial.Lost(topics)) > 0 {
+			return fmt.Sprintf("it must match a topic's entire name: to match a part, write topics_regex: '%s'", partial)
+		}
+	}
+	return "the table of topic shop.orders is shop_orders, and " + inferHint(c.Kafka, "TOPIC")
 }
 
 func namesTable(connector *yamldoc.Node, table string) bool {
@@ -141,11 +155,11 @@ func namesTable(connector *yamldoc.Node, table string) bool {
 
 // matchingTopics lists the topics of a table that match a pattern, unless there are too many to
 // try.
-func matchingTopics(pattern *regexp.Regexp, table string) (topics []string, listed bool) {
+func matchingTopics(matches func(topic string) bool, table string) (topics []string, listed bool) {
 	if strings.Count(table, "_") > separatorsMax {
 		return nil, false
 	}
-	return slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !pattern.MatchString(t) }), true
+	return slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !matches(t) }), true
 }
 
 // topicsOfTable lists all topic names that TableOfTopic maps to table.
@@ -166,7 +180,7 @@ func topicsOfTable(table string) []string {
 
 // patternOf returns a pattern that matches exactly these topics of one table. It uses a short form
 // if they are all combinations of dot and _ at some positions.
-func patternOf(topics []string) string {
+func patternOf(topics []string) topicpattern.Pattern {
 	first, short, combinations := topics[0], "", 1
 	if !slices.ContainsFunc(topics, func(t string) bool { return len(t) != len(first) }) {
 		for i := range len(first) {
@@ -178,9 +192,9 @@ func patternOf(topics []string) string {
 		}
 	}
 	if combinations == len(topics) {
-		return "^" + short + "$"
+		return topicpattern.Pattern("^" + short + "$")
 	}
-	return "^(" + strings.ReplaceAll(strings.Join(topics, "|"), ".", `\.`) + ")$"
+	return topicpattern.Pattern("^(" + strings.ReplaceAll(strings.Join(topics, "|"), ".", `\.`) + ")$")
 }
 
 // Unread returns a function that explains why a topic is not read although k.Watches matches it.
@@ -193,8 +207,8 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 	if k.Watches == "" {
 		return nil
 	}
-	watched, listed := regexp.MustCompile(k.Watches), map[string]bool{}
-	var patterns []*regexp.Regexp
+	isWatched, listed := k.Watches.Matcher(), map[string]bool{}
+	var matchers []func(string) bool
 	for _, other := range slices.Concat(c.Creators, c.Connectors) {
 		if other.Kafka != k.Kafka {
 			continue
@@ -204,12 +218,12 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 			listed[topic] = true
 		}
 		if other.TopicsRegex != "" && !other.CreateTables {
-			patterns = append(patterns, regexp.MustCompile(other.TopicsRegex))
+			matchers = append(matchers, other.TopicsRegex.Matcher())
 		}
 	}
 	return func(topic string) string {
-		if !watched.MatchString(topic) || listed[topic] ||
-			slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) }) {
+		if !isWatched(topic) || listed[topic] ||
+			slices.ContainsFunc(matchers, func(matches func(string) bool) bool { return matches(topic) }) {
 			return ""
 		}
 		return cmp.Or(c.Collision(topic),

@@ -19,15 +19,16 @@ func TestTableByTopic(t *testing.T) {
 	for connector, want := range map[string]string{
 		`table: "{topic}", topics: [shop.orders, 1st]`: "all.shop_orders nyala-all.shop_orders [shop.orders]; all._1st " +
 			"nyala-all._1st [1st]; own",
-		`table: "{topic}", consumer_group: g, topics_regex: '^shop\.'`: `all.shop_orders g.shop_orders []^shop\.orders$; all.shop_order_lines g.shop_order_lines []^shop\.order[._]lines$; own`,
-		`table: "{topic}", topics_regex: 'st$'`:                        `[]^(_1st|1st|\.1st)$; own`,
-		`table: "{topic}", topics_regex: 'p_order_l|p\.order\.l'`:      `[]^(shop_order_lines|shop\.order\.lines)$; own`,
-		`table: "{topic}", topics: [shop.new]`:                         "there is no table shop_new for topic shop.new",
-		`table: "{topic}", topics_regex: '^pg'`:                        "no table is named after a matching topic",
-		`table: "{topic}", topics_regex: '('`:                          "a regular expression",
-		`table: "{topic}", topics: [1st], add: {at: offset}`:           `no column "at"`,
-		`table: {topic}, topics: [1st]`:                                `put it in quotes: "{topic}"`,
-		`table: "raw_{topic}", topics: [1st]`:                          `"{topic}" is the only placeholder`,
+		`table: "{topic}", consumer_group: g, topics_regex: 'shop\..*'`: `all.shop_orders g.shop_orders []^shop\.orders$; all.shop_order_lines g.shop_order_lines []^shop\.order[._]lines$; own`,
+		`table: "{topic}", topics_regex: '.*st'`:                        `[]^(_1st|1st|\.1st)$; own`,
+		`table: "{topic}", topics_regex: '.*(p_order_l|p\.order\.l).*'`: `[]^(shop_order_lines|shop\.order\.lines)$; own`,
+		`table: "{topic}", topics: [shop.new]`:                          "there is no table shop_new for topic shop.new",
+		`table: "{topic}", topics_regex: 'pg.*'`:                        "no table is named after a matching topic",
+		`table: "{topic}", topics_regex: '^shop\.'`:                     `to match a part, write topics_regex: '.*(?:^shop\.).*'`,
+		`table: "{topic}", topics_regex: '('`:                           "a regular expression",
+		`table: "{topic}", topics: [1st], add: {at: offset}`:            `no column "at"`,
+		`table: {topic}, topics: [1st]`:                                 `put it in quotes: "{topic}"`,
+		`table: "raw_{topic}", topics: [1st]`:                           `"{topic}" is the only placeholder`,
 	} {
 		c, err := parseByTopic(connector)
 		got := fmt.Sprintln(err)
@@ -42,7 +43,7 @@ func TestTableByTopic(t *testing.T) {
 }
 
 func TestTopicWithoutTable(t *testing.T) {
-	c, err := parseByTopic(`table: "{topic}", topics_regex: '^shop\.'`)
+	c, err := parseByTopic(`table: "{topic}", topics_regex: 'shop\..*'`)
 	if err != nil || c.Unread(c.Connectors[1]) != nil {
 		t.Fatalf("got %v, or a second connector that watches", err)
 	}
@@ -57,16 +58,16 @@ func TestTopicWithoutTable(t *testing.T) {
 }
 
 func TestCreateTablesKeys(t *testing.T) {
-	const creates = `table: "{topic}", topics_regex: '^pg', create_tables: true`
+	const creates = `table: "{topic}", topics_regex: 'pg.*', create_tables: true`
 	for connector, want := range map[string]string{
 		creates: "create_tables: true\n    max_tables: 500\n",
-		`table: "{topic}", topics_regex: '^shop', create_tables: true, time_zone: UTC`: "time_zone: UTC",
-		creates + `, format: csv`:                                    "does not accept create_tables",
-		creates + `, max_tables: 0`:                                  "a number of tables",
-		`table: "{topic}", topics: [1st], create_tables: true`:       "create_tables: has no effect without topics_regex",
-		`table: shop_orders, topics_regex: s, create_tables: true`:   "create_tables: has no effect without topics_regex",
-		`table: "{topic}", topics_regex: '^shop', max_tables: 3`:     "max_tables: has no effect without create_tables",
-		`table: "{topic}", topics_regex: '^shop', skip_tables: [ab]`: "skip_tables: has no effect without create_tables",
+		`table: "{topic}", topics_regex: 'shop.*', create_tables: true, time_zone: UTC`: "time_zone: UTC",
+		creates + `, format: csv`:                                     "does not accept create_tables",
+		creates + `, max_tables: 0`:                                   "a number of tables",
+		`table: "{topic}", topics: [1st], create_tables: true`:        "create_tables: has no effect without topics_regex",
+		`table: shop_orders, topics_regex: s, create_tables: true`:    "create_tables: has no effect without topics_regex",
+		`table: "{topic}", topics_regex: 'shop.*', max_tables: 3`:     "max_tables: has no effect without create_tables",
+		`table: "{topic}", topics_regex: 'shop.*', skip_tables: [ab]`: "skip_tables: has no effect without create_tables",
 	} {
 		c, err := parseByTopic(connector)
 		got := fmt.Sprint(err)
@@ -82,7 +83,7 @@ func TestCreateTablesKeys(t *testing.T) {
 const creating = `cluster: {name: c, nodes: [{id: n1, peer: 'h:1', http: 'h:2', data: d}]}
 kafka: {brokers: ['k:9092']}
 tables: [{name: renamed, created_from: pg.a, columns: [{name: id, type: int64}], primary_key: [id]}]
-connectors: [{name: all, topics_regex: '^pg', table: "{topic}", start_from: latest, create_tables: true, max_tables: 3,
+connectors: [{name: all, topics_regex: 'pg.*', table: "{topic}", start_from: latest, create_tables: true, max_tables: 3,
   skip_tables: [pg_b]}]
 `
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/topicpattern"
 )
 
 // Change is how one table, connector or export differs between two definitions.
@@ -94,6 +95,8 @@ func flatten(n *yamldoc.Node, path string) (leaves []leaf) {
 		}
 	case path == "columns" && isListOfMappings(n): // those of an export are only names
 		return flattenColumns(n, "column ")
+	case path == "topics_regex":
+		return []leaf{{path, topicpattern.Pattern(n.Text).String()}}
 	case path == "hash":
 		leaves = flatten(n.Items[0], path)
 		for i, rule := range n.Items[1:] {

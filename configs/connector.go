@@ -4,13 +4,12 @@ package configs
 
 import (
 	"fmt"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
 	"nyala/internal/recordformat"
+	"nyala/internal/topicpattern"
 	"nyala/store/schema"
 )
 
@@ -118,13 +117,8 @@ func (c *connectorSettings) readKeys() {
 func (c *connectorSettings) readTopics() {
 	topics, ok := yamldoc.List(c.Section, "topics", parseTopic)
 	c.Topics = yamldoc.Values(topics)
-	pattern := yamldoc.Optional(c.Section, "topics_regex", "", parsePattern)
+	pattern := yamldoc.Optional(c.Section, "topics_regex", "", c.parsePattern)
 	c.TopicsRegex = pattern.Value
-	if whole := WholePattern(pattern.Value); pattern.OK && pattern.Present && whole != pattern.Value {
-		c.warn(pattern.At, c.Object("topics_regex"), yamldoc.Problemf(
-			"%s matches anywhere in a topic's name, unlike the topics.regex of Kafka Connect", yamldoc.Quote(pattern.Value)).
-			WithHint(fmt.Sprintf("%s matches only complete names", yamldoc.Quote(whole))))
-	}
 	switch n := c.Node("topics"); {
 	case n != nil && pattern.Present:
 		c.Report(pattern.At, c.Label, yamldoc.Problem{Message: "got both topics and topics_regex, want one of them"})
@@ -135,37 +129,24 @@ func (c *connectorSettings) readTopics() {
 	}
 }
 
-// WholePattern anchors a pattern so that it matches only complete names. A topics_regex matches
-// anywhere in a name, unlike the topics.regex of Kafka Connect.
-func WholePattern(pattern string) string {
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err == nil && isAnchored(parsed, syntax.OpBeginText) && isAnchored(parsed, syntax.OpEndText) {
-		return pattern
-	}
-	return "^(" + strings.TrimSuffix(strings.TrimPrefix(pattern, "^"), "$") + ")$"
-}
-
-// isAnchored reports whether every match of a pattern has an anchor, which is syntax.OpBeginText or syntax.OpEndText.
-func isAnchored(re *syntax.Regexp, anchor syntax.Op) bool {
-	has := func(part *syntax.Regexp) bool { return isAnchored(part, anchor) }
-	switch re.Op {
-	case syntax.OpConcat, syntax.OpCapture:
-		return slices.ContainsFunc(re.Sub, has)
-	case syntax.OpAlternate:
-		return !slices.ContainsFunc(re.Sub, func(part *syntax.Regexp) bool { return !has(part) })
-	}
-	return re.Op == anchor
-}
-
-func parsePattern(v yamldoc.Value) (string, error) {
+// parsePattern reads a topics_regex, in the form that users write or in the one that is stored.
+func (c *connectorSettings) parsePattern(v yamldoc.Value) (topicpattern.Pattern, error) {
 	text, err := parseText(v)
 	if err != nil {
 		return "", err
 	}
-	if _, err := regexp.Compile(text); err != nil {
+	pattern, err := topicpattern.Parse(text)
+	if err != nil {
 		return "", yamldoc.Got(v, "a regular expression").WithHint(strings.TrimPrefix(err.Error(), "error parsing regexp: "))
 	}
-	return text, nil
+
+	switch running := c.patterns[c.Name]; {
+	case v.At == storedPosition:
+		return topicpattern.Pattern(text), nil
+	case running.String() == text: // so that a pulled file changes nothing
+		return running, nil
+	}
+	return pattern, nil
 }
 
 func (c *connectorSettings) readTableName(known tables) {

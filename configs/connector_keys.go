@@ -3,23 +3,23 @@ package configs
 // A connector's settings: their fields, their keys in the file, and their values.
 
 import (
-	"regexp"
 	"slices"
 
 	"nyala/configs/internal/yamldoc"
 	"nyala/internal/recordformat"
+	"nyala/internal/topicpattern"
 )
 
 // Connector ingests topics into one table.
 type Connector struct {
 	Name              string
-	Edition           int      // 0 if not set; see old_edition.go
-	Kafka             string   // a name in Config.KafkaClusters; "" means Config.Kafka
-	Topics            []string // nil when TopicsRegex is set
-	TopicsRegex       string   // "" when Topics is set
-	Watches           string   // the original topics_regex; set on the first connector that table: "{topic}" expands to
-	ConsumerGroup     string   // unique among the connectors of a Kafka cluster
-	Table             string   // the name of one of Config.Tables
+	Edition           int                  // 0 if not set; see old_edition.go
+	Kafka             string               // a name in Config.KafkaClusters; "" means Config.Kafka
+	Topics            []string             // nil when TopicsRegex is set
+	TopicsRegex       topicpattern.Pattern // "" when Topics is set
+	Watches           topicpattern.Pattern // the original topics_regex; set on the first connector that table: "{topic}" expands to
+	ConsumerGroup     string               // unique among the connectors of a Kafka cluster
+	Table             string               // the name of one of Config.Tables
 	Format            Format
 	Schema, KeySchema GivenSchema
 	KeyFormat         KeyFormat // "" if not set
@@ -50,14 +50,12 @@ type Connector struct {
 	Add                []Add   // columns that are not filled from the record's value; in file order
 }
 
-// Reads reports whether a connector lists a topic, or has a pattern that matches it. An invalid pattern matches
-// nothing.
+// Reads reports whether a connector lists a topic, or has a pattern that matches it.
 func (k *Connector) Reads(topic string) bool {
 	if k.TopicsRegex == "" {
 		return slices.Contains(k.Topics, topic)
 	}
-	matches, _ := regexp.MatchString(k.TopicsRegex, topic)
-	return matches
+	return k.TopicsRegex.Matches(topic)
 }
 
 // keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see
@@ -79,7 +77,7 @@ func (k *Connector) keySpecs() []keySpec {
 		optionalKey("edition", &k.Edition, parseEdition),
 		optionalKey("kafka", &k.Kafka, parseName).wanting("the name of a cluster in kafka_clusters"),
 		{name: "topics", yaml: flowList(k.Topics), omit: k.TopicsRegex != "", want: "a list of topics such as [app-events]"},
-		{name: "topics_regex", yaml: scalarText(k.TopicsRegex), omit: k.TopicsRegex == ""},
+		{name: "topics_regex", yaml: scalarText(k.TopicsRegex.String()), omit: k.TopicsRegex == ""},
 		{name: "consumer_group", yaml: scalarText(k.ConsumerGroup)},
 		{name: "table", yaml: scalarText(k.Table)},
 	}, k.Creation.keySpecs(), []keySpec{

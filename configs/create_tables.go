@@ -9,7 +9,6 @@ package configs
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -93,9 +92,9 @@ func (k *Connector) MayCreate(table string) bool {
 	if !k.CreateTables || slices.Contains(k.SkipTables, table) {
 		return false
 	}
-	pattern := regexp.MustCompile(k.TopicsRegex)
+	matches := k.TopicsRegex.Matcher()
 	for end := len(table); end > 0; end = strings.LastIndex(table[:end], "_") {
-		if topics, listed := matchingTopics(pattern, table[:end]); len(topics) > 0 || !listed {
+		if topics, listed := matchingTopics(matches, table[:end]); len(topics) > 0 || !listed {
 			return true
 		} else if !k.Envelope.isSet() {
 			break

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/topicpattern"
 )
 
 // definitionKeys are the sections of the definition. The others stay in each node's file.
@@ -16,6 +17,9 @@ var definitionKeys = []string{"tables", "connectors", "exports", "backups"}
 
 // storedName is the file name in errors about a stored definition.
 const storedName = "the cluster's definition"
+
+// storedPosition is the position of each node of a stored definition, also after a Submission has adopted it.
+var storedPosition = yamldoc.Position{File: storedName}
 
 // HasDefinition reports whether the file has any of the sections of a definition.
 // "tables: []" is a definition, with nothing in it.
@@ -44,7 +48,15 @@ func (c *Config) WithoutTable(name string) *Config {
 // StoredDefinition returns the definition as a cluster stores it: sorted YAML with all defaults,
 // schemas and secrets, and without references or the S3 settings, which may differ by node. Equal
 // definitions have equal text. It must not be shown; use ShownDefinition for that.
-func (c *Config) StoredDefinition() string { return c.definitionText(&printer{stored: true}) }
+func (c *Config) StoredDefinition() string {
+	return c.definitionText(&printer{stored: true, storedPatterns: true})
+}
+
+// SameDefinition reports whether two definitions are equal as users write them. Their stored texts can
+// still differ, if one has a topics_regex that release 0.7.0 or earlier has stored.
+func (c *Config) SameDefinition(other *Config) bool {
+	return c.definitionText(&printer{stored: true}) == other.definitionText(&printer{stored: true})
+}
 
 // ShownDefinition is StoredDefinition with *** for secrets, and with the S3 settings.
 func (c *Config) ShownDefinition() string { return c.definitionText(&printer{portable: true}) }
@@ -75,6 +87,20 @@ func (c *Config) writtenConnectors() []Connector {
 		byName[k.Name] = k
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b Connector) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// Patterns returns each topics_regex, by the name that its connector has in the file.
+func (c *Config) Patterns() map[string]topicpattern.Pattern {
+	patterns := map[string]topicpattern.Pattern{}
+	for _, k := range slices.Concat(c.Connectors, c.Creators) {
+		if t, expanded := c.templates[k.Name]; expanded {
+			k.Name, k.TopicsRegex = t.name, t.pattern
+		}
+		if k.TopicsRegex != "" {
+			patterns[k.Name] = k.TopicsRegex
+		}
+	}
+	return patterns
 }
 
 // breakLine writes a printed line, in parts if it approaches maxLineLength, as a schema may. It
@@ -133,7 +159,7 @@ func ParseShownDefinition(text string) (*Config, error) {
 // parseStored parses a stored definition. Its nodes have no lines, because no user has that text.
 func parseStored(text string) (*reader, *yamldoc.Node) {
 	r, root := parseFile(storedName, []byte(text), nil, nil)
-	root.Walk(func(n *yamldoc.Node) { n.At = yamldoc.Position{File: storedName} })
+	root.Walk(func(n *yamldoc.Node) { n.At = storedPosition })
 	return r, root
 }
 

@@ -119,7 +119,6 @@ func TestOtherPaths(t *testing.T) {
 func TestDoubts(t *testing.T) {
 	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	for from, to := range map[string]string{
-		"topics: [events]":     `topics_regex: "app-.*"`,
 		"{event_id: id}":       "{event_id: user:id}",
 		"fields: {event_id: i": "fields: {event_id: 'id ', note: i",
 	} {
@@ -128,16 +127,6 @@ func TestDoubts(t *testing.T) {
 		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) })); faults != nil ||
 			len(warnings) != 1 || warnings[0].Line == 0 {
 			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, warnings)
-		}
-	}
-	for _, whole := range []string{"^app-.*$", "^(a|b)$", `^((primary|standby)\.)?orders$`, "^a$|^b$"} {
-		if got := WholePattern(whole); got != whole {
-			t.Errorf("%s: got %s, want it unchanged", whole, got)
-		}
-	}
-	for partial, want := range map[string]string{"^a|b$": "^(a|b)$", "^(a)|(b)$": "^((a)|(b))$"} {
-		if got := WholePattern(partial); got != want {
-			t.Errorf("%s: got %s, want %s", partial, got, want)
 		}
 	}
 }

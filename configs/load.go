@@ -57,8 +57,7 @@ func MemoryLimit(bytes int64, shared bool) Option {
 // OnlyKafka reads only the sections kafka and kafka_clusters. The others may be missing or incomplete.
 func OnlyKafka() Option { return func(r *reader) { r.onlyKafka = true } }
 
-// Doubts passes warnings to f. A warning is about a setting that is valid but may be unintended,
-// such as a topic pattern that matches in the middle of a name.
+// Doubts passes warnings to f. A warning is about a setting that is valid but may be unintended.
 func Doubts(f func(Fault)) Option { return func(r *reader) { r.onWarning = f } }
 
 // Load reads a configuration file from disk, using the process's environment. Its error is always

@@ -66,8 +66,9 @@ func (p *printer) definition(c *Config) {
 // printer formats the settings like the examples, with one line per key, node and column.
 type printer struct {
 	strings.Builder
-	stored   bool // for Config.StoredDefinition
-	portable bool // for people and other YAML readers. Texts that nodes compare must keep their released form.
+	stored         bool // for Config.StoredDefinition
+	storedPatterns bool // each topics_regex is a topicpattern.Pattern, and not a user's text
+	portable       bool // for people and other YAML readers. Texts that nodes compare must keep their released form.
 }
 
 func (p *printer) line(indent int, text string) {
@@ -186,6 +187,9 @@ func (p *printer) connector(k Connector) {
 		}
 		if p.portable && key.name == "edition" && k.Edition != LastEdition { // a user could not apply it again
 			continue
+		}
+		if p.storedPatterns && key.name == "topics_regex" {
+			key.yaml = scalarText(string(k.TopicsRegex))
 		}
 		if !key.omit {
 			p.line(1, lead+key.name+": "+key.yaml)

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/topicpattern"
 	"nyala/offsets/assert"
 	"nyala/store/schema"
 )
@@ -292,7 +293,8 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 			rapid.Int64Range(0, 999_999_999).Draw(t, "nanoseconds")).UTC()
 	}
 	if rapid.Bool().Draw(t, "regex") {
-		c.TopicsRegex = rapid.SampledFrom([]string{`app\..*`, `^(a|b)[0-9]{2,3}$`, `[^"']+`, `\$\{x\}`}).Draw(t, "pattern")
+		text := rapid.SampledFrom([]string{`app\..*`, `^(a|b)[0-9]{2,3}$`, `[^"']+`, `\$\{x\}`}).Draw(t, "pattern")
+		c.TopicsRegex, _ = topicpattern.Parse(text) // all are valid
 	} else {
 		c.Topics = rapid.SliceOfNDistinct(rapid.StringMatching(`[A-Za-z0-9_-]{1,20}`), 1, 3, rapid.ID[string]).Draw(t, "topics")
 	}

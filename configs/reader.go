@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/topicpattern"
 )
 
 // reader holds the state for reading a file.
@@ -16,13 +17,14 @@ type reader struct {
 	decoding   *DecodingChecks // nil skips these checks
 	onlyKafka  bool
 	forClient  bool
-	forBackups bool                // set by ForBackups
-	onWarning  func(Fault)         // nil discards warnings
-	templates  map[string]template // as in Config
-	creators   []Connector         // likewise
-	submitted  bool                // the text is a Submission, and the other sections are in the node's file
-	running    []Connector         // those of the definition that the Submission changes
-	kafkas     map[string]*Kafka   // those of the file by name, valid or not; nil skips the checks against them
+	forBackups bool                            // set by ForBackups
+	onWarning  func(Fault)                     // nil discards warnings
+	templates  map[string]template             // as in Config
+	creators   []Connector                     // likewise
+	submitted  bool                            // the text is a Submission, and the other sections are in the node's file
+	running    []Connector                     // those of the definition that the Submission changes
+	patterns   map[string]topicpattern.Pattern // Config.Patterns of that definition
+	kafkas     map[string]*Kafka               // those of the file by name, valid or not; nil skips the checks against them
 
 	ineffective []ineffectiveSetting // those of the text; set by reportIneffective
 	// tolerated returns those of the definition that the Submission changes. It is nil for other texts.

@@ -4,7 +4,6 @@ package configs
 
 import (
 	"cmp"
-	"regexp"
 	"time"
 
 	"nyala/configs/internal/yamldoc"
@@ -104,10 +103,9 @@ func (c *connectorSettings) checkStartOffsets() {
 		return
 	}
 
-	_, invalid := regexp.Compile(c.TopicsRegex) // which is reported already
 	listed := map[startoffsets.Position]bool{}
 	for _, p := range list {
-		if invalid == nil && !c.Reads(p.Topic) {
+		if !c.Reads(p.Topic) {
 			report("the connector does not read topic %q", p.Topic)
 			return
 		}

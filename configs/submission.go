@@ -140,6 +140,7 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 	next := *current
 	r.running = slices.Concat(current.Connectors, current.Creators)
 	r.tolerated = sync.OnceValue(current.ineffectiveSettings)
+	r.patterns = current.Patterns()
 	r.submitted, r.kafkas = true, current.allKafkas()
 	r.readDefinition(r.section(root, "", "", root.At), &next)
 	if len(r.Errors) == 0 {

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
@@ -71,8 +70,7 @@ func (o *Options) selects(topic string) bool {
 	if o.TopicsRegex == "" {
 		return slices.Contains(o.Topics, topic)
 	}
-	matches, _ := regexp.MatchString(o.TopicsRegex, topic) // the client reports an invalid pattern
-	return matches
+	return o.TopicsRegex.Matches(topic)
 }
 
 // recordTopics passes a listing to Accounts.NoteTopics.

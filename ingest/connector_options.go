@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"nyala/ingest/registry"
+	"nyala/internal/topicpattern"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -87,8 +88,8 @@ type Options struct {
 	Name        string
 	Kafka       Kafka
 	Topics      []string
-	TopicsRegex string // instead of Topics
-	Group       string // the consumer group; empty means "nyala-" and the name
+	TopicsRegex topicpattern.Pattern // instead of Topics
+	Group       string               // the consumer group; empty means "nyala-" and the name
 	// Instance is this node's name as a static group member (KIP-345), which regains its partitions
 	// immediately after a crash. Otherwise the old member must time out first. Empty disables
 	// static membership.

@@ -11,7 +11,6 @@ package ingest
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -134,9 +133,9 @@ func (o *Options) countMatching(all kadm.TopicDetails) (n int) {
 		}
 		return n
 	}
-	pattern, err := regexp.Compile(o.TopicsRegex)
+	matches := o.TopicsRegex.Matcher()
 	for name, t := range all {
-		if err == nil && pattern.MatchString(name) {
+		if matches(name) {
 			n += len(t.Partitions)
 		}
 	}

@@ -112,7 +112,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		opts = append(opts, kgo.InstanceID(o.Instance))
 	}
 	if o.TopicsRegex != "" {
-		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(o.TopicsRegex))
+		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(string(o.TopicsRegex)))
 	} else {
 		opts = append(opts, kgo.ConsumeTopics(o.Topics...))
 	}

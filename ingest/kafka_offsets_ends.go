@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -78,15 +77,15 @@ func (l *Lister) resolve(ctx context.Context, connectors map[string]Subscription
 	for connector, s := range connectors {
 		selected := s.Topics
 		if s.TopicsRegex != "" {
-			pattern, err := regexp.Compile(s.TopicsRegex)
-			if err == nil && existing == nil {
-				existing, err = l.request(ctx, kmsg.NewPtrMetadataRequest(), out)
+			if existing == nil {
+				var err error
+				if existing, err = l.request(ctx, kmsg.NewPtrMetadataRequest(), out); err != nil {
+					return nil, err
+				}
 			}
-			if err != nil {
-				return nil, err
-			}
+			matches := s.TopicsRegex.Matcher()
 			selected = slices.DeleteFunc(slices.AppendSeq(slices.Clone(s.Known), maps.Keys(existing)), func(name string) bool {
-				return existing[name].IsInternal || !pattern.MatchString(name)
+				return existing[name].IsInternal || !matches(name)
 			})
 		}
 		names[connector] = slices.Compact(slices.Sorted(slices.Values(selected)))

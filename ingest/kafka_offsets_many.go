@@ -6,12 +6,13 @@ import (
 	"context"
 
 	"nyala/ingest/internal/kafka"
+	"nyala/internal/topicpattern"
 )
 
 // Subscription selects a connector's topics.
 type Subscription struct {
 	Topics      []string
-	TopicsRegex string
+	TopicsRegex topicpattern.Pattern
 	// Known are the topics that it has read. Without them, one that the user may no longer describe
 	// would seem not to exist.
 	Known []string

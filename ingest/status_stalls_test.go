@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/internal/codes"
+	"nyala/internal/topicpattern"
 	"nyala/offsets"
 )
 
@@ -49,7 +50,7 @@ func TestOnlySelectedTopicsCanBeDenied(t *testing.T) {
 			w.cluster.Fault(kfake.Fault{Topic: name, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		}
 		for pattern, denied := range map[string]bool{"^app": false, "^app|former": true} {
-			logs, err := OpenLogs(t.Context(), Options{Name: "app", TopicsRegex: pattern, Accounts: recordedTopics{known: known},
+			logs, err := OpenLogs(t.Context(), Options{Name: "app", TopicsRegex: topicpattern.Pattern(pattern), Accounts: recordedTopics{known: known},
 				Kafka: Kafka{Brokers: w.cluster.ListenAddrs(), Dial: w.dial}})
 			if err == nil {
 				logs.Close()

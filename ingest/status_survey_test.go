@@ -43,12 +43,12 @@ func TestTopicsThatAreAbsent(t *testing.T) {
 func TestPatternThatMatchesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
-		n := w.connector(func(o *Options) { o.Topics, o.TopicsRegex = nil, "^events-" })
+		n := w.connector(func(o *Options) { o.Topics, o.TopicsRegex = nil, "^events-.*" })
 		w.await("the pattern is named", func() bool { return len(n.Status().Survey.Absent) == 1 })
-		if a := n.Status().Survey.Absent[0]; a.Topic != "^events-" || !strings.Contains(a.Why, "topics_regex") {
+		if a := n.Status().Survey.Absent[0]; a.Topic != "^events-.*" || !strings.Contains(a.Why, "topics_regex") {
 			t.Errorf("got %+v", a)
 		}
-		m := w.connector(func(o *Options) { o.Group, o.Topics, o.TopicsRegex = "other", nil, "ap" })
+		m := w.connector(func(o *Options) { o.Group, o.Topics, o.TopicsRegex = "other", nil, ".*ap.*" })
 		w.await("both partitions are read", func() bool { return len(m.Status().Partitions) == 2 })
 		if a := m.Status().Survey.Absent; len(a) != 0 {
 			t.Errorf("got %+v", a)

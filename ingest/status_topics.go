@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -39,12 +38,9 @@ func (o *Options) expectedTopics() (names []string) {
 	if o.TopicsRegex == "" {
 		return o.Topics
 	}
-	pattern, err := regexp.Compile(o.TopicsRegex)
-	if err != nil { // the client reports it
-		return nil
-	}
+	matches := o.TopicsRegex.Matcher()
 	for _, t := range o.knownTopics() {
-		if !t.Deleted && pattern.MatchString(t.Name) {
+		if !t.Deleted && matches(t.Name) {
 			names = append(names, t.Name)
 		}
 	}
@@ -63,25 +59,22 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 	}
 	found, err := v.describeTopics(ctx, out, slices.Concat(names, o.expectedTopics()))
 	if err == nil && len(found)+len(out.Absent) == 0 {
-		out.Absent = append(out.Absent, AbsentTopic{o.TopicsRegex, patternUnmatched})
+		out.Absent = append(out.Absent, AbsentTopic{o.TopicsRegex.String(), patternUnmatched})
 	}
 	return found, err
 }
 
-// matching returns the visible topics whose names the connector's pattern matches anywhere.
+// matching returns the visible topics that the connector's pattern selects.
 func (v *surveyor) matching(ctx context.Context) ([]string, error) {
 	if names := v.client.GetConsumeTopics(); len(names) > 0 {
 		return names, nil
-	}
-	pattern, err := regexp.Compile(v.options.TopicsRegex)
-	if err != nil {
-		return nil, fmt.Errorf("ingest: topics regex: %w", err)
 	}
 	all, err := v.admin.ListTopics(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: topics: %w", err)
 	}
-	return slices.DeleteFunc(all.Names(), func(name string) bool { return !pattern.MatchString(name) }), nil
+	matches := v.options.TopicsRegex.Matcher()
+	return slices.DeleteFunc(all.Names(), func(name string) bool { return !matches(name) }), nil
 }
 
 // describeTopics returns those of the topics that the user may describe, and records in out those that

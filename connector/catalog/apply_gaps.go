@@ -8,10 +8,10 @@ package catalog
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
+	"nyala/internal/topicpattern"
 	"nyala/offsets"
 )
 
@@ -52,7 +52,7 @@ type Original struct {
 type ListTopics struct {
 	Connector   string       `json:"connector"`
 	Incarnation uint32       `json:"life"`
-	Selectors   []string     `json:"selectors"` // topic names, or PatternMark and a regular expression
+	Selectors   []string     `json:"selectors"` // topic names, or PatternMark and a topicpattern.Pattern
 	Topics      []KnownTopic `json:"topics"`    // Existing is the current number of partitions
 	// Logs are the offsets below the checkpoints. Their parts below the starts of the sources are the
 	// gaps that an older format did not record.
@@ -106,8 +106,7 @@ func (k *Connector) hasSelected(topic string) bool {
 		if !ok {
 			return s == topic
 		}
-		matches, _ := regexp.MatchString(pattern, topic) // an invalid pattern has listed nothing
-		return matches
+		return topicpattern.Pattern(pattern).Matches(topic)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 	"nyala/connector/infer"
 	"nyala/ingest"
 	"nyala/internal/kafkaname"
+	"nyala/internal/topicpattern"
 )
 
 type inferOptions struct {
@@ -57,12 +57,12 @@ agree in their settings. Each topic that is left out is named on stderr.`,
   nyala config infer --topic shop.orders --config cluster.yaml --key order_id
   nyala config infer --topic shop.orders --config cluster.yaml --kafka west
   nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml
-  nyala config infer --topics-regex '^pg\.public\.' --config cluster.yaml | nyala apply - --add --yes`,
+  nyala config infer --topics-regex 'pg\.public\..*' --config cluster.yaml | nyala apply - --add --yes`,
 		Args: arguments(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.infer(c.Context(), o) },
 	}
 	c.Flags().StringVar(&o.topic, "topic", "", "`name` of the topic")
-	c.Flags().StringVar(&o.pattern, "topics-regex", "", "all topics whose names contain a match of this `pattern`, instead of --topic")
+	c.Flags().StringVar(&o.pattern, "topics-regex", "", "all topics whose entire names match this `pattern`, instead of --topic")
 	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its Kafka clusters are read; also NYALA_CONFIG")
 	c.Flags().StringVar(&o.kafka, "kafka", "", "`name` of the cluster in the file's kafka_clusters; by default its kafka section")
 	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config; the default port is 9092")
@@ -101,7 +101,7 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 
 // propose samples the topics, and returns the tables and connectors sections. It prints the warnings.
 func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ error) {
-	pattern, err := regexp.Compile(o.pattern)
+	pattern, err := topicpattern.Parse(o.pattern)
 	if err != nil {
 		return "", usageError("--topics-regex: %w", err)
 	}

@@ -87,7 +87,7 @@ func TestConfigInferAllTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	infer := []string{"config", "infer", "--brokers", kafka.ListenAddrs()[0], "--whole", "--topics-regex"}
-	got := nyala(nil, append(infer, `^db\.`)...)
+	got := nyala(nil, append(infer, `db\..*`)...)
 	for _, want := range []string{"db.empty is left out: it has no records", "db.letters is left out: it holds dead letters",
 		"db.xY is left out: topics db.xY and db.xy map to one table", "db.xy is left out"} {
 		got.want(t, 0, "tables:", want)
@@ -104,7 +104,7 @@ func TestConfigInferAllTopics(t *testing.T) {
 	if fmt.Sprint(names) != want || len(c.Tables) != 4 {
 		t.Errorf("got the connectors %s, want %s, in\n%s", names, want, got.stdout)
 	}
-	nyala(nil, append(infer, "^none")...).want(t, 1, "", "0 topics match")
+	nyala(nil, append(infer, `^db\.`)...).want(t, 1, "", "no topic's entire name matches")
 	nyala(nil, append(infer, "(")...).want(t, 2, "", "--topics-regex")
 	nyala(nil, append(infer, "a", "--topic", "a")...).want(t, 2, "", "want one of them")
 }

@@ -12,16 +12,20 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest"
+	"nyala/internal/topicpattern"
 )
 
 var notOfNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
 // ProposeAll is Propose for all topics that match a pattern. The warnings name each topic that has no
 // table.
-func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp) (sections string, warnings []string, err error) {
-	found, err := kafka.Topics(ctx, pattern.MatchString)
+func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern topicpattern.Pattern) (sections string, warnings []string, err error) {
+	found, err := kafka.Topics(ctx, pattern.Matcher())
 	if err != nil {
 		return "", nil, err
+	}
+	if len(found) == 0 {
+		return "", nil, fmt.Errorf("infer: no topic's entire name matches %s: add .* where more may follow, as in shop\\..*", pattern)
 	}
 	var topics []string
 	byTable := map[string][]string{}
@@ -59,12 +63,12 @@ func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp)
 	if len(drafts) == 0 || ctx.Err() != nil {
 		return "", warnings, errors.Join(ctx.Err(), fmt.Errorf("infer: %d topics match %s, and none has a table", len(topics), pattern))
 	}
-	return p.String() + combine(drafts, pattern.String()), warnings, nil
+	return p.String() + combine(drafts, pattern), warnings, nil
 }
 
 // combine prints all tables, and one connector for the most common settings.
-func combine(drafts []*draft, pattern string) string {
-	name := strings.Trim(notOfNames.ReplaceAllString(pattern, "_"), "_")
+func combine(drafts []*draft, pattern topicpattern.Pattern) string {
+	name := strings.Trim(notOfNames.ReplaceAllString(pattern.String(), "_"), "_")
 	name = strings.TrimPrefix(name[:min(len(name), 24)]+"-topics", "-")
 	tables, own, agree, common := "tables:\n", map[*draft]string{}, map[string][]*draft{}, ""
 	for _, d := range drafts {
@@ -74,7 +78,7 @@ func combine(drafts []*draft, pattern string) string {
 		if d.name != "" { // it is not named after its topic
 			continue
 		}
-		c, err := configs.ParseStoredDefinition("tables:\n" + table + "\nconnectors:\n" + sharedConnector(name, pattern, connector))
+		c, err := configs.ParseStoredDefinition("tables:\n" + table + "\nconnectors:\n" + sharedConnector(name, string(pattern), connector))
 		if err != nil { // its name is too long, or has too many underscores to find its topic
 			continue
 		}
@@ -87,7 +91,7 @@ func combine(drafts []*draft, pattern string) string {
 	}
 	connectors, shared := "connectors:\n", agree[common]
 	if len(shared) > 1 || len(shared) == len(drafts) {
-		connectors += sharedConnector(name, pattern, own[shared[0]])
+		connectors += sharedConnector(name, pattern.String(), own[shared[0]])
 		for _, d := range shared {
 			own[d] = ""
 		}

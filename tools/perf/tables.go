@@ -28,7 +28,7 @@ func manyTables(ctx context.Context, o options, p *progress, binary string) (f f
 		o.sections += fmt.Sprintf("  - {name: %s, columns: [{name: id, type: int64}, {name: s, type: string}], primary_key: [id]}\n",
 			names[i])
 	}
-	o.sections += fmt.Sprintf("connectors:\n  - {name: perf, topics_regex: '^%s_[0-9]+$', table: '{topic}'}\n", prefix)
+	o.sections += fmt.Sprintf("connectors:\n  - {name: perf, topics_regex: '%s_[0-9]+', table: '{topic}'}\n", prefix)
 	o.events = o.rate * o.freshness.Milliseconds() / 1000
 	err = withTopics(ctx, o.brokers, names, 1, 0, func(client *kgo.Client) error {
 		return measure(ctx, o, p, binary, func(m *run, ctx context.Context) error {

@@ -9,7 +9,7 @@ import (
 )
 
 // Mirror is an element of connectors that creates the tables of the topics db.*.
-const Mirror = `  - {name: all, topics_regex: '^db\.', table: "{topic}", create_tables: true, format: debezium-json, start_from: latest}`
+const Mirror = `  - {name: all, topics_regex: 'db\..*', table: "{topic}", create_tables: true, format: debezium-json, start_from: latest}`
 
 // ProduceTo produces records to a topic, which it creates if necessary.
 func (c *Cluster) ProduceTo(topic string, records ...*kgo.Record) {

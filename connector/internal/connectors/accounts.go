@@ -39,7 +39,7 @@ func (a accounts) Topics() map[offsets.TopicID]ingest.KnownTopic {
 func (a accounts) NoteTopics(ctx context.Context, topics []ingest.KnownTopic, logs []ingest.Gap) error {
 	c := catalog.ListTopics{Connector: a.connector.Name, Incarnation: a.incarnation, Selectors: a.connector.Topics, Logs: catalogGaps(logs)}
 	if a.connector.TopicsRegex != "" {
-		c.Selectors = []string{catalog.PatternMark + a.connector.TopicsRegex}
+		c.Selectors = []string{catalog.PatternMark + string(a.connector.TopicsRegex)}
 	}
 	for _, t := range topics {
 		c.Topics = append(c.Topics, catalog.KnownTopic{ID: t.ID, Name: t.Name, Existing: t.Existing})

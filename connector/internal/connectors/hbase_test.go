@@ -211,7 +211,7 @@ func TestHBaseCellIsReadAgainIntoANewColumn(t *testing.T) {
 func TestCreatedTableMirrorsHBase(t *testing.T) {
 	withHBase(t, func(t *testing.T, c *hbaseCluster) {
 		c.Apply(clustertest.Adding(`connectors:
-  - {name: all, topics_regex: '^hbase\.', table: "{topic}", create_tables: true, format: hbase, on_unknown_field: evolve}`))
+  - {name: all, topics_regex: 'hbase\..*', table: "{topic}", create_tables: true, format: hbase, on_unknown_field: evolve}`))
 		history := clustertest.HBaseHistory(c.Rand, 10)
 		for _, one := range history {
 			c.ProduceTo("hbase.t", &kgo.Record{Value: []byte(one.String())})

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/cold"
+	"nyala/internal/topicpattern"
 	"nyala/tools/exported"
 )
 
@@ -320,7 +321,7 @@ func addOldTopic(w *world) {
 func readOldTopic(ctx context.Context, w *world) error {
 	err := w.edit(false, func(d *configs.Config) {
 		_, k := w.ours(d)
-		k.TopicsRegex = strings.TrimSuffix(k.TopicsRegex, "|^late$") + "|^late$"
+		k.TopicsRegex = topicpattern.Pattern(strings.TrimSuffix(string(k.TopicsRegex), "|^late$") + "|^late$")
 	})
 	if err != nil {
 		return err

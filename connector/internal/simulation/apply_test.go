@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/internal/topicpattern"
 )
 
 // In a quarter of the seeds, settings and columns change through online applies, and the nodes keep
@@ -43,7 +43,7 @@ func (s *simulation) submitNewest(id string, patterns bool) bool {
 	next.Connectors = slices.Clone(next.Connectors)
 	for i, k := range next.Connectors {
 		if patterns && len(k.Topics) == 1 && k.Table != ordersTable {
-			next.Connectors[i].TopicsRegex = configs.WholePattern(regexp.QuoteMeta(k.Topics[0]))
+			next.Connectors[i].TopicsRegex = topicpattern.Pattern("^" + regexp.QuoteMeta(k.Topics[0]) + "$")
 		}
 	}
 

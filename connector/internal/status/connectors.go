@@ -131,7 +131,7 @@ func (s *Builder) mergeConnectors() {
 		if known, ok := s.View.Connector(c.Name); ok {
 			s.reportPositions(&m, known, c.Kafka)
 		}
-		s.reportConnector(&m, c.TopicsRegex)
+		s.reportConnector(&m)
 		if known, ok := s.View.Connector(c.Name); ok {
 			s.reportOlderDecoder(c, known)
 			s.reportLosses(known)
@@ -146,7 +146,7 @@ func (s *Builder) mergeConnectors() {
 }
 
 // reportConnector adds a connector's findings to the status, and to the connector itself.
-func (s *Builder) reportConnector(m *mergedConnector, pattern string) {
+func (s *Builder) reportConnector(m *mergedConnector) {
 	findings := m.findings()
 	if m.recent.MixedKey != "" {
 		findings = append(findings, m.mixedKeyFinding())
@@ -165,7 +165,7 @@ func (s *Builder) reportConnector(m *mergedConnector, pattern string) {
 			m.Problems = append(m.Problems, f.problem())
 		}
 	}
-	for _, hint := range append(m.hints(), m.matchedInPart(pattern)...) {
+	for _, hint := range m.hints() {
 		s.WarnOf(OfConnector(m.Name), "connector %s: %s", m.Name, hint)
 	}
 }

@@ -138,7 +138,7 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 			"10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
 	} {
 		var s Builder
-		s.reportConnector(merged(c.feeds...), "")
+		s.reportConnector(merged(c.feeds...))
 		s.conclude()
 		reasons, hints := s.Reasons, s.Warnings
 		if c.unhealthy {

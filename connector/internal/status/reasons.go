@@ -6,12 +6,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/ingest"
@@ -190,26 +188,6 @@ func (m *mergedConnector) hints() (list []string) {
 			noun, shorten(f.Empty), m.Table, f.Rows, path))
 	}
 	return list
-}
-
-// matchedInPart names the topics that are read because the pattern matches only part of their
-// names.
-func (m *mergedConnector) matchedInPart(pattern string) []string {
-	whole, err := regexp.Compile(configs.WholePattern(pattern))
-	if pattern == "" || err != nil {
-		return nil
-	}
-	var topics []string
-	for _, p := range m.Partitions {
-		if !whole.MatchString(p.Topic) && !slices.Contains(topics, p.Topic) {
-			topics = append(topics, p.Topic)
-		}
-	}
-	if len(topics) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("its `topics_regex` matches only a part of the names of %s; if that is not intended, write %s",
-		shorten(topics), whole)}
 }
 
 // rejectsMany reports whether too many records were rejected. A single one counts only if it was

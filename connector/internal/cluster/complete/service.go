@@ -125,7 +125,7 @@ func inputOf(view *catalog.Snapshot, c *configs.Connector) (catalog.Input, *cata
 	if !hasConnector || !hasTable || state.Table != c.Table {
 		return catalog.Input{}, nil
 	}
-	topics := control.Fingerprint(fmt.Sprintf("%q %q %q", c.Kafka, slices.Sorted(slices.Values(c.Topics)), c.TopicsRegex))
+	topics := control.Fingerprint(fmt.Sprintf("%q %q %q", c.Kafka, slices.Sorted(slices.Values(c.Topics)), string(c.TopicsRegex)))
 	return catalog.Input{Connector: c.Name, Incarnation: state.Life, Table: t.ID, Topics: topics}, state
 }
 

@@ -180,7 +180,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		next = keepSkipped(in.Text, base.Config, next, view)
 		text = next.StoredDefinition()
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
-		undone = append(undone, creationRejections(base.Config, next)...)
+		undone = slices.Concat(undone, creationRejections(base.Config, next), patternRejections(base.Config, next, view))
 		undone = append(undone, formatRejections(next, view)...)
 		unreadable, kafkaNotes := checkNodesHaveKafka(base.Config, next, func() control.Nodes { return s.Nodes(ctx) })
 		undone = append(undone, unreadable...)

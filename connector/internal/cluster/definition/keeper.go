@@ -19,12 +19,13 @@ type Keeper struct {
 	catalog func() *catalog.Snapshot
 	mu      struct {
 		sync.Mutex
-		file    *Definition       // replaced by SetFile
-		pinned  *Definition       // file with the replica count of every table (old_replica_counts.go)
-		stored  *Definition       // the last revision that was parsed; reset by SetFile
-		view    *catalog.Snapshot // from which running was derived; reset by SetFile
-		running *Running
-		fitting fitting // of file; reset by SetFile
+		file       *Definition       // replaced by SetFile
+		pinned     *Definition       // file with the replica count of every table (old_replica_counts.go)
+		stored     *Definition       // the last revision that was parsed; reset by SetFile
+		isFileSame bool              // file would undo nothing of stored; set with that
+		view       *catalog.Snapshot // from which running was derived; reset by SetFile
+		running    *Running
+		fitting    fitting // of file; reset by SetFile
 	}
 }
 
@@ -129,22 +130,24 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 	}
 	if k.mu.stored == nil || k.mu.stored.text != newest.Text {
 		k.mu.stored = k.fromRevision(file, newest)
+		k.mu.isFileSame = file.Digest != "" && file.Config.SameDefinition(k.mu.stored.Config)
 	}
 	r := &Running{Definition: k.mu.stored, File: file, Errors: k.mu.stored.errors}
-	_, badConditions := checkConditions(r.Config, file.Config, file.declared, view)
+	_, invalid := checkConditions(r.Config, file.Config, file.declared, view)
+	invalid = append(invalid, patternRejections(r.Config, file.Config, view)...)
 	switch {
 	case file.Digest == "" || file.Digest == d.Files:
-	case newest.Number > 0 && d.Files != r.Digest, view.Rebuild != nil, view.Restore != nil:
+	case newest.Number > 0 && d.Files != r.Digest && !k.mu.isFileSame, view.Rebuild != nil, view.Restore != nil:
 		r.Notes = []string{fmt.Sprintf("the edited definition is not applied, because it could undo an online change (the newest "+
 			"revision is %d): run nyala apply FILE, or update the file from nyala config pull", newest.Number)}
 	case len(formatRejections(file.Config, view)) > 0: // a node that is down may not know the key
 		no := formatRejections(file.Config, view)[0]
 		r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is not applied yet, because %s: %s",
 			no.Message, no.Hint)}, r.Errors...)
-	case newest.Number == 0 && badConditions == nil: // there is nothing else to run, and the leader reports what the tables cannot follow
+	case newest.Number == 0 && invalid == nil: // there is nothing else to run, and the leader reports what the tables cannot follow
 		r.Proposes = true
 	default:
-		no := slices.Concat(badConditions, rejections(file.declared, view, k.mu.fitting), outdatedDrops(file, view),
+		no := slices.Concat(invalid, rejections(file.declared, view, k.mu.fitting), outdatedDrops(file, view),
 			sumRejections(file.Config, view), creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config))
 		if len(no) > 0 {
 			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+

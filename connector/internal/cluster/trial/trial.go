@@ -85,7 +85,7 @@ func (all Kafkas) topicsWithRecords(ctx context.Context, k configs.Connector, t 
 		}
 	}
 	if k.TopicsRegex != "" && listed == nil {
-		t.UnmatchedPattern = k.TopicsRegex
+		t.UnmatchedPattern = k.TopicsRegex.String()
 	}
 
 	// The list also lacks the topics that this login may not see, and only a request by name tells them apart.

@@ -23,15 +23,12 @@ const (
 	tasksNote     = "tasks.max has no effect: each node runs one task"
 )
 
-// toConnect adds Connect's own keys. Its pattern matches complete names, while topics_regex matches anywhere.
+// toConnect adds Connect's own keys.
 func toConnect(p configs.Properties) configs.Properties {
 	out := maps.Clone(p)
 	out["connector.class"] = class
 	if pattern := p["topics_regex"]; pattern != "" {
 		out["topics.regex"] = pattern
-		if configs.WholePattern(pattern) != pattern {
-			out["topics.regex"] = ".*(" + pattern + ").*"
-		}
 		delete(out, "topics_regex")
 	}
 	return out
@@ -66,7 +63,7 @@ func fromConnect(config object) (configs.Properties, error) {
 	if pattern := p["topics.regex"]; pattern != "" && p["topics_regex"] != "" {
 		return nil, invalid{"topics.regex": {"got topics.regex and topics_regex, want one of them"}}
 	} else if pattern != "" {
-		p["topics_regex"] = configs.WholePattern(pattern)
+		p["topics_regex"] = pattern
 	}
 	for _, key := range []string{"connector.class", "topics.regex", "tasks.max"} {
 		delete(p, key)

@@ -28,7 +28,7 @@ func TestConnectRewindsAndReportsFailures(t *testing.T) {
 		c.CallConnect("PATCH"+app+`/config {"hash_columns": "text", "hash_secret": "${file:/etc/hostname}"}`).Want(400, "reads no files")
 		c.CallConnect("PATCH"+app+`/config {"value.converter": "x"}`).Want(400, `unknown key \"value.converter\"`)
 		c.CallConnect("PATCH"+app+`/config {"hash_columns": "text", "hash_secret": "`+secret+`"}`).Want(200, `"hash_secret": "***"`)
-		c.CallConnect("PATCH"+app+`/config {"on_bad_record": "fail", "topics": null, "topics.regex": "ap+"}`).Want(200, `"^(ap+)$"`)
+		c.CallConnect("PATCH"+app+`/config {"on_bad_record": "fail", "topics": null, "topics.regex": "ap+"}`).Want(200, `"topics.regex": "ap+"`)
 		if got := c.Nodes["n1"].Definition.Connectors()[0]; got.HashSecret.Reveal() != secret || len(got.Add) != 2 {
 			t.Errorf("PATCH has changed other keys: %+v", got)
 		}

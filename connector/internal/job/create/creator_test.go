@@ -174,7 +174,7 @@ func TestStatusNamesEachTopicWithoutTable(t *testing.T) {
 }
 
 func TestPositionIsTheKeyIfTheConnectorAddsIt(t *testing.T) {
-	logs := `connectors: [{name: all, topics_regex: '^log', table: "{topic}", create_tables: true%s}]`
+	logs := `connectors: [{name: all, topics_regex: 'log.*', table: "{topic}", create_tables: true%s}]`
 	play(t, 1, fmt.Sprintf(logs, ""), func(w world) {
 		w.ProduceTo("log", kgo.StringRecord(`{"id":1,"user":{"name":"a"}}`), kgo.StringRecord(`{"id":1}`))
 		w.AwaitStatusText(false, "would be a guess")

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/infer"
 	"nyala/ingest"
+	"nyala/internal/topicpattern"
 	"nyala/offsets"
 )
 
@@ -88,19 +88,16 @@ func (r *round) firstSeen(in input) map[int32]int64 {
 
 // watch records where the matching topics start, once for each pattern.
 func (r *round) watch(ctx context.Context, kafka ingest.Kafka) error {
-	former := r.view.WatchOf(r.k.Name).Pattern
+	former := topicpattern.Pattern(r.view.WatchOf(r.k.Name).Pattern)
 	if former == r.k.TopicsRegex {
 		return nil
 	}
-	matches := func(pattern, topic string) bool {
-		ok, _ := regexp.MatchString(pattern, topic) // it was in a valid definition
-		return ok && pattern != ""
-	}
-	starts, err := kafka.Starts(ctx, func(topic string) bool { return matches(r.k.TopicsRegex, topic) && !matches(former, topic) })
+	matches, matched := r.k.TopicsRegex.Matcher(), former.Matcher()
+	starts, err := kafka.Starts(ctx, func(topic string) bool { return matches(topic) && !matched(topic) })
 	if err != nil {
 		return err
 	}
-	c := catalog.WatchTopics{Connector: r.k.Name, Pattern: r.k.TopicsRegex}
+	c := catalog.WatchTopics{Connector: r.k.Name, Pattern: string(r.k.TopicsRegex)}
 	for _, s := range slices.SortedFunc(maps.Keys(starts), offsets.Source.Compare) {
 		if starts[s] > 0 {
 			c.Starts = append(c.Starts, catalog.Position{Topic: s.Topic, Partition: s.Partition, Next: starts[s]})

@@ -79,7 +79,7 @@ func TestInferenceFindsQuietSourceTables(t *testing.T) {
 		w.ProduceTo("cdc", slices.Concat(inserts("rare", 1), inserts("busy", infer.Records))...)
 		o, err := w.Nodes["n1"].OptionsOf(configs.Connector{})
 		w.Must(err)
-		sections, _, err := infer.ProposeAll(w.T.Context(), o.Kafka, regexp.MustCompile("cdc"))
+		sections, _, err := infer.ProposeAll(w.T.Context(), o.Kafka, ".*cdc.*")
 		w.Must(err)
 		w.Apply(clustertest.Adding(sections))
 		w.AwaitRowCount("n1", "cdc_shop_rare", 1)

@@ -2,7 +2,6 @@ package symptoms_test
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -190,7 +189,7 @@ func TestRemedyForATimeThatIsInferredAsANumber(t *testing.T) {
 		c.Send(0, `{"id":1,"ts":0}`)
 		o, err := c.Nodes["n1"].OptionsOf(configs.Connector{})
 		c.Must(err)
-		_, warnings, err := infer.ProposeAll(t.Context(), o.Kafka, regexp.MustCompile("app"))
+		_, warnings, err := infer.ProposeAll(t.Context(), o.Kafka, ".*app.*")
 		c.Must(err)
 
 		r := remedytest.Follow(c.Cluster, fmt.Sprint(warnings),
