@@ -5,6 +5,7 @@ package command
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"nyala/configs"
@@ -34,6 +35,9 @@ func (p *program) listUpgradeChanges(ctx context.Context, client *api.Client, fi
 			changes = append(changes, "connector "+k.Name+": "+change)
 		}
 	}
+	if pulled.Format == 0 { // a node of this release shows each pattern as it must be written now
+		changes = append(changes, patternChanges(definition)...)
+	}
 	for _, t := range definition.Tables {
 		if slices.ContainsFunc(t.Columns, func(c configs.Column) bool { return c.Nullable && c.Default != nil }) {
 			changes = append(changes, "table "+t.Name+": a direct write or a load will store null as null. Omit a column to get its default")
@@ -47,4 +51,16 @@ func (p *program) listUpgradeChanges(ctx context.Context, client *api.Client, fi
 	}
 	fmt.Fprintln(p.stdout)
 	return nil
+}
+
+// patternChanges lists each topics_regex of an older release that can match a part of a name.
+func patternChanges(definition *configs.Config) (changes []string) {
+	patterns := definition.Patterns()
+	for _, name := range slices.Sorted(maps.Keys(patterns)) {
+		if p := patterns[name]; p.String() != string(p) {
+			changes = append(changes, fmt.Sprintf("connector %s: topics_regex in a file will match only entire names. To keep matching "+
+				"parts of names, write topics_regex: '%s'", name, p))
+		}
+	}
+	return changes
 }
