@@ -88,9 +88,9 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 	// The commit comes last, and only after a success, so that Kafka never shows more progress than
 	// the cluster has stored.
 	if len(raised) > 0 {
-		s.options.host().Checkpointing(ctx, s.connector)
+		s.options.Host.Checkpointing(ctx, s.connector)
 		s.options.reached(CheckpointRaising)
-		err := s.options.raise(ctx, raised)
+		_, err := s.options.Host.Positions().Raise(ctx, raised)
 		s.connector.attempted(WorkCheckpoint, "", err)
 		if err != nil {
 			s.options.Logger.Warn("cannot save checkpoints", "error", err)

@@ -20,8 +20,7 @@ import (
 // Accounts is the cluster's record of a connector's topics and gaps. All methods are idempotent and
 // safe for concurrent use.
 type Accounts interface {
-	// Topics returns the recorded topics, which may be stale. It returns nil while the cluster cannot
-	// keep the record. The other methods are then not called.
+	// Topics returns the recorded topics, which may be stale.
 	Topics() map[offsets.TopicID]KnownTopic
 	// NoteTopics records all existing topics of the connector. Existing counts their partitions.
 	// In the first listing, logs has the offsets that Kafka has below each checkpoint. An older data
@@ -58,13 +57,6 @@ const (
 	GapExpired     = "expired" // Kafka deleted the head of a new partition before it was first read
 )
 
-func (o *Options) knownTopics() map[offsets.TopicID]KnownTopic {
-	if accounts := o.host().Accounts(); accounts != nil {
-		return accounts.Topics()
-	}
-	return nil
-}
-
 // selects reports whether the connector reads topics of this name.
 func (o *Options) selects(topic string) bool {
 	if o.TopicsRegex == "" {
@@ -77,7 +69,7 @@ func (o *Options) selects(topic string) bool {
 func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) error {
 	o := v.options
 	var logs []Gap
-	if len(topics) > 0 && len(o.knownTopics()) == 0 {
+	if len(topics) > 0 && len(o.Host.Accounts().Topics()) == 0 {
 		firsts, err := v.admin.ListStartOffsets(ctx, topics.Names()...)
 		if err != nil {
 			return err
@@ -88,7 +80,7 @@ func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) e
 		}
 		firsts.Each(func(l kadm.ListedOffset) {
 			source := offsets.Source{Connector: o.Name, Topic: offsets.TopicID(topics[l.Topic].ID), Partition: l.Partition}
-			if next, _ := o.host().Checkpoint(source); l.Err == nil && l.Offset < next {
+			if next, _ := o.Host.Checkpoint(source); l.Err == nil && l.Offset < next {
 				logs = append(logs, Gap{Source: source, Topic: l.Topic, Range: offsets.Range{First: l.Offset, Next: next}, Reason: reason})
 			}
 		})
@@ -97,13 +89,13 @@ func (v *surveyor) recordTopics(ctx context.Context, topics kadm.TopicDetails) e
 	for _, t := range topics.Sorted() {
 		list = append(list, KnownTopic{ID: offsets.TopicID(t.ID), Name: t.Topic, Existing: int32(len(t.Partitions))})
 	}
-	return o.host().Accounts().NoteTopics(ctx, list, logs)
+	return o.Host.Accounts().NoteTopics(ctx, list, logs)
 }
 
 // topicsOf returns the recorded topics, after it has recorded those of the candidates.
 func (s *session) topicsOf(ctx context.Context, candidates []candidate) (map[offsets.TopicID]KnownTopic, error) {
-	known := s.options.knownTopics()
-	if known == nil || !slices.ContainsFunc(candidates, func(c candidate) bool { return known[c.source.Topic].Name == "" }) {
+	known := s.options.Host.Accounts().Topics()
+	if !slices.ContainsFunc(candidates, func(c candidate) bool { return known[c.source.Topic].Name == "" }) {
 		return known, nil
 	}
 	v := &surveyor{session: s, admin: kadm.NewClient(s.client)}
@@ -111,22 +103,22 @@ func (s *session) topicsOf(ctx context.Context, candidates []candidate) (map[off
 	if err == nil {
 		err = v.recordTopics(ctx, topics)
 	}
-	return s.options.knownTopics(), err
+	return s.options.Host.Accounts().Topics(), err
 }
 
 // startGaps lists the gaps below the starts of the candidates that have no checkpoint.
 func (o *Options) startGaps(candidates []candidate) (gaps []Gap) {
-	known := o.knownTopics()
+	known := o.Host.Accounts().Topics()
 	for _, c := range candidates {
 		gap := Gap{Source: c.source, Topic: c.topic, Range: offsets.Range{First: c.first, Next: c.start}, Reason: GapStartFrom}
 		if c.commit.Offset >= 0 {
 			gap.Reason = GapGroupCommit
-		} else if from, ok := o.host().Awaited(c.source); ok && gap.Empty() {
+		} else if from, ok := o.Host.Awaited(c.source); ok && gap.Empty() {
 			gap.First, gap.Reason = min(from, gap.Next), GapExpired
 		} else if gap.Empty() && c.partition >= known[c.source.Topic].Existing {
 			gap.First, gap.Reason = 0, GapExpired
 		}
-		if _, begun := o.host().Checkpoint(c.source); known != nil && !begun && !gap.Empty() {
+		if _, begun := o.Host.Checkpoint(c.source); !begun && !gap.Empty() {
 			gaps = append(gaps, gap)
 		}
 	}
@@ -145,7 +137,7 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 		starts = append(starts, c.start)
 	}
 	if gaps := s.options.startGaps(candidates); len(gaps) > 0 {
-		if err := s.options.host().Accounts().NoteStarts(ctx, sources, starts, gaps); err != nil {
+		if err := s.options.Host.Accounts().NoteStarts(ctx, sources, starts, gaps); err != nil {
 			return nil, err
 		}
 		for _, g := range gaps {
@@ -154,7 +146,7 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 			}
 		}
 	}
-	return s.options.host().CreateCheckpoint(ctx, sources, starts)
+	return s.options.Host.CreateCheckpoint(ctx, sources, starts)
 }
 
 // topicTrace is what this node last saw of a topic. Kafka cannot tell where a deleted topic ended.
@@ -168,9 +160,6 @@ type topicTrace struct {
 // account records the listed topics, and the gaps of those that were deleted. The next survey
 // retries what fails.
 func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.TopicDetails) {
-	if v.options.knownTopics() == nil {
-		return
-	}
 	if err := v.recordTopics(ctx, topics); err != nil {
 		return
 	}
@@ -187,7 +176,7 @@ func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.Topic
 	}
 
 	// The trace of a topic that the cluster has forgotten ends once it has nothing to report.
-	known := v.options.knownTopics()
+	known := v.options.Host.Accounts().Topics()
 	maps.DeleteFunc(v.connector.traces, func(id offsets.TopicID, t *topicTrace) bool {
 		return known[id].Name == "" && (t.noted || len(t.unread) == 0)
 	})
@@ -240,7 +229,7 @@ func (v *surveyor) accountDeleted(ctx context.Context, t KnownTopic) {
 		v.connector.missedTopic = true
 		return
 	}
-	lost, err := v.options.host().Accounts().NoteDeleted(ctx, t.ID, trace.unread, trace.missing.Sub(trace.fetched) >= SilentAfter)
+	lost, err := v.options.Host.Accounts().NoteDeleted(ctx, t.ID, trace.unread, trace.missing.Sub(trace.fetched) >= SilentAfter)
 	trace.noted = err == nil
 	v.connector.counters.lostOffsets.Add(lost)
 }

@@ -19,7 +19,7 @@ func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
 		w := lateWorld(t)
 		w.mu.floor = 400
 		w.setWrite(func(_ uint64, n int) writeFault { return []writeFault{writeWorks, writeUnknown}[n%2] })
-		n := w.connector(func(o *Options) { o.Rows, o.LateLetters, o.Checkpoint, o.ChunkRows = ".", true, w.checkpointOf, 3 })
+		n := w.connector(func(o *setup) { o.Rows, o.LateLetters, o.ChunkRows = ".", true, 3 })
 		defer n.stop()
 		var want []string
 		batches := [][]int{{400, 401, 402, 403, 404, 500}, {1, 2}, {410, 300, 3, 301, 600}, {4, 420, 5, 520}}
@@ -48,7 +48,7 @@ func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
 func TestElementsWithoutRowsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := lateWorld(t)
-		n := w.connector(func(o *Options) { o.Rows, o.Checkpoint = "g[].data", w.checkpointOf })
+		n := w.connector(func(o *setup) { o.Rows = "g[].data" })
 		defer n.stop()
 		for _, groups := range []string{`{"data":[]},{"data":[` + string(event(0, 400)) + "]},{}", `{"data":null}`, `{"data":[]},7`} {
 			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{"g":[` + groups + "]}")})

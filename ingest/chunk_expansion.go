@@ -24,7 +24,7 @@ func (w *worker) finalizeExpansion(c *chunk) {
 	expanded := w.converter.Expanded()
 	c.reserved = expandedCopies * min(w.reserves, expanded)
 	if unused := expandedCopies*w.reserves - c.reserved; unused > 0 {
-		w.session.options.host().Release(unused)
+		w.session.options.Host.Release(unused)
 	}
 	w.reserves = max(w.converter.Wanted(), min(w.reserves, 2*expanded))
 }

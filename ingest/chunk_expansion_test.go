@@ -40,7 +40,7 @@ func TestExpandedRowsAreReservedFirst(t *testing.T) {
 			w.produceRecords(records...)
 			w.setWrite(func(uint64, int) writeFault { return writeFails })
 			var held atomic.Int64
-			n := w.connector(func(o *Options) {
+			n := w.connector(func(o *setup) {
 				o.Acquire = func(_ context.Context, n int64) error { held.Add(n); return nil }
 				o.Release = func(n int64) { held.Add(-n) }
 				if source == "batch" {

@@ -26,9 +26,8 @@ type Connector struct {
 	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	survey   atomic.Pointer[Survey]
-	existing atomic.Pointer[[]string] // topics that existed at startup, without Host.Accounts; nil: unknown
-	done     chan struct{}            // closed when the supervisor has returned
-	restart  chan struct{}            // requests a new session; capacity 1
+	done     chan struct{} // closed when the supervisor has returned
+	restart  chan struct{} // requests a new session; capacity 1
 	closing  sync.Once
 	watch    *watch // of Options.Lookout, or nil; owned by the supervisor
 	// fetches wait for remoteWait; set once, after short fetches returned nothing
@@ -152,7 +151,7 @@ func (c *Connector) supervise() {
 		defer release()
 	}
 	for c.runSession() {
-		if !c.options.host().Idle() {
+		if !c.options.Host.Idle() {
 			wait.Sleep(c.ctx, c.options.RestartDelay)
 		}
 	}
@@ -160,7 +159,7 @@ func (c *Connector) supervise() {
 
 // runSession runs a session until it ends, and reports whether another one should follow.
 func (c *Connector) runSession() bool {
-	for c.ctx.Err() == nil && c.options.host().Idle() {
+	for c.ctx.Err() == nil && c.options.Host.Idle() {
 		if err := c.watchIdle(); err != nil {
 			c.setReason(err.Error())
 			wait.Sleep(c.ctx, c.options.RestartDelay)

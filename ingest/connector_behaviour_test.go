@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/ingest/decode"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -92,7 +91,7 @@ func TestDeadLetters(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "letters": 1})
 		random := 0
 		w.setWrite(func(uint64, int) writeFault { random++; return []writeFault{writeUnknown, writeWorks}[random%2] })
-		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		n := w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		want := ids(20)
 		for i := range 20 {
 			r := &kgo.Record{Topic: "app", Value: event(0, i)}
@@ -190,7 +189,7 @@ func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 		w.produceRecords(&kgo.Record{Topic: "app", Value: event(0, 0)}, &kgo.Record{Topic: "app", Value: []byte("garbage")},
 			&kgo.Record{Topic: "app", Value: event(0, 2)})
 		fault := w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Topic: "letters", Count: -1})
-		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		n := w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		w.await("a reason", func() bool { return strings.HasPrefix(n.Status().Reason, "dead letter topic letters: INVALID_RECORD") })
 		if at := w.checkpoint(0); at > 1 {
 			t.Errorf("the checkpoint is at %d, and the dead letter is not in its topic", at)
@@ -226,7 +225,7 @@ func TestBadRecordFail(t *testing.T) {
 		w.produce("app", 0, 0, 10)
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte("{")})
 		w.produce("app", 0, 11, 10)
-		n := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
+		n := w.connector(func(o *setup) { o.BadRecords = BadRecordFail })
 		w.await("a failed partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed })
 		w.checkpointed(map[int32]int64{0: 10})
 		w.exactlyOnce(map[int32][]int{0: ids(10)})
@@ -241,7 +240,7 @@ func TestBackPressure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		w.setWrite(func(uint64, int) writeFault { return writeFails })
-		n := w.connector(func(o *Options) { o.PartitionBytes, o.ChunkRows = 20_000, 20 })
+		n := w.connector(func(o *setup) { o.PartitionBytes, o.ChunkRows = 20_000, 20 })
 		for i := range 100 {
 			w.produce("app", 0, i*50, 50)
 		}
@@ -268,7 +267,7 @@ func TestWorkerWaitsForMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		free := make(chan struct{})
-		n := w.connector(func(o *Options) {
+		n := w.connector(func(o *setup) {
 			o.Acquire = func(ctx context.Context, n int64) error {
 				select {
 				case <-free:
@@ -328,7 +327,7 @@ func TestPause(t *testing.T) {
 func TestChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
-		w.connector(func(o *Options) { o.Changes = true })
+		w.connector(func(o *setup) { o.Changes = true })
 		for i := range 30 {
 			w.produceRecords(&kgo.Record{Topic: "app", Key: fmt.Appendf(nil, `{"tenant":0,"id":%d}`, i%10), Value: event(0, i%10)})
 		}
@@ -417,7 +416,7 @@ func TestTabletGone(t *testing.T) {
 func TestRegex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app-one": 1, "other": 1})
-		n := w.connector(func(o *Options) { o.Topics, o.TopicsRegex = nil, "^app-.*" })
+		n := w.connector(func(o *setup) { o.Topics, o.TopicsRegex = nil, "^app-.*" })
 		w.produce("app-one", 0, 0, 10)
 		w.produce("other", 0, 50, 10)
 		w.awaitRows(10)
@@ -439,7 +438,7 @@ func TestTwoConnectors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2, "more": 1}, kfake.DefaultNumPartitions(1))
 		a := w.connector()
-		b := w.connector(func(o *Options) {
+		b := w.connector(func(o *setup) {
 			o.Name, o.Group, o.Topics, o.Sender = "more", "more-group", []string{"more"}, a.sender
 		})
 		w.produce("app", 0, 0, 300)
@@ -458,8 +457,8 @@ func TestTwoConnectors(t *testing.T) {
 
 // TestOptions checks that invalid options are rejected with all errors at once.
 func TestOptions(t *testing.T) {
-	_, err := New(Options{Settings: Settings{Options: decode.Options{Op: batch.Delete}}, Kafka: Kafka{SASL: SASL{Mechanism: "GSSAPI"}}})
-	for _, part := range []string{"name", "broker", "topics", "table", "router", "checkpoints", "upsert", "GSSAPI"} {
+	_, err := New(Options{Kafka: Kafka{SASL: SASL{Mechanism: "GSSAPI"}}})
+	for _, part := range []string{"name", "broker", "topics", "table", "router", "host", "GSSAPI"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("no fault about %s: %v", part, err)
 		}
@@ -519,7 +518,7 @@ func TestSegments(t *testing.T) {
 			return a, err
 		}})
 		defer sender.Close()
-		n := w.connector(func(o *Options) { o.Sender, o.ChunkRows = sender, 7 })
+		n := w.connector(func(o *setup) { o.Sender, o.ChunkRows = sender, 7 })
 		w.produce("app", 0, 0, 500)
 		w.awaitRows(500)
 		n.stop()

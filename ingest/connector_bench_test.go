@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"nyala/ingest/decode"
-	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/tools/broker"
@@ -85,18 +84,17 @@ func benchIngest(b *testing.B, bad bool) {
 	if bad {
 		router.layouts["events"].Schema.Columns[0].Name = "another"
 	}
+	w := &world{kafka: Kafka{Brokers: k.Addresses()}, logger: slog.New(slog.DiscardHandler)}
+	w.recorded.connectors = map[string]*connectorRecord{}
+	o := w.newSetup()
+	o.Topics = []string{"events"}
+	o.Settings = Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}}
+	o.Router, o.Sender = router, sender
+
 	b.ReportAllocs()
 	b.ResetTimer()
 	cpu := cpuTime(b)
-	c, err := New(Options{
-		Logger: slog.New(slog.DiscardHandler), Name: "bench", Topics: []string{"events"}, Table: "events",
-		Kafka: Kafka{Brokers: k.Addresses()}, Settings: Settings{Options: decode.Options{TimestampUnit: decode.Microseconds}},
-		Router: router, Sender: sender,
-		CreateCheckpoint: func(_ context.Context, _ []offsets.Source, starts []int64) ([]int64, error) {
-			return starts, nil
-		},
-		RaiseCheckpoints: func(context.Context, map[offsets.Source]int64) error { return nil },
-	})
+	c, err := New(o.Options)
 	if err != nil {
 		b.Fatal(err)
 	}

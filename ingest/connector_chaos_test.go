@@ -217,7 +217,7 @@ func (c *chaos) evict() {
 }
 
 func (c *chaos) start() {
-	c.nodes = append(c.nodes, c.connector(func(o *Options) {
+	c.nodes = append(c.nodes, c.connector(func(o *setup) {
 		o.ChunkRows = 1 + c.random.IntN(100)
 		o.PartitionBytes, o.Acquire = []int64{5000, 1 << 20}[c.random.IntN(2)], c.acquireScarce
 		o.DrainTimeout = time.Duration(1+c.random.IntN(3000)) * time.Millisecond

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -87,7 +86,7 @@ func TestOutOfRangeWaitsForTheEnd(t *testing.T) {
 func TestOutOfRangeSkip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
-		skip := func(o *Options) { o.OutOfRange = OutOfRangeSkip }
+		skip := func(o *setup) { o.OutOfRange = OutOfRangeSkip }
 		n := w.connector(skip)
 		w.produce("app", 0, 0, 100)
 		w.checkpointed(map[int32]int64{0: 100})
@@ -118,7 +117,7 @@ func TestOutOfRangeSkip(t *testing.T) {
 func TestGapGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
-		skip := func(o *Options) { o.OutOfRange = OutOfRangeSkip }
+		skip := func(o *setup) { o.OutOfRange = OutOfRangeSkip }
 		n := w.connector(skip)
 		w.produce("app", 0, 0, 100)
 		w.checkpointed(map[int32]int64{0: 100})
@@ -128,9 +127,9 @@ func TestGapGrows(t *testing.T) {
 			if err := w.cluster.DeleteRecords("app", 0, first); err != nil {
 				t.Fatal(err)
 			}
-			n = w.connector(skip, func(o *Options) {
-				o.RaiseCheckpoints = func(ctx context.Context, _ map[offsets.Source]int64) error {
-					return errors.New("no quorum")
+			n = w.connector(skip, func(o *setup) {
+				o.Raise = func(context.Context, []Checkpoint) ([]offsets.Epoch, error) {
+					return nil, errors.New("no quorum")
 				}
 			})
 			w.await("a gap", func() bool { return n.Status().Counters.Lost > 0 && len(w.rows(schema.GapsTable)) > 0 })
@@ -158,7 +157,7 @@ func TestCheckpointBeyondLogEndFails(t *testing.T) {
 		w.produce("app", 0, 0, 10)
 		id := offsets.TopicID(w.cluster.TopicInfo("app").TopicID)
 		w.mu.checkpoints.Raise(offsets.Source{Connector: "app", Topic: id}, 50)
-		n := w.connector(func(o *Options) { o.OutOfRange = OutOfRangeSkip })
+		n := w.connector(func(o *setup) { o.OutOfRange = OutOfRangeSkip })
 		w.await("a failed partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed })
 		if r := n.partition(0).Reason; !strings.Contains(r, "unclean leader election") {
 			t.Errorf("reason: %s", r)
@@ -177,7 +176,10 @@ func TestRewritten(t *testing.T) {
 		for name, last := range map[string]kgo.Record{
 			"rewritten from offset 9 on": {Offset: 12, LeaderEpoch: 3}, "rewritten below offset 12": {Offset: 2, LeaderEpoch: 4},
 		} {
-			s := &session{connector: &Connector{}, options: &Options{Logger: slog.New(slog.DiscardHandler)}, ctx: t.Context()}
+			world := newWorld(t, map[string]int32{"app": 1})
+			world.mu.checkpoints.CreateIfAbsent(offsets.Source{}, 5)
+			s := &session{connector: &Connector{}, options: &world.newSetup().Options, ctx: t.Context()}
+			s.stored.turn = make(chan struct{}, 1)
 			s.mu.closed = true
 			w := &worker{owner: newOwner(s, "app", Checkpoint{Next: 5}, -1)}
 			for _, r := range []kgo.Record{
@@ -271,7 +273,7 @@ func TestPartitionAddedWhileAway(t *testing.T) {
 		start := func() {
 			nodes = nil
 			for i := range 3 {
-				nodes = append(nodes, w.connector(func(o *Options) { o.Instance = fmt.Sprint("n", i) }))
+				nodes = append(nodes, w.connector(func(o *setup) { o.Instance = fmt.Sprint("n", i) }))
 			}
 		}
 		reads := func(p int32) bool {
@@ -298,9 +300,8 @@ func TestPartitionAddedWhileAway(t *testing.T) {
 
 // TestStaleCommit finds a commit that belongs to a deleted topic of the same name.
 func TestStaleCommit(t *testing.T) {
-	s := &session{options: &Options{Name: "app"}}
-	o := s.options.withDefaults()
-	s.options = &o
+	o := new(world).newSetup().withDefaults()
+	s := &session{options: &o}
 	at := topicPartition{"app", 0}
 	old, fresh := offsets.TopicID{1}, offsets.TopicID{2}
 	s.mu.commits = map[topicPartition]string{at: commitTopic + old.String()}

@@ -4,8 +4,6 @@ package ingest
 
 import (
 	"context"
-	"errors"
-	"math"
 
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -13,16 +11,10 @@ import (
 
 // Host is the node on which one instance of a connector runs, and through it the cluster. All methods
 // must be safe for concurrent use. Those without a context must not block.
-//
-// An implementation must embed [BaseHost], so that a release can add methods without breaking it.
-// BaseHost has all methods except for the first five, without which no record is stored exactly once.
 type Host interface {
 	// CreateCheckpoint creates the missing checkpoints at their starts, and returns the checkpoints of
 	// all the sources.
 	CreateCheckpoint(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
-	// RaiseCheckpoints raises checkpoints, and never lowers one. Positions.Raise replaces it while
-	// the cluster keeps positions.
-	RaiseCheckpoints(ctx context.Context, next map[offsets.Source]int64) error
 	// Checkpoint returns a source's checkpoint, which may be stale.
 	Checkpoint(source offsets.Source) (next int64, ok bool)
 	// Decided returns the offset below which every record of a source has been decided at least once.
@@ -39,24 +31,19 @@ type Host interface {
 	// Awaited returns the offset from which a source's records were waiting for the connector to be
 	// created, if they were.
 	Awaited(source offsets.Source) (from int64, ok bool)
-	// KnowsPredecessors reports whether Predecessor knows the table's other connectors. If not, a new
-	// connector takes the commits of its own cluster for its own.
-	KnowsPredecessors() bool
 	// Predecessor returns the highest checkpoint that the table's other connectors have in a partition.
 	// A connector that has taken over the group of another one continues there, and otherwise ignores
 	// the commits of Nyala.
 	Predecessor(source offsets.Source) (next int64, found bool)
-	// Accounts returns the record of topics and gaps. nil means that only this process knows which
-	// topics are new, and that only owners record gaps.
+	// Accounts returns the record of topics and gaps.
 	Accounts() Accounts
-	// Positions returns the record of which Kafka cluster and which log the checkpoints belong to. nil
-	// means that only the group's commits and a running owner can show that a log was rewritten.
+	// Positions returns the record of which Kafka cluster and which log the checkpoints belong to.
 	Positions() Positions
 
 	// The table, and how records become its rows.
 
 	// SettingsVersions returns all versions of the settings, which are immutable. It is called once per
-	// chunk, so it must be cheap. nil means that Options.Settings apply, and never change.
+	// chunk, so it must be cheap.
 	SettingsVersions() (*SettingsVersions, error)
 	// ChangeTable requests the schema that a record needs under a settings version. It returns nil once
 	// a later version is in effect, regardless of who requested it. It is called only with Settings.Evolve.
@@ -67,8 +54,7 @@ type Host interface {
 	// BeginTruncation returns a tablet id, once the Router knows the tablets below it: the truncation at
 	// offset empties those tablets. Every call returns the same id.
 	BeginTruncation(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
-	// Mirrors returns the record of the source tables of change events. nil means that each worker
-	// knows only those that it has met, and reports no changes.
+	// Mirrors returns the record of the source tables of change events.
 	Mirrors() Mirrors
 
 	// The dead letters that decide how their records are read again.
@@ -125,114 +111,4 @@ type Host interface {
 	BrokerFailed(address string)
 	// Freshness is called as rows become readable, with the age of the oldest.
 	Freshness(seconds float64, rows int)
-
-	embedsBaseHost()
 }
-
-// BaseHost is embedded in every Host. It describes a table with one connector and fixed settings, on a
-// node with unlimited memory, whose cluster records nothing but checkpoints.
-type BaseHost struct{}
-
-func (BaseHost) embedsBaseHost() {}
-
-// NoteTopic records nothing.
-func (BaseHost) NoteTopic(context.Context, string) error { return nil }
-
-// Awaited reports that no records were waiting.
-func (BaseHost) Awaited(offsets.Source) (from int64, ok bool) { return 0, false }
-
-// KnowsPredecessors returns false.
-func (BaseHost) KnowsPredecessors() bool { return false }
-
-// Predecessor finds none.
-func (BaseHost) Predecessor(offsets.Source) (next int64, found bool) { return 0, false }
-
-// Accounts returns nil.
-func (BaseHost) Accounts() Accounts { return nil }
-
-// Positions returns nil.
-func (BaseHost) Positions() Positions { return nil }
-
-// SettingsVersions leaves the settings to Options.Settings.
-func (BaseHost) SettingsVersions() (*SettingsVersions, error) { return nil, nil }
-
-// ChangeTable fails.
-func (BaseHost) ChangeTable(context.Context, string, uint32, *schema.Schema) error {
-	return errors.New("ingest: the host cannot change tables")
-}
-
-// TableConnectors returns 1 at once.
-func (BaseHost) TableConnectors(context.Context) (int, error) { return 1, nil }
-
-// BeginTruncation selects all tablets.
-func (BaseHost) BeginTruncation(context.Context, offsets.Source, int64) (below uint64, err error) {
-	return math.MaxUint64, nil
-}
-
-// Mirrors returns nil.
-func (BaseHost) Mirrors() Mirrors { return nil }
-
-// UnknownSchemas visits nothing.
-func (BaseHost) UnknownSchemas(context.Context, offsets.Source, offsets.Range, func(int64)) error {
-	return nil
-}
-
-// Overflows visits nothing.
-func (BaseHost) Overflows(context.Context, offsets.Source, offsets.Range, func(int64)) error {
-	return nil
-}
-
-// Undecodable visits nothing.
-func (BaseHost) Undecodable(context.Context, offsets.Source, offsets.Range, func(int64)) error {
-	return nil
-}
-
-// DeadLetters visits nothing.
-func (BaseHost) DeadLetters(context.Context, offsets.Source, offsets.Range, func(int64)) error {
-	return nil
-}
-
-// EarlierRuns returns 0.
-func (BaseHost) EarlierRuns(offsets.Source) int64 { return 0 }
-
-// HoldExpiry holds nothing.
-func (BaseHost) HoldExpiry(context.Context, int64) error { return nil }
-
-// Members knows no nodes.
-func (BaseHost) Members() []string { return nil }
-
-// Reaches returns true.
-func (BaseHost) Reaches(string) bool { return true }
-
-// Idle returns false.
-func (BaseHost) Idle() bool { return false }
-
-// CountsIdle returns true.
-func (BaseHost) CountsIdle() bool { return true }
-
-// WatchesTopics returns false.
-func (BaseHost) WatchesTopics() bool { return false }
-
-// Unread returns "".
-func (BaseHost) Unread(string) string { return "" }
-
-// Acquire never blocks.
-func (BaseHost) Acquire(context.Context, int64) error { return nil }
-
-// Release does nothing.
-func (BaseHost) Release(int64) {}
-
-// DiskFull returns "".
-func (BaseHost) DiskFull() string { return "" }
-
-// Checkpointing does nothing.
-func (BaseHost) Checkpointing(context.Context, *Connector) {}
-
-// Attempted does nothing.
-func (BaseHost) Attempted(string, string, error) {}
-
-// BrokerFailed does nothing.
-func (BaseHost) BrokerFailed(string) {}
-
-// Freshness does nothing.
-func (BaseHost) Freshness(float64, int) {}

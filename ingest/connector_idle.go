@@ -15,7 +15,7 @@ import (
 
 // FollowIdle makes the connector leave or join its group if Host.Idle has changed.
 func (c *Connector) FollowIdle() {
-	if c.options.host().Idle() != c.idle.Load() {
+	if c.options.Host.Idle() != c.idle.Load() {
 		c.Restart()
 	}
 }
@@ -94,7 +94,7 @@ func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 
 	v.holdGroup(ctx, topics)
 	out.Partitions = countPartitions(topics)
-	v.listUnread(out, topics, &assignments{counts: v.options.host().CountsIdle()})
+	v.listUnread(out, topics, &assignments{counts: v.options.Host.CountsIdle()})
 	if err := v.measureLag(ctx, out, topics); err != nil {
 		return out, err
 	}

@@ -16,8 +16,6 @@ import (
 	"nyala/ingest/registry"
 	"nyala/internal/topicpattern"
 	"nyala/offsets"
-	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // Kafka configures the connection to the brokers.
@@ -108,12 +106,6 @@ type Options struct {
 	// members (group_standby.go).
 	Lookout *Lookout
 
-	// Settings define how records become rows; the schema comes from the Router. They apply only if
-	// Host.SettingsVersions returns none.
-	Settings
-	// Deprecated: it has no effect. Rows are always grouped by tablet.
-	BlockTablets int
-
 	Start           Start
 	OutOfRange      OutOfRange
 	BadRecords      BadRecords
@@ -124,9 +116,6 @@ type Options struct {
 	Router Router
 	Sender *Sender
 
-	// Resumed means that the connector has checkpoints from before this instance. While Host.Accounts keeps
-	// no record, each topic that it has not read then counts as newer than Start.Latest.
-	Resumed bool
 	// OriginalGroup is the group of the connector that this one was restored from, if both have the same
 	// DeadLetterTopic. This one does not read while another cluster uses that group.
 	OriginalGroup string
@@ -152,77 +141,6 @@ type Options struct {
 	Heartbeat time.Duration
 	// before a rejected owner or a failed client is restarted, except for new settings; 0 means 1 s
 	RestartDelay time.Duration
-
-	// The remaining fields are an older form of Host, and must not be set beside it. Unless its comment
-	// says otherwise, one that is nil has the effect of the method of BaseHost.
-
-	// Deprecated: use Host.Accounts.
-	Accounts Accounts
-	// Deprecated: use Host.Acquire.
-	Acquire func(ctx context.Context, bytes int64) error
-	// Deprecated: use Host.Attempted.
-	Attempted func(work, subject string, err error)
-	// Deprecated: use Host.Awaited.
-	Awaited func(offsets.Source) (from int64, ok bool)
-	// Deprecated: use Host.BeginTruncation.
-	BeginTruncation func(ctx context.Context, source offsets.Source, offset int64) (below uint64, err error)
-	// Deprecated: use Host.BrokerFailed.
-	BrokerFailed func(address string)
-	// Deprecated: use Host.ChangeTable.
-	ChangeTable func(ctx context.Context, connector string, version uint32, next *schema.Schema) error
-	// Deprecated: use Host.Checkpoint. nil means that no checkpoint is known.
-	Checkpoint func(offsets.Source) (next int64, ok bool)
-	// Deprecated: use Host.CountsIdle.
-	CountsIdle func() bool
-	// Deprecated: use Host.CreateCheckpoint. It is required without a Host.
-	CreateCheckpoint func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error)
-	// Deprecated: use Host.Members. If it is set, it replaces Members.
-	CurrentMembers func() []string
-	// Deprecated: use Host.DeadLetters.
-	DeadLetters func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// Deprecated: use Host.Decided. nil means the checkpoint.
-	Decided func(offsets.Source) int64
-	// Deprecated: use Host.SettingsVersions. The field SettingsVersions takes precedence.
-	Decisions func() (*SettingsVersions, error)
-	// Deprecated: use Host.DiskFull.
-	DiskFull func() string
-	// Deprecated: use Host.EarlierRuns.
-	EarlierRuns func(offsets.Source) int64
-	// Deprecated: use Host.Freshness.
-	Freshness func(seconds float64, rows int)
-	// Deprecated: use Host.HasRead. nil means true if Checkpoint knows partition 0.
-	HasRead func(ctx context.Context, topic string, id offsets.TopicID) (bool, error)
-	// Deprecated: use Host.HoldExpiry.
-	HoldExpiry func(ctx context.Context, since int64) error
-	// Deprecated: use Host.Idle.
-	Idle func() bool
-	// Deprecated: use Host.Members.
-	Members []string
-	// Deprecated: use Host.Mirrors.
-	Mirrors Mirrors
-	// Deprecated: use Host.NoteTopic.
-	NoteTopic func(ctx context.Context, topic string) error
-	// Deprecated: use Host.Overflows.
-	Overflows func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// Deprecated: use Host.Positions.
-	Positions Positions
-	// Deprecated: use Host.RaiseCheckpoints. It is required without a Host.
-	RaiseCheckpoints func(ctx context.Context, next map[offsets.Source]int64) error
-	// Deprecated: use Host.Reaches.
-	Reaches func(node string) bool
-	// Deprecated: use Host.Release.
-	Release func(bytes int64)
-	// Deprecated: use Host.SettingsVersions.
-	SettingsVersions func() (*SettingsVersions, error)
-	// Deprecated: use Host.TableConnectors.
-	TableConnectors func(context.Context) (int, error)
-	// Deprecated: use Host.UnknownSchemas.
-	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// Deprecated: use Host.Unread.
-	Unread func(topic string) string
-	// Deprecated: every supported replica applies the truncation of one source table, so
-	// TakesScopes is never called.
-	TakesScopes func() bool
 }
 
 // Router maps rows to tablets. Both methods must be safe for concurrent use.
@@ -271,7 +189,7 @@ func setDefault[T comparable](p *T, v T) { *p = cmp.Or(*p, v) }
 
 // validate returns all errors at once.
 func (o *Options) validate() error {
-	errs := []error{o.checkHost()}
+	var errs []error
 	need := func(ok bool, what string) {
 		if !ok {
 			errs = append(errs, fmt.Errorf("ingest: connector %s: %s", o.Name, what))
@@ -281,9 +199,7 @@ func (o *Options) validate() error {
 	need(len(o.Kafka.Brokers) > 0, "want at least one broker")
 	need((len(o.Topics) > 0) != (o.TopicsRegex != ""), "want topics or a topics regex, not both")
 	need(o.Table != "" && !strings.HasPrefix(o.Table, "nyala."), "want a table that is not a system table")
-	need(o.Router != nil && o.Sender != nil, "want a router and a sender")
-	need(o.hasCheckpoints(), "want checkpoints")
-	need(o.Op != batch.Delete, "want upsert or insert")
+	need(o.Host != nil && o.Router != nil && o.Sender != nil, "want a host, a router and a sender")
 	switch o.Kafka.SASL.Mechanism {
 	case "", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":
 	case "OAUTHBEARER", "AWS_MSK_IAM", "GSSAPI":

@@ -80,7 +80,7 @@ func TestSlowTablet(t *testing.T) {
 				w.produceRecords(records...)
 			}
 		}
-		n := w.connector(func(o *Options) { o.Sender, o.SessionBytes = sender, 1_000_000 })
+		n := w.connector(func(o *setup) { o.Sender, o.SessionBytes = sender, 1_000_000 })
 		defer n.Close(context.Background())
 		low, most := map[offsets.Source]int64{}, int64(0)
 		for begin, left := time.Now(), 1; left > 0; {

@@ -35,7 +35,7 @@ func (c *Connector) attempted(work, detail string, err error) {
 	if detail != "" {
 		subject += ", " + detail + ","
 	}
-	c.options.host().Attempted(work, subject, err)
+	c.options.Host.Attempted(work, subject, err)
 }
 
 func (o *owner) attempted(work string, err error) {
@@ -53,7 +53,7 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 	} else if broker.NodeID >= 0 {
 		if !errors.Is(err, context.Canceled) && !errors.Is(err, kgo.ErrClientClosed) {
 			c.unreachable.Store(new(time.Now()))
-			c.options.host().BrokerFailed(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
+			c.options.Host.BrokerFailed(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
 		}
 		c.attempted(WorkConnect, detail, err)
 	}

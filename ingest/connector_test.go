@@ -111,7 +111,7 @@ func TestLateAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.setWrite(func(uint64, int) writeFault { return writeFails })
-		n := w.connector(func(o *Options) { o.DrainTimeout = time.Second })
+		n := w.connector(func(o *setup) { o.DrainTimeout = time.Second })
 		w.produce("app", 0, 0, 10)
 		time.Sleep(5 * time.Second)
 		other := w.connector()
@@ -137,7 +137,7 @@ func TestEntryWithUnknownOutcomeIsResent(t *testing.T) {
 		w.setWrite(func(uint64, int) writeFault {
 			return []writeFault{writeWorks, writeFails, writeUnknown}[random.IntN(3)]
 		})
-		w.connector(func(o *Options) { o.ChunkRows = 50 })
+		w.connector(func(o *setup) { o.ChunkRows = 50 })
 		for p := range int32(3) {
 			w.produce("app", p, 0, 700)
 		}
@@ -157,7 +157,7 @@ func TestRejectedOwnerRestartsAtCheckpoint(t *testing.T) {
 			}
 			return writeWorks
 		})
-		n := w.connector(func(o *Options) { o.ChunkRows = 50 })
+		n := w.connector(func(o *setup) { o.ChunkRows = 50 })
 		for p := range int32(3) {
 			w.produce("app", p, 0, 700)
 		}
@@ -231,7 +231,7 @@ func TestStart(t *testing.T) {
 				if c.commit >= 0 {
 					w.setCommit("app", 0, c.commit)
 				}
-				n := w.connector(func(o *Options) { o.Start = c.start })
+				n := w.connector(func(o *setup) { o.Start = c.start })
 				w.await("assignment", func() bool { return n.partition(0) != nil })
 				if got := n.partition(0).Start; got != c.want || w.checkpoint(0) < c.want {
 					t.Fatalf("began at %d with checkpoint %d, want %d", got, w.checkpoint(0), c.want)
@@ -295,18 +295,17 @@ func TestSlowCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
 		slow := false
-		w.connector(func(o *Options) {
-			raise := o.RaiseCheckpoints
-			o.RaiseCheckpoints = func(ctx context.Context, next map[offsets.Source]int64) error {
+		w.connector(func(o *setup) {
+			o.Raise = func(ctx context.Context, to []Checkpoint) ([]offsets.Epoch, error) {
 				w.mu.Lock()
 				wait := slow
 				slow = false
 				w.mu.Unlock()
-				err := raise(ctx, next)
+				epochs, err := w.Raise(ctx, to)
 				if wait {
 					time.Sleep(4 * time.Second) // the response is late
 				}
-				return err
+				return epochs, err
 			}
 		})
 		both := func(from int) {

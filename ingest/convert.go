@@ -44,7 +44,7 @@ func (d *SettingsVersion) converter(s *schema.Schema, schemas *registry.Client, 
 
 // converter creates the converter for one of the connector's settings versions.
 func (o *Options) converter(v *SettingsVersion, s *schema.Schema) (*converter, error) {
-	return v.converter(s, o.Kafka.Registry, o.host().Mirrors())
+	return v.converter(s, o.Kafka.Registry, o.Host.Mirrors())
 }
 
 // Mirrors is the cluster's record of what a connector's change events have said of their source. All

@@ -167,7 +167,7 @@ func TestBadInput(t *testing.T) {
 			records = append(records, bad, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"id":%d,"s":"between"}`, 5000+i)})
 		}
 		w.produceRecords(records...)
-		n := w.connector(func(o *Options) {
+		n := w.connector(func(o *setup) {
 			o.Table, o.Add, o.DeadLetterTopic = "wide", map[string]string{"h": "headers.h"}, "letters"
 		})
 		w.checkpointed(map[int32]int64{0: int64(len(records))})
@@ -229,18 +229,18 @@ func TestBadInputByPolicy(t *testing.T) {
 	tombstone := func(key string) *kgo.Record { return &kgo.Record{Topic: "app", Key: []byte(key)} }
 	for _, c := range []struct {
 		name   string
-		change func(*Options)
+		change func(*setup)
 		record *kgo.Record
 		code   decode.Reason
 	}{
-		{"insert", func(o *Options) { o.Op = batch.Insert }, tombstone(secret), decode.NoValue},
-		{"insert without a key", func(o *Options) { o.Op = batch.Insert }, &kgo.Record{Topic: "app"}, decode.NoValue},
-		{"changes, key of another kind", func(o *Options) { o.Changes = true }, tombstone(secret), decode.BadKey},
-		{"changes, no key", func(o *Options) { o.Changes = true }, &kgo.Record{Topic: "app"}, decode.BadKey},
-		{"changes, broken key", func(o *Options) { o.Changes = true }, tombstone(`{"id":"` + secret), decode.BadKey},
-		{"changes, half a key", func(o *Options) { o.Changes = true }, tombstone(`{"` + secret + `":1}`), decode.BadKey},
-		{"changes, invalid UTF-8", func(o *Options) { o.Changes = true }, tombstone("\xff" + secret), decode.BadKey},
-		{"unknown field", func(o *Options) { o.RefuseUnknownFields = true },
+		{"insert", func(o *setup) { o.Op = batch.Insert }, tombstone(secret), decode.NoValue},
+		{"insert without a key", func(o *setup) { o.Op = batch.Insert }, &kgo.Record{Topic: "app"}, decode.NoValue},
+		{"changes, key of another kind", func(o *setup) { o.Changes = true }, tombstone(secret), decode.BadKey},
+		{"changes, no key", func(o *setup) { o.Changes = true }, &kgo.Record{Topic: "app"}, decode.BadKey},
+		{"changes, broken key", func(o *setup) { o.Changes = true }, tombstone(`{"id":"` + secret), decode.BadKey},
+		{"changes, half a key", func(o *setup) { o.Changes = true }, tombstone(`{"` + secret + `":1}`), decode.BadKey},
+		{"changes, invalid UTF-8", func(o *setup) { o.Changes = true }, tombstone("\xff" + secret), decode.BadKey},
+		{"unknown field", func(o *setup) { o.RefuseUnknownFields = true },
 			&kgo.Record{Topic: "app", Value: []byte(`{"id":1,"` + secret + `":1}`)}, decode.UnknownField},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -250,7 +250,7 @@ func TestBadInputByPolicy(t *testing.T) {
 				w.logger = slog.New(slog.NewTextHandler(logged, &slog.HandlerOptions{Level: slog.LevelDebug}))
 				w.addTable("wide", wideTable(), -everything, everything)
 				w.produceRecords(c.record, &kgo.Record{Topic: "app", Value: []byte(`{"id":7}`)})
-				wide := func(o *Options) { o.Table, o.Add = "wide", nil }
+				wide := func(o *setup) { o.Table, o.Add = "wide", nil }
 				n := w.connector(wide, c.change)
 				w.checkpointed(map[int32]int64{0: 2})
 				if got := w.letters()[0]; !strings.HasPrefix(got, string(c.code)+": ") || len(w.rows("wide")) != 1 {

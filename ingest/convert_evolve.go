@@ -14,7 +14,7 @@ import (
 func (o *Options) tableChange(version uint32, next *schema.Schema) *convert.Rejection {
 	message := fmt.Sprintf("waits for table %s to get the columns that the record needs", o.Table)
 	return &convert.Rejection{Message: message, Await: func(ctx context.Context) error {
-		if err := o.host().ChangeTable(ctx, o.Name, version, next); err != nil {
+		if err := o.Host.ChangeTable(ctx, o.Name, version, next); err != nil {
 			return fmt.Errorf("%s: %w", message, err)
 		}
 		return nil

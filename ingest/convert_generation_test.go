@@ -26,7 +26,7 @@ func TestOwnerWaitsForItsGeneration(t *testing.T) {
 			Each:        []SettingsVersion{{Settings: Settings{Options: decode.Options{Add: map[string]string{"position": "offset"}}}}},
 			Generations: func() (generation.Logs, bool) { return *logs.Load(), true },
 		}
-		n := w.connector(func(o *Options) { o.SettingsVersions = func() (*SettingsVersions, error) { return versions, nil } })
+		n := w.connector(func(o *setup) { o.SettingsVersions = func() (*SettingsVersions, error) { return versions, nil } })
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte(`{}`)})
 		w.await("a reason", func() bool { return strings.Contains(n.Status().Reason, "column position needs the generation") })
 

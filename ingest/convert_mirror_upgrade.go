@@ -18,7 +18,7 @@ import (
 func (w *worker) recordEarlierSources(ctx context.Context) error {
 	o := w.session.options
 	first := slices.IndexFunc(w.versions.Each, func(v SettingsVersion) bool { return !v.Settings.SourcesUnchecked })
-	mirrors := o.host().Mirrors()
+	mirrors := o.Host.Mirrors()
 	if first <= 0 || slices.ContainsFunc(mirrors.History().Identities, func(id mirror.Identity) bool { return id.Topic == w.topic }) {
 		return nil
 	}

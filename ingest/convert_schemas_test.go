@@ -43,7 +43,7 @@ func (w *avroWorld) start() *node {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return w.connector(func(o *Options) { o.Format, o.Kafka.Registry, o.UnknownSchemas = "avro", client, w.unknownSchemas })
+	return w.connector(func(o *setup) { o.Format, o.Kafka.Registry, o.UnknownSchemas = "avro", client, w.unknownSchemas })
 }
 
 func (w *avroWorld) unknownSchemas(_ context.Context, _ offsets.Source, _ offsets.Range, visit func(int64)) error {

@@ -47,7 +47,6 @@ type Verdict struct {
 // concurrent use.
 type Judge struct {
 	options   Options
-	invalid   error // why the options cannot be used, or nil
 	layout    *Layout
 	version   uint32            // settings version of the converter
 	versions  *SettingsVersions // as of prepare
@@ -57,9 +56,9 @@ type Judge struct {
 	rows      *batch.Builder
 }
 
-// NewJudge creates a connector's Judge. It uses only the options for the table, the settings, the
-// registry, the router and the host.
-func NewJudge(o Options) *Judge { return &Judge{options: o, invalid: o.checkHost()} }
+// NewJudge creates a connector's Judge. It uses only the options for the table, the registry, the
+// router and the host.
+func NewJudge(o Options) *Judge { return &Judge{options: o} }
 
 // Table returns the connector's table.
 func (j *Judge) Table() string { return j.options.Table }
@@ -122,14 +121,11 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 // prepare loads the table's current layout and the newest settings, and recreates the converter if
 // they changed.
 func (j *Judge) prepare() error {
-	if j.invalid != nil {
-		return j.invalid
-	}
 	l, err := j.options.Router.Layout(j.options.Table)
 	if err != nil {
 		return err
 	}
-	d, err := j.options.settingsVersions()
+	d, err := j.options.Host.SettingsVersions()
 	if err != nil {
 		return err
 	}

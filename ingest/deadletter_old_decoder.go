@@ -27,14 +27,14 @@ var rejectedByOlder = convert.Rejection{Stage: DecodeStage, Code: "older_release
 func (o *Options) olderRejections(ctx context.Context, versions *SettingsVersions, source offsets.Source, in offsets.Range,
 ) (offsetSet, error) {
 	// A dead letter below this offset may be one of an earlier run, whose verdicts a seek has discarded.
-	in.First = max(in.First, o.host().EarlierRuns(source))
+	in.First = max(in.First, o.Host.EarlierRuns(source))
 	in.Next = min(in.Next, versions.olderEnd(source))
 
 	set := offsetSet{}
 	if in.Empty() {
 		return set, nil
 	}
-	if err := o.host().Undecodable(ctx, source, in, set.add); err != nil {
+	if err := o.Host.Undecodable(ctx, source, in, set.add); err != nil {
 		return nil, fmt.Errorf("cannot read the partition's dead letters: %w", err)
 	}
 	return set, nil

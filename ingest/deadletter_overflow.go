@@ -54,7 +54,7 @@ func (w *worker) recallOverflows(offset int64) error {
 	}
 	read := func(ctx context.Context) error {
 		set := offsetSet{}
-		if err := o.host().Overflows(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64}, set.add); err != nil {
+		if err := o.Host.Overflows(ctx, w.source, offsets.Range{First: offset, Next: math.MaxInt64}, set.add); err != nil {
 			return fmt.Errorf("cannot read the partition's dead letters: %w", err)
 		}
 		w.overflowed = set

@@ -24,7 +24,7 @@ import (
 const RewoundOperation = "seek"
 
 // reachedBefore returns the offset from which no earlier run has decided a record of the source.
-func (o *owner) reachedBefore() int64 { return o.session.options.host().EarlierRuns(o.source) }
+func (o *owner) reachedBefore() int64 { return o.session.options.Host.EarlierRuns(o.source) }
 
 // recallRewound reads the offsets of these dead letters, once per owner. It fails as await does.
 func (w *worker) recallRewound(offset int64) error {
@@ -37,7 +37,7 @@ func (w *worker) recallRewound(offset int64) error {
 		return nil
 	}
 	return w.await(&convert.Rejection{Message: "waits to read its dead letters", Await: func(ctx context.Context) error {
-		if err := w.session.options.host().DeadLetters(ctx, w.source, again, w.rewound.add); err != nil {
+		if err := w.session.options.Host.DeadLetters(ctx, w.source, again, w.rewound.add); err != nil {
 			return fmt.Errorf("cannot read the partition's dead letters: %w", err)
 		}
 		return nil

@@ -69,7 +69,7 @@ func TestDeadLetterWithFutureTimestamp(t *testing.T) {
 			w.produceRecords(&kgo.Record{Topic: "app", Value: []byte("garbage"), Timestamp: at})
 		}
 		w.rejectFuture()
-		w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		w.checkpointed(map[int32]int64{0: int64(len(stamps))})
 		letters := w.deadLetterRecords(len(stamps))
 		for i, at := range stamps {
@@ -117,7 +117,7 @@ func TestDeadLettersOfLargeBatchKeepTheirContent(t *testing.T) {
 			records = append(records, &kgo.Record{Topic: "app", Value: text})
 		}
 		w.produceRecords(records...)
-		w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		w.checkpointed(map[int32]int64{0: n})
 		letters := w.deadLetterRecords(n)
 		for i, want := range records {
@@ -145,7 +145,7 @@ func TestRejectingDeadLetterTopicIsReported(t *testing.T) {
 		w.logger = slog.New(slog.NewTextHandler(logged, nil))
 		w.produceRecords(&kgo.Record{Topic: "app", Value: []byte("garbage")})
 		w.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed, Topic: "letters", Count: -1})
-		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		n := w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		w.await("a reason", func() bool { return strings.Contains(n.Status().Reason, "TOPIC_AUTHORIZATION_FAILED") })
 		for range 60 {
 			time.Sleep(time.Second)

@@ -63,7 +63,7 @@ func (o *Options) mayLackSchemas(s *Settings) bool {
 // unknownSchemas returns the offsets in a range whose records were rejected for an unknown schema.
 func (o *Options) unknownSchemas(ctx context.Context, source offsets.Source, in offsets.Range) (offsetSet, error) {
 	set := offsetSet{}
-	if err := o.host().UnknownSchemas(ctx, source, in, set.add); err != nil {
+	if err := o.Host.UnknownSchemas(ctx, source, in, set.add); err != nil {
 		return nil, fmt.Errorf("cannot read the partition's dead letters: %w", err)
 	}
 	return set, nil

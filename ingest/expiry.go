@@ -242,7 +242,7 @@ func (w *worker) holdExpiry(c *chunk) (held int64, _ error) {
 	}
 	held = min(since, e.Now)
 	hold := func(ctx context.Context) error {
-		if err := o.host().HoldExpiry(ctx, held); err != nil {
+		if err := o.Host.HoldExpiry(ctx, held); err != nil {
 			return fmt.Errorf("cannot hold the expiry of table %s for a dead letter: %w", o.Table, err)
 		}
 		return nil

@@ -62,7 +62,7 @@ func TestEpochAfterAborted(t *testing.T) {
 		if err := tx.EndTransaction(context.Background(), kgo.TryAbort); err != nil {
 			t.Fatal(err)
 		}
-		n := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
+		n := w.connector(func(o *setup) { o.BadRecords = BadRecordFail })
 		w.await("a failed partition", func() bool { p := n.partition(0); return p != nil && p.State == Failed && w.commit(0) == 4 })
 		n.stop()
 		n = w.connector()
@@ -105,7 +105,7 @@ func TestLatestInTransaction(t *testing.T) {
 					}
 				}
 				put(3)
-				n := w.connector(func(o *Options) { o.Start = start })
+				n := w.connector(func(o *setup) { o.Start = start })
 				w.await("a partition", func() bool { return n.partition(0) != nil })
 				put(4)
 				if err := tx.EndTransaction(context.Background(), kgo.TryCommit); err != nil {

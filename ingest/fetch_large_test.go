@@ -73,7 +73,7 @@ func TestLargeRecords(t *testing.T) {
 			&kgo.Record{Topic: "app", Key: key, Value: event(0, 7)},
 		)
 		w.addTable("twice", twiceTable(), -everything, everything)
-		n := w.connector(func(o *Options) { o.DeadLetterTopic = "letters" })
+		n := w.connector(func(o *setup) { o.DeadLetterTopic = "letters" })
 		w.checkpointed(map[int32]int64{0: 8})
 		if rows := w.rows("events"); len(rows) != 5 {
 			t.Errorf("got %d rows, want 5", len(rows))
@@ -95,7 +95,7 @@ func TestLargeRecords(t *testing.T) {
 		}
 		n.stop()
 		w.produceLarge(kgo.NoCompression(), &kgo.Record{Topic: "app", Key: key, Value: []byte(`{"id":1}`)})
-		w.connector(func(o *Options) { o.Table, o.Add = "twice", map[string]string{"a": "key", "b": "key"} })
+		w.connector(func(o *setup) { o.Table, o.Add = "twice", map[string]string{"a": "key", "b": "key"} })
 		w.await("the dead letter of a row that is too large", func() bool {
 			return strings.HasPrefix(w.letters()[8], "too_large: got a row of ")
 		})
@@ -136,9 +136,10 @@ func TestDecompressionBomb(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := largeTopics(t, 1)
 				w.produce("app", 0, 0, 3)
+				failing := w.connector(func(o *setup) { o.BadRecords = BadRecordFail })
+				w.awaitRows(3) // a partition that fails drops the records that it has not written yet
 				w.produceLarge(codec, &kgo.Record{Topic: "app", Value: largeEvent(3, fetch.BatchBytesMax+(1<<20))})
 				w.produce("app", 0, 4, 2)
-				failing := w.connector(func(o *Options) { o.BadRecords = BadRecordFail })
 				w.await("a failed partition", func() bool { p := failing.partition(0); return p != nil && p.State == Failed })
 				if r := failing.partition(0).Reason; !strings.HasPrefix(r,
 					"batch_too_large: the batch of offsets 3 to 3 decompresses to more than 64 MiB") {
@@ -177,7 +178,7 @@ func TestManyBombs(t *testing.T) {
 				want[p] = append(want[p], int(p)*100+i)
 			}
 		}
-		n := w.connector(func(o *Options) { o.SessionBytes = 8 << 20 })
+		n := w.connector(func(o *setup) { o.SessionBytes = 8 << 20 })
 		for p := range int32(partitions) {
 			w.await("all of a partition", func() bool { return w.checkpoint(p) == rounds })
 		}

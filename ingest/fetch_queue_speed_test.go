@@ -18,7 +18,7 @@ func TestBacklogBesideQuietPartitions(t *testing.T) {
 		read := func(partitions int32) (took time.Duration) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": partitions})
-				n := w.connector(func(o *Options) { o.SessionBytes, o.ChunkRows = 256<<10, 20 })
+				n := w.connector(func(o *setup) { o.SessionBytes, o.ChunkRows = 256<<10, 20 })
 				w.await("a session", func() bool { return n.partition(0) != nil })
 				n.Pause()
 				n.longFetchWait.Store(wait == remoteWait)

@@ -38,7 +38,7 @@ func TestFollowerWithoutTheRecords(t *testing.T) {
 					topic := kmsg.FetchResponseTopic{TopicID: f.Topics[0].TopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}
 					return &kmsg.FetchResponse{Version: f.Version, Topics: []kmsg.FetchResponseTopic{topic}}, nil, true
 				})
-				n := w.connector(func(o *Options) { o.Kafka.Rack, o.OutOfRange = "b", OutOfRangeSkip })
+				n := w.connector(func(o *setup) { o.Kafka.Rack, o.OutOfRange = "b", OutOfRangeSkip })
 				n.longFetchWait.Store(true) // otherwise watchLagging would return to the leader, once
 				time.Sleep(10 * time.Second)
 				if code == 0 {

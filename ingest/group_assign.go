@@ -160,7 +160,7 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
 	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition},
 		commit: commit}
-	_, begun := s.options.host().Checkpoint(c.source)
+	_, begun := s.options.Host.Checkpoint(c.source)
 	c.isNew = !begun
 	s.mu.Lock()
 	origin := parseCommit(s.mu.commits[at])
@@ -188,7 +188,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.renewed = origin.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 		return c
-	case c.isNew && s.options.Run == 0 && s.options.host().KnowsPredecessors():
+	case c.isNew && s.options.Run == 0:
 		c.ignoredCommit, c.committer = commit.Offset, origin.cluster
 		c.commit.Offset = -1
 	case origin.cluster.ID == "" && s.options.Life == 0:
@@ -208,7 +208,7 @@ func (o *Options) inheritedStart(source offsets.Source, made commitOrigin) (next
 	if cluster != o.Cluster.ID || made.topic != source.Topic.String() {
 		return 0, false
 	}
-	return o.host().Predecessor(source)
+	return o.Host.Predecessor(source)
 }
 
 // noteIgnoredCommits reports in the status the sources for which another cluster's commits were

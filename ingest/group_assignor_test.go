@@ -95,7 +95,8 @@ func TestSmallTopicsAreSpread(t *testing.T) {
 		}
 
 		// With many connectors, only the first nodes in this order join the group at all.
-		o := Options{Name: name, Kafka: Kafka{ClientID: kafkaname.ClientID(owner)}}
+		o := &setup{Options: Options{Name: name, Kafka: Kafka{ClientID: kafkaname.ClientID(owner)}}}
+		o.Host = memoryHost{setup: o}
 		for _, node := range nodes {
 			o.Members = append(o.Members, kafkaname.ClientID(node))
 		}

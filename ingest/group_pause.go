@@ -32,13 +32,13 @@ func (o commitOrigin) of(c Cluster) bool {
 // failure is harmless, because the next survey tries again.
 func (v *surveyor) holdGroup(ctx context.Context, topics kadm.TopicDetails) {
 	o := v.options
-	if o.Cluster.ID == "" || !o.host().CountsIdle() {
+	if o.Cluster.ID == "" || !o.Host.CountsIdle() {
 		return
 	}
 	commits, _ := v.admin.FetchOffsets(ctx, o.Group)
 	for _, c := range commits.Sorted() {
 		source := offsets.Source{Connector: o.Name, Topic: offsets.TopicID(topics[c.Topic].ID), Partition: c.Partition}
-		next, _ := o.host().Checkpoint(source)
+		next, _ := o.Host.Checkpoint(source)
 		u := v.unread[topicPartition{c.Topic, c.Partition}]
 		final := c.At == next || (u != nil && time.Since(u.firstSeen) >= surveyEvery) // or its last owner may be about to commit
 		if final && topics.Has(c.Topic) && parseCommit(c.Metadata).of(o.Cluster) {

@@ -15,15 +15,15 @@ import (
 )
 
 func TestPausedConnectorKeepsCopiesOut(t *testing.T) {
-	for says, adjust := range map[string]func(*Options){
-		"held by a paused connector": func(*Options) {},
-		"`dead_letter_topic`":        func(o *Options) { o.Group, o.OriginalGroup, o.DeadLetterTopic = "test", "nyala-app", "bad" },
+	for says, adjust := range map[string]func(*setup){
+		"held by a paused connector": func(*setup) {},
+		"`dead_letter_topic`":        func(o *setup) { o.Group, o.OriginalGroup, o.DeadLetterTopic = "test", "nyala-app", "bad" },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, map[string]int32{"app": 1, "bad": 1})
 			var paused atomic.Bool
 			w.produce("app", 0, 0, 10)
-			original := w.connector(memberOf(clusters[1], "n1"), func(o *Options) { o.Idle = paused.Load })
+			original := w.connector(memberOf(clusters[1], "n1"), func(o *setup) { o.Idle = paused.Load })
 			w.checkpointed(map[int32]int64{0: 10})
 			w.await("a commit", func() bool { return w.commit(0) == 10 })
 			paused.Store(true)

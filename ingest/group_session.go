@@ -400,10 +400,10 @@ func (s *session) restart(o *owner) {
 	low := o.watermark()
 	next := command{kind: replaceOwner, owner: o}
 	err := retry(s.ctx, func() error {
-		values, err := s.options.host().CreateCheckpoint(s.ctx, []offsets.Source{o.source}, []int64{low.Next})
+		values, err := s.options.Host.CreateCheckpoint(s.ctx, []offsets.Source{o.source}, []int64{low.Next})
 		if err == nil {
 			next.start = values[0]
-			next.mark, err = s.options.markAt(s.ctx, o.source, next.start)
+			next.mark, err = s.options.Host.Positions().Mark(s.ctx, o.source, next.start)
 		}
 		return err
 	})

@@ -20,8 +20,8 @@ var clusters = []Cluster{
 }
 
 // memberOf assigns a connector's node to a cluster.
-func memberOf(c Cluster, node string) func(*Options) {
-	return func(o *Options) { o.Cluster, o.Instance = c, node }
+func memberOf(c Cluster, node string) func(*setup) {
+	return func(o *setup) { o.Cluster, o.Instance = c, node }
 }
 
 // TestSecondClusterStaysOutOfGroup starts a second cluster with a copy of the first one's
@@ -118,6 +118,7 @@ func (w *world) loseState() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.checkpoints = offsets.Checkpoints{}
+	clear(w.recorded.connectors)
 	for _, t := range w.mu.tablets {
 		t.ledger, t.rows, t.count = offsets.Ledger{}, map[string]string{}, map[string]int{}
 	}
@@ -139,8 +140,8 @@ func TestLostState(t *testing.T) {
 			"a previous incarnation of this cluster"},
 		"another":       {clusters[1], Start{}, 150, "another Nyala cluster, test"},
 		"from the end":  {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
-		"itself":        {clusters[0], Start{}, 50, ""},
-		"release 0.1.0": {Cluster{}, Start{}, 50, ""},
+		"itself":        {clusters[0], Start{}, 150, "another connector of this cluster"},
+		"release 0.1.0": {Cluster{}, Start{}, 150, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -151,7 +152,7 @@ func TestLostState(t *testing.T) {
 				n.stop()
 				w.loseState()
 				w.produce("app", 0, 100, 50)
-				n = w.connector(memberOf(clusters[0], "n1"), func(o *Options) { o.Start = c.start })
+				n = w.connector(memberOf(clusters[0], "n1"), func(o *setup) { o.Start = c.start })
 				w.await("the end", func() bool { p := n.partition(0); return p != nil && p.Watermark == 150 })
 				if got := len(w.rows("events")); got != c.rows {
 					t.Errorf("%d rows, want %d", got, c.rows)
@@ -174,9 +175,19 @@ func TestLostState(t *testing.T) {
 func TestCommitOrigin(t *testing.T) {
 	topic, other := offsets.TopicID{1}, offsets.TopicID{2}
 	ours := clusters[0]
-	o := (&Options{Name: "app", Cluster: ours}).withDefaults()
+	w := new(world)
+	o := w.newSetup().withDefaults()
+	o.Cluster = ours
 	s := &session{options: &o}
 	at := topicPartition{"app", 0}
+
+	// A source without a checkpoint ignores every commit of Nyala.
+	s.mu.commits = map[topicPartition]string{at: ours.commitMetadata(topic)}
+	if got := s.candidate(at, topic, kgo.EpochOffset{Offset: 7}).commit; got.Offset != -1 {
+		t.Errorf("got %+v for a new source, want no commit", got)
+	}
+
+	w.mu.checkpoints.CreateIfAbsent(offsets.Source{Connector: "app", Topic: topic}, 0)
 	for metadata, want := range map[string]kgo.EpochOffset{
 		"":                                        {Offset: 7, Epoch: 3},
 		"another program's":                       {Offset: 7, Epoch: 3},

@@ -27,7 +27,7 @@ const (
 
 // rank returns this node's position in the connector's order of nodes, which the assignor follows too.
 func (o *Options) rank() int {
-	members := slices.SortedFunc(slices.Values(o.host().Members()), orderOfNodes(o.Name))
+	members := slices.SortedFunc(slices.Values(o.Host.Members()), orderOfNodes(o.Name))
 	return max(slices.Index(members, o.Kafka.ClientID), 0)
 }
 
@@ -50,11 +50,6 @@ func (c *Connector) standBy() bool {
 		if err == nil && topics != counted {
 			counted = topics
 			partitions = o.countMatching(*topics)
-
-			// A topic that appears after this listing is read from its start, even under `latest`.
-			if o.Start.Latest && o.knownTopics() == nil {
-				c.existing.CompareAndSwap(nil, new(topics.Names()))
-			}
 		}
 
 		// A needless member only costs requests, whereas a missing one leaves partitions unread. So
@@ -118,7 +113,7 @@ func (o *Options) membersIn(group *kafka.Group) (members int, usual bool) {
 		if m.InstanceID == nil || *m.InstanceID == o.Instance {
 			return 0, false
 		}
-		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || !o.host().Reaches(node) {
+		if node, of, ok := parseInstance(*m.InstanceID); !ok || of.ID != o.Cluster.ID || !o.Host.Reaches(node) {
 			return 0, false
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func (w *world) crowd(reaches *atomic.Bool, ranks ...int) (nodes []*node) {
 	members := []string{"a", "b", "c"}
 	for _, rank := range ranks {
-		nodes = append(nodes, w.connector(func(o *Options) {
+		nodes = append(nodes, w.connector(func(o *setup) {
 			o.Cluster, o.Members, o.Connectors, o.Lookout = clusters[0], members, 200, &Lookout{}
 			for _, id := range members {
 				o.Kafka.ClientID, o.Instance = id, id
@@ -96,7 +96,7 @@ func TestManyConnectorsPollLess(t *testing.T) {
 	requests := func(connectors int) (n int64) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, map[string]int32{"app": 1})
-			w.connector(func(o *Options) { o.Connectors = connectors })
+			w.connector(func(o *setup) { o.Connectors = connectors })
 			time.Sleep(time.Minute)
 			var seen atomic.Int64
 			w.cluster.Control(func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -120,7 +120,7 @@ func TestManyConnectorsPollLess(t *testing.T) {
 func TestBackpressureShortensFetchWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
-		n := w.connector(func(o *Options) { o.Connectors, o.PartitionBytes = 200, 1<<10 })
+		n := w.connector(func(o *setup) { o.Connectors, o.PartitionBytes = 200, 1<<10 })
 		w.await("both partitions", func() bool { return len(n.Status().Partitions) == 2 })
 		before := n.fetchWait()
 		w.produce("app", 0, 0, 1000)

@@ -28,7 +28,7 @@ func (s *session) findStarts(ctx context.Context, candidates []candidate) (other
 	var topics []string
 	for i, c := range candidates {
 		candidates[i].start = c.commit.Offset
-		if _, begun := s.options.host().Checkpoint(c.source); c.commit.Offset < 0 || !begun {
+		if _, begun := s.options.Host.Checkpoint(c.source); c.commit.Offset < 0 || !begun {
 			topics = including(topics, c.topic)
 		}
 	}
@@ -88,11 +88,10 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 			return nil, err
 		}
 
-		// A topic that was created or recreated after the connector's start has only new records,
-		// so start_from does not apply to it. Neither does it to a topic that was read before.
+		// A topic that was recreated after the connector's start has only new records, so start_from
+		// does not apply to it. Neither does it to a topic that was read before.
 		i := slices.IndexFunc(candidates, func(c candidate) bool { return c.topic == topic })
-		if i < 0 || (recorded == nil && s.connector.appeared(topic)) ||
-			slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
+		if i < 0 || slices.ContainsFunc(candidates, func(c candidate) bool { return c.topic == topic && c.renewed }) {
 			continue
 		}
 		id := candidates[i].source.Topic
@@ -114,7 +113,7 @@ func (s *session) findFirstReads(ctx context.Context, candidates []candidate, st
 		// The caller shares the inner map with its list of first offsets, which must not change.
 		starts[topic] = maps.Clone(starts[topic])
 		for partition := range starts[topic] {
-			addedLater := s.options.Start.Latest && recorded != nil && partition >= recorded[id].Existing
+			addedLater := s.options.Start.Latest && partition >= recorded[id].Existing
 			if start, ok := listed.Lookup(topic, partition); ok && !addedLater {
 				starts[topic][partition] = start
 			}
@@ -172,36 +171,17 @@ func (s Start) listOffsets(ctx context.Context, admin *kadm.Client, topic string
 	return listed, err
 }
 
-// noteExisting records the topics that existed when the connector first listed them. It serves
-// only until the cluster can record them.
-func (s *session) noteExisting(ctx context.Context) {
-	if !s.options.Start.Latest || s.connector.existing.Load() != nil || s.options.knownTopics() != nil {
-		return
-	}
-	if all, err := kadm.NewClient(s.client).ListTopics(ctx); err == nil {
-		names := all.Names()
-		s.connector.existing.Store(&names)
-	}
-}
-
-// appeared reports whether a topic that was never read was created after the connector's first start.
-// All its records are after `latest`, however long the client takes to discover it.
-func (c *Connector) appeared(topic string) bool {
-	names := c.existing.Load()
-	return (c.options.Resumed && c.options.Start.Latest) || (names != nil && !slices.Contains(*names, topic))
-}
-
 // noteTopics records in the catalog the names of the topics that this node reads. Each survey calls
 // it, so it also covers topics that an older release read first.
 func (s *session) noteTopics(ctx context.Context) {
 	noted := map[string]bool{}
 	for _, o := range s.all() {
 		// An owner without a checkpoint has stopped at a copy, and reads nothing.
-		if _, begun := s.options.host().Checkpoint(o.source); noted[o.topic] || !begun {
+		if _, begun := s.options.Host.Checkpoint(o.source); noted[o.topic] || !begun {
 			continue
 		}
 		noted[o.topic] = true
-		if s.options.host().NoteTopic(ctx, o.topic) != nil {
+		if s.options.Host.NoteTopic(ctx, o.topic) != nil {
 			return // the next survey retries
 		}
 	}
@@ -212,5 +192,5 @@ func (s *session) hasRead(ctx context.Context, topic string, id offsets.TopicID)
 	if slices.ContainsFunc(s.all(), func(o *owner) bool { return o.source.Topic == id }) {
 		return true, nil
 	}
-	return s.options.host().HasRead(ctx, topic, id)
+	return s.options.Host.HasRead(ctx, topic, id)
 }

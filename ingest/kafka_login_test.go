@@ -39,7 +39,7 @@ func TestFailedLoginLeavesNoReason(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorldWithSASL(t)
 			var failing atomic.Bool
-			login := func(o *Options) {
+			login := func(o *setup) {
 				o.Kafka.SASL.Mechanism = "PLAIN"
 				o.Kafka.Credentials = func(context.Context) (Credentials, error) {
 					if failing.Load() {

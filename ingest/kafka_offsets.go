@@ -34,9 +34,6 @@ type Log kafka.Log
 
 // OpenLogs lists the partitions of a connector's existing topics. The caller must call Close.
 func OpenLogs(ctx context.Context, o Options) (*Logs, error) {
-	if err := o.checkHost(); err != nil {
-		return nil, err
-	}
 	o = o.withDefaults()
 	client, err := o.Kafka.newClient()
 	if err != nil {

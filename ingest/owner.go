@@ -234,7 +234,7 @@ func (o *owner) begin() bool {
 // finish is called once for each chunk, when its last piece is released. It frees the chunk's memory.
 // If all pieces were applied, decided is set, and the watermark may pass the chunk.
 func (o *owner) finish(c *chunk, decided bool) {
-	o.session.options.host().Release(c.bytes + c.reserved)
+	o.session.options.Host.Release(c.bytes + c.reserved)
 
 	// Once the owner is draining, stop has already taken all its bytes out of the session's.
 	o.mu.Lock()
@@ -273,7 +273,7 @@ func (o *owner) finish(c *chunk, decided bool) {
 	}
 	if rows := c.count - c.late; decided && rows > 0 {
 		age := time.Since(time.UnixMilli(c.oldest)).Seconds()
-		o.session.options.host().Freshness(max(age, 0), rows)
+		o.session.options.Host.Freshness(max(age, 0), rows)
 	}
 }
 

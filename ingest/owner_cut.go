@@ -36,7 +36,7 @@ func (w *worker) passEmpty(next int64) {
 // restartStopped restarts the owners that stopped at a cut that no longer applies, or for a copy
 // that has been read.
 func (s *session) restartStopped() {
-	now, err := s.options.settingsVersions()
+	now, err := s.options.Host.SettingsVersions()
 	if err != nil {
 		return
 	}
@@ -54,6 +54,6 @@ func (s *session) restartStopped() {
 // keepsCommit reports whether an owner must not overwrite the group's commit, because it has read
 // nothing and its connector is paused. A seek may be about to use that commit.
 func (o *owner) keepsCommit(next int64) bool {
-	now, err := o.session.options.settingsVersions()
+	now, err := o.session.options.Host.SettingsVersions()
 	return err == nil && now.Paused && next == o.start && o.committedOffset() < 0
 }

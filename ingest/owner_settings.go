@@ -108,19 +108,11 @@ var ErrSettingsChanging = errors.New("the settings are being changed")
 // errRestartOwner stops the work of an owner that must restart.
 var errRestartOwner = errors.New("ingest: the owner must restart")
 
-// settingsVersions returns the current versions.
-func (o *Options) settingsVersions() (*SettingsVersions, error) {
-	if versions, err := o.host().SettingsVersions(); versions != nil || err != nil {
-		return versions, err
-	}
-	return &SettingsVersions{Each: []SettingsVersion{{Settings: o.Settings}}}, nil
-}
-
 // useSettingsAt gives the worker the converter for the record at an offset. The first call pins the
 // owner's settings versions. If there are newer ones, it restarts the owner and returns
 // errRestartOwner.
 func (w *worker) useSettingsAt(layout *Layout, offset int64) error {
-	current, err := w.session.options.settingsVersions()
+	current, err := w.session.options.Host.SettingsVersions()
 	if err != nil {
 		return err
 	}
@@ -203,7 +195,7 @@ func (o *owner) hasOldSettings() bool {
 	if o.versions == nil {
 		return false
 	}
-	now, err := o.session.options.settingsVersions()
+	now, err := o.session.options.Host.SettingsVersions()
 	if err != nil {
 		return errors.Is(err, ErrSettingsChanging)
 	}

@@ -92,7 +92,7 @@ func TestSettingsChange(t *testing.T) {
 		strict.RefuseUnknownFields = true
 		p := &present{}
 		p.set(&SettingsVersions{Version: 1, Each: []SettingsVersion{{Settings: settings}}}, false)
-		n := w.connector(func(o *Options) { o.SettingsVersions = p.get })
+		n := w.connector(func(o *setup) { o.SettingsVersions = p.get })
 		w.produceRecords(oddRecords(0, 100)...)
 		w.awaitRows(100)
 		source := offsets.Source{Connector: "app", Topic: w.cluster.TopicInfo("app").TopicID}
@@ -149,7 +149,7 @@ func TestSettingsChangeWarnsOnlyIfTheNodeStaysBehind(t *testing.T) {
 			p.set(&SettingsVersions{Version: version, Each: []SettingsVersion{{Settings: settings}}}, false)
 		}
 		learn(1)
-		w.connector(func(o *Options) { o.SettingsVersions = p.get })
+		w.connector(func(o *setup) { o.SettingsVersions = p.get })
 		w.produceRecords(oddRecords(0, 10)...)
 		w.awaitRows(10)
 

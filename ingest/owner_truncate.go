@@ -41,7 +41,7 @@ func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *convert.Rejection) {
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
-			w.truncateBelow, err = w.session.options.host().BeginTruncation(ctx, w.source, offset)
+			w.truncateBelow, err = w.session.options.Host.BeginTruncation(ctx, w.source, offset)
 		}
 		if err == nil {
 			w.mayTruncate = offset + 1
@@ -59,8 +59,8 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 	defer cancel()
 	o := w.session.options
 	offset := r.Offset
-	connectors, err := o.host().TableConnectors(ctx)
-	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.host().Decided(w.source) {
+	connectors, err := o.Host.TableConnectors(ctx)
+	if err != nil || w.versions.Each[len(w.versions.Each)-1].Settings.Truncations != TruncateAlone || offset < o.Host.Decided(w.source) {
 		return err
 	}
 	topics, err := kadm.NewClient(w.session.client).ListTopics(ctx, w.session.client.GetConsumeTopics()...)
@@ -86,7 +86,7 @@ func (w *worker) checkTruncation(ctx context.Context, r *kgo.Record, scope batch
 // sendTruncation queues a piece without rows for every tablet that existed when the truncation was
 // first sent, or has replaced another. It follows the owner's earlier pieces.
 func (w *worker) sendTruncation(c *chunk) {
-	if next, _ := w.session.options.host().Checkpoint(w.source); next >= c.span.Next {
+	if next, _ := w.session.options.Host.Checkpoint(w.source); next >= c.span.Next {
 		return // another owner has applied it, which a tablet created since then cannot know
 	}
 	w.session.options.Logger.Info("truncating table", "table", w.session.options.Table, "topic", w.topic, "partition", w.source.Partition,

@@ -23,7 +23,7 @@ func TestScopedTruncationReachesEveryTablet(t *testing.T) {
 			return Answer{Status: Applied}, nil
 		}})
 		t.Cleanup(sender.Close)
-		w.connector(func(o *Options) {
+		w.connector(func(o *setup) {
 			o.Settings.Options = decode.Options{Format: "debezium-json", Changes: true, Fields: map[string]string{"text": "source.table"}}
 			o.Sender = sender
 		})

@@ -52,7 +52,7 @@ func (w *worker) unaccount(c *chunk, records []*kgo.Record) {
 		bytes += recordBytes(r)
 	}
 	c.bytes -= bytes
-	w.session.options.host().Release(bytes)
+	w.session.options.Host.Release(bytes)
 	w.counters.recentCounts.countRecords(-len(records))
 }
 
@@ -103,7 +103,7 @@ func (r *waitReportingRouter) EnsureRange(ctx context.Context, table string, val
 	}
 	r.worker.setRangeWait(codes.Reasonf("", "waits for a range of table %s: %v", table, err))
 	// Under newer settings, the blocking record may become a dead letter.
-	if now, failed := r.worker.session.options.settingsVersions(); failed == nil && now.Version != r.worker.versions.Version {
+	if now, failed := r.worker.session.options.Host.SettingsVersions(); failed == nil && now.Version != r.worker.versions.Version {
 		r.worker.restartForSettings(now.Version)
 	}
 	return err

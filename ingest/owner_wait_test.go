@@ -47,7 +47,7 @@ func TestNewSettingsUnblockPartition(t *testing.T) {
 		w.addTable("events", timeTable(), 0, 0)
 		var decisions atomic.Pointer[SettingsVersions]
 		decisions.Store(&SettingsVersions{Version: 1, Each: []SettingsVersion{{}}})
-		n := w.connector(func(o *Options) {
+		n := w.connector(func(o *setup) {
 			o.SettingsVersions = func() (*SettingsVersions, error) { return decisions.Load(), nil }
 		})
 		w.setNoRange(errors.New("there are too many"))

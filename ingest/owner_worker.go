@@ -163,7 +163,7 @@ func (w *worker) recallLetters(offset int64) error {
 func (w *worker) acquire(bytes int64) error {
 	w.setMemoryWait(time.Now())
 	defer w.setMemoryWait(time.Time{})
-	return w.session.options.host().Acquire(w.ctx, bytes)
+	return w.session.options.Host.Acquire(w.ctx, bytes)
 }
 
 func (o *owner) setMemoryWait(since time.Time) {

@@ -96,37 +96,3 @@ func newLogReader(client *kgo.Client) *logReader { return &logReader{kafka.NewRe
 func (r *logReader) Read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
 	return r.Reader.Read(ctx, kafka.Log(log), visit)
 }
-
-func (o *Options) keepsPositions() bool {
-	positions := o.host().Positions()
-	return positions != nil
-}
-
-// raise raises checkpoints, with their marks if the cluster keeps them.
-func (o *Options) raise(ctx context.Context, to []Checkpoint) error {
-	if o.keepsPositions() {
-		_, err := o.host().Positions().Raise(ctx, to)
-		return err
-	}
-	next := map[offsets.Source]int64{}
-	for _, at := range to {
-		next[at.Source] = at.Next
-	}
-	return o.host().RaiseCheckpoints(ctx, next)
-}
-
-// markAt returns the stored mark of a checkpoint, which is zero if there is none.
-func (o *Options) markAt(ctx context.Context, source offsets.Source, next int64) (offsets.Mark, error) {
-	if !o.keepsPositions() {
-		return offsets.Mark{}, nil
-	}
-	return o.host().Positions().Mark(ctx, source, next)
-}
-
-// divergence returns where a source's log is known to diverge.
-func (o *Options) divergence(source offsets.Source) (at int64, found bool) {
-	if !o.keepsPositions() {
-		return 0, false
-	}
-	return o.host().Positions().Divergence(source)
-}

@@ -157,10 +157,7 @@ func (l *Logs) Unselected(ctx context.Context, wanted func(topic string) bool) (
 // precedingTopic returns a copy whose backlog is older than the owner's records, or "".
 func (o *owner) precedingTopic() string {
 	options := o.session.options
-	if !options.keepsPositions() {
-		return ""
-	}
-	for _, topic := range options.host().Positions().Precedes(o.source) {
+	for _, topic := range options.Host.Positions().Precedes(o.source) {
 		if options.selects(topic) {
 			return topic
 		}
@@ -192,10 +189,8 @@ func (w *worker) stopsForCopy() bool {
 // to a mirror that lacked the last stored records, and the mirror may now be copying them after all.
 func (w *worker) stopsAtLateCopy(r *kgo.Record) bool {
 	w.storedUntil = math.MinInt64
-	if o := w.session.options; o.keepsPositions() {
-		if until, lags := o.host().Positions().Lagging(w.source); lags {
-			w.storedUntil = until
-		}
+	if until, lags := w.session.options.Host.Positions().Lagging(w.source); lags {
+		w.storedUntil = until
 	}
 	if !w.mayBeStored(r) {
 		return false

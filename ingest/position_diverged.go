@@ -41,7 +41,7 @@ func divergedReason(at int64) codes.Reason {
 // failIfDiverged stops a new owner whose log is known to diverge, unless it has records to finish below
 // that offset.
 func (o *owner) failIfDiverged() {
-	if at, found := o.session.options.divergence(o.source); found && at <= o.start {
+	if at, found := o.session.options.Host.Positions().Divergence(o.source); found && at <= o.start {
 		o.failWith(Failed, failure{Reason: divergedReason(at)})
 	}
 }
@@ -49,7 +49,7 @@ func (o *owner) failIfDiverged() {
 // stopsAtDivergence stops the owner if the log is known to diverge at or below last. There are no
 // records from the position up to first.
 func (w *worker) stopsAtDivergence(first, last int64) bool {
-	at, found := w.session.options.divergence(w.source)
+	at, found := w.session.options.Host.Positions().Divergence(w.source)
 	if !found {
 		return false
 	}
@@ -151,18 +151,16 @@ func (r *logReader) divergenceOf(ctx context.Context, topic string, partition in
 
 // recordEpoch stores an epoch unless a newer one is stored, and adopts and returns the stored one.
 func (w *worker) recordEpoch(epoch offsets.Epoch) (offsets.Epoch, error) {
-	if o := w.session.options; o.keepsPositions() {
-		at := Checkpoint{Source: w.source, Next: w.start, Mark: offsets.Mark{Epoch: epoch}}
-		err := w.awaitCluster("record a new leader epoch", func(ctx context.Context) error {
-			stored, err := o.host().Positions().Raise(ctx, []Checkpoint{at})
-			if err == nil {
-				epoch = stored[0]
-			}
-			return err
-		})
-		if err != nil {
-			return epoch, err
+	at := Checkpoint{Source: w.source, Next: w.start, Mark: offsets.Mark{Epoch: epoch}}
+	err := w.awaitCluster("record a new leader epoch", func(ctx context.Context) error {
+		stored, err := w.session.options.Host.Positions().Raise(ctx, []Checkpoint{at})
+		if err == nil {
+			epoch = stored[0]
 		}
+		return err
+	})
+	if err != nil {
+		return epoch, err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -172,13 +170,8 @@ func (w *worker) recordEpoch(epoch offsets.Epoch) (offsets.Epoch, error) {
 
 // diverges records a divergence that the worker has found, so that stopsAtDivergence sees it.
 func (w *worker) diverges(at int64) error {
-	o := w.session.options
-	if !o.keepsPositions() {
-		w.fail(Failed, divergedReason(at).Text)
-		return errOwnerStopped
-	}
 	return w.awaitCluster("record that its log was rewritten", func(ctx context.Context) error {
-		return o.host().Positions().NoteDivergence(ctx, Divergence{Source: w.source, Topic: w.topic, At: at, Exact: true})
+		return w.session.options.Host.Positions().NoteDivergence(ctx, Divergence{Source: w.source, Topic: w.topic, At: at, Exact: true})
 	})
 }
 
@@ -206,9 +199,6 @@ type storedOffsets struct {
 func (w *worker) storedBelow() (int64, error) {
 	s := w.session
 	cache := &s.stored
-	if !s.options.keepsPositions() {
-		return 0, nil
-	}
 	select {
 	case cache.turn <- struct{}{}:
 		defer func() { <-cache.turn }()
@@ -218,7 +208,7 @@ func (w *worker) storedBelow() (int64, error) {
 	if !cache.asked.After(w.began) {
 		err := w.awaitCluster("compare a new leader's log with the tablets", func(ctx context.Context) error {
 			asked := time.Now()
-			below, err := s.options.host().Positions().Stored(ctx)
+			below, err := s.options.Host.Positions().Stored(ctx)
 			if err == nil {
 				cache.below, cache.asked = below, asked
 			}
@@ -243,7 +233,7 @@ func (s *session) rewritten(o *owner, epoch int32, next int64) {
 				o.replaceFailure(TopicRecreated, codes.Reason{Text: why})
 				return
 			}
-			if check == 0 && s.options.keepsPositions() {
+			if check == 0 {
 				s.noteRewritten(o, epoch, next)
 			}
 			if !wait.Sleep(s.ctx, recreatedPause) {
@@ -268,7 +258,7 @@ func (s *session) noteRewritten(o *owner, epoch int32, next int64) {
 		if d, err = newLogReader(s.client).locate(s.ctx, o.topic, Checkpoint{Source: o.source, Next: next, Mark: mark}, epoch); err != nil {
 			return err
 		}
-		return s.options.host().Positions().NoteDivergence(s.ctx, d)
+		return s.options.Host.Positions().NoteDivergence(s.ctx, d)
 	}, errOwnerStopped)
 	if err != nil {
 		return
@@ -344,10 +334,10 @@ func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts 
 	var toRead []int
 	for i := range candidates {
 		c := &candidates[i]
-		if c.mark, err = s.options.markAt(ctx, c.source, starts[i]); err != nil {
+		if c.mark, err = s.options.Host.Positions().Mark(ctx, c.source, starts[i]); err != nil {
 			return fmt.Errorf("ingest: the checkpoint of %s/%d: %w", c.topic, c.partition, err)
 		}
-		if _, diverged := s.options.divergence(c.source); starts[i] > 0 && !diverged && s.options.host().Positions() != nil {
+		if _, diverged := s.options.Host.Positions().Divergence(c.source); starts[i] > 0 && !diverged {
 			toRead = append(toRead, i)
 		}
 	}
@@ -419,5 +409,5 @@ func (s *session) noteMisfit(ctx context.Context, r *logReader, c *candidate, st
 	if !d.Exact {
 		d.At = min(d.At, c.mark.Tail.Last)
 	}
-	return s.options.host().Positions().NoteDivergence(ctx, d)
+	return s.options.Host.Positions().NoteDivergence(ctx, d)
 }

@@ -29,10 +29,7 @@ func isOtherKafka(err error) bool { return codes.Of(err) == codes.OtherKafka }
 // confirmKafka checks the cluster in which the session has found some topics. It ends a session that
 // is in a group of another cluster.
 func (s *session) confirmKafka(ctx context.Context, kafkaID string, topics []offsets.TopicID) error {
-	if !s.options.keepsPositions() {
-		return nil
-	}
-	err := s.options.host().Positions().Confirm(ctx, kafkaID, func() ([]offsets.TopicID, error) { return topics, nil })
+	err := s.options.Host.Positions().Confirm(ctx, kafkaID, func() ([]offsets.TopicID, error) { return topics, nil })
 	if isOtherKafka(err) && !s.connector.idle.Load() {
 		s.connector.otherKafka.Store(true)
 		s.fail(err)
@@ -45,9 +42,6 @@ func (v *surveyor) confirmedTopics(ctx context.Context, out *Survey) (kadm.Topic
 	topics, err := v.topics(ctx, out)
 	if err != nil {
 		return nil, err
-	}
-	if !v.options.keepsPositions() {
-		return topics, nil
 	}
 	kafkaID, err := v.kafkaOf(ctx, out)
 	if err != nil {
@@ -77,7 +71,7 @@ func topicIDsOf(topics kadm.TopicDetails) (ids []offsets.TopicID) {
 // session has already found another cluster.
 func (c *Connector) mayReadKafka() bool {
 	wasOther := c.otherKafka.Load()
-	if !c.options.keepsPositions() || (c.watch != nil && !wasOther) {
+	if c.watch != nil && !wasOther {
 		return true
 	}
 
@@ -117,7 +111,7 @@ func (c *Connector) checkKafka() error {
 	if err != nil {
 		return err
 	}
-	return c.options.host().Positions().Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
+	return c.options.Host.Positions().Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 		defer cancel()
 		topics, err := newSurveyor(&c.options, client).topics(ctx, &Survey{})

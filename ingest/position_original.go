@@ -23,13 +23,10 @@ const originalTimeout = 5 * time.Second
 // topic. Reading it would store them again. It examines only the sources that are about to start.
 func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
 	o := s.options
-	if !o.keepsPositions() {
-		return nil
-	}
 
 	// After a seek to a copy, the checkpoints of the topic that was left are out of date.
 	stops := map[offsets.TopicID]codes.Reason{}
-	for id, known := range o.knownTopics() {
+	for id, known := range o.Host.Accounts().Topics() {
 		if known.Moved {
 			stops[id] = codes.Reasonf(codes.TopicCopied, "the connector has left topic %s for a copy, and has read on there: "+
 				"to continue after the stored records, run nyala connector seek %s --to mirror", known.Name, o.Name)
@@ -81,7 +78,7 @@ func (o *Options) copyOf(topic string, original Original) codes.Reason {
 // originalOf returns the partition whose records a candidate would read again.
 func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, found bool, _ error) {
 	reader := newLogReader(s.client)
-	for _, original := range s.options.host().Positions().Originals(c.topic, c.source) {
+	for _, original := range s.options.Host.Positions().Originals(c.topic, c.source) {
 		// Without a sum, a connector may read a copy beside an original that still exists.
 		if !original.Counted && s.options.selects(original.Topic) {
 			if ids, _, _ := kafka.TopicIDs(ctx, s.client, original.Topic); ids[original.Topic] == original.Source.Topic {
@@ -179,14 +176,14 @@ func (w *worker) stopsAsNewCopy() bool {
 		return false
 	}
 	w.mayBeCopy = false
-	if o.Run > 0 || !o.keepsPositions() {
+	if o.Run > 0 {
 		return false
 	}
 
 	// A record that a sum has counted twice cannot be taken back, so the owner waits until Kafka
 	// responds.
 	reader := newLogReader(w.session.client)
-	for _, original := range o.host().Positions().Originals(w.topic, w.source) {
+	for _, original := range o.Host.Positions().Originals(w.topic, w.source) {
 		if original.Kafka == nil {
 			continue
 		}

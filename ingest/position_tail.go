@@ -85,9 +85,6 @@ func (o *owner) watermark() Checkpoint {
 // gets its mark that way after an upgrade.
 func (o *owner) toPublish() (_ Checkpoint, changed bool) {
 	low := o.watermark()
-	if !o.session.options.keepsPositions() {
-		low.Mark = offsets.Mark{}
-	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return low, low.Next > o.mu.checkpoint || (low.Mark != o.mu.published && low.Mark != offsets.Mark{})
@@ -146,20 +143,20 @@ func (r *logReader) missingTail(ctx context.Context, log Log, next int64, known 
 // to a mirror without being resumed first. The next survey retries what fails.
 func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
 	o := v.options
-	if !o.keepsPositions() || !o.host().CountsIdle() {
+	if !o.Host.CountsIdle() {
 		return
 	}
 	var learned []Checkpoint
 	reader := newLogReader(v.client)
 	for _, p := range partitions {
 		source := offsets.Source{Connector: o.Name, Topic: p.TopicID, Partition: p.Partition}
-		next, begun := o.host().Checkpoint(source)
-		_, diverged := o.divergence(source)
+		next, begun := o.Host.Checkpoint(source)
+		_, diverged := o.Host.Positions().Divergence(source)
 		first := starts[p.Topic][p.Partition].Offset
 		if !begun || diverged || next == 0 || next < first || next > p.End {
 			continue
 		}
-		mark, err := o.markAt(ctx, source, next)
+		mark, err := o.Host.Positions().Mark(ctx, source, next)
 		if err != nil || !mark.Tail.Empty() {
 			continue
 		}
@@ -171,6 +168,6 @@ func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition,
 		}
 	}
 	if len(learned) > 0 {
-		_, _ = o.host().Positions().Raise(ctx, learned)
+		_, _ = o.Host.Positions().Raise(ctx, learned)
 	}
 }

@@ -82,9 +82,6 @@ const pollPause = 50 * time.Millisecond
 // OpenReread queries which parts of the sources Kafka still has. If the brokers are unreachable,
 // the error names them. The caller must call Close.
 func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
-	if err := o.Connector.checkHost(); err != nil {
-		return nil, err
-	}
 	o.Connector = o.Connector.withDefaults()
 	setDefault(&o.FetchBytes, fetch.BytesMax)
 	setDefault(&o.Patience, 30*time.Second)
@@ -272,7 +269,7 @@ func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, 
 // the user may not describe it. Its records would otherwise count as deleted.
 func (r *Rereader) checkUnlisted(ctx context.Context, listed map[offsets.TopicID]string) error {
 	o := &r.options.Connector
-	known := o.knownTopics()
+	known := o.Host.Accounts().Topics()
 	var unlisted []string
 	for _, s := range r.sources {
 		t, ok := known[s.Source.Topic]

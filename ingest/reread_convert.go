@@ -91,7 +91,7 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 	c.letters = batch.NewBuilder(schema.DeadLetters().Columns, 16)
 	c.rejected = batch.NewBuilder(schema.DeadLetters().Columns, 16)
 	var err error
-	if c.versions, err = o.Connector.settingsVersions(); err != nil {
+	if c.versions, err = o.Connector.Host.SettingsVersions(); err != nil {
 		return err
 	}
 	audited := &mirror.History{}

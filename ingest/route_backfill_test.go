@@ -31,9 +31,9 @@ func TestScatteredRowsDelayNoOthers(t *testing.T) {
 		}})
 		defer sender.Close()
 		w.produce("app", 0, 0, 4000)
-		defer w.connector(func(o *Options) { o.Sender, o.Name, o.Topics = sender, "live", []string{"live"} }).stop()
+		defer w.connector(func(o *setup) { o.Sender, o.Name, o.Topics = sender, "live", []string{"live"} }).stop()
 		time.Sleep(5 * time.Second)
-		defer w.connector(func(o *Options) { o.Sender, o.Table, o.Topics = sender, "wide", []string{"app"} }).stop()
+		defer w.connector(func(o *setup) { o.Sender, o.Table, o.Topics = sender, "wide", []string{"app"} }).stop()
 		for began := time.Now(); hung.Load() <= 3*scatteredInFlight; time.Sleep(10 * time.Millisecond) {
 			if time.Since(began) > 10*time.Second {
 				t.Fatalf("got %d entries: tablets that hang block the others", hung.Load())

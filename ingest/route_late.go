@@ -30,7 +30,7 @@ func (w *worker) decideLate(c *chunk, records []*kgo.Record, late []uint32) {
 	if len(late) == 0 {
 		return
 	}
-	decided := max(w.session.options.host().Decided(w.source), w.reachedBefore())
+	decided := max(w.session.options.Host.Decided(w.source), w.reachedBefore())
 	letters := w.versions.Each[w.version].Settings.LateLetters
 	for _, row := range late {
 		r := records[c.records[row]]

@@ -23,13 +23,6 @@ func (w *world) dropRanges(below int64) {
 	w.mu.layouts["events"] = &l
 }
 
-// checkpointOf implements Options.Checkpoint with the node's own view of the checkpoints.
-func (w *world) checkpointOf(s offsets.Source) (int64, bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.mu.checkpoints.Get(s)
-}
-
 // lateWorld has a table whose first 300 ids are past retention.
 func lateWorld(t *testing.T) *world {
 	w := newWorld(t, map[string]int32{"app": 1})
@@ -67,7 +60,7 @@ func TestLateRecordsCreateNoRanges(t *testing.T) {
 	for _, letters := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := lateWorld(t)
-			n := w.connector(func(o *Options) { o.LateLetters, o.Checkpoint = letters, w.checkpointOf })
+			n := w.connector(func(o *setup) { o.LateLetters = letters })
 			w.produce("app", 0, 0, 1000)
 			w.checkpointed(map[int32]int64{0: 1000})
 			w.exactlyOnce(lateIDs(1000))
@@ -105,8 +98,8 @@ func TestLateBelowCheckpoint(t *testing.T) {
 		w.checkpointed(map[int32]int64{0: 250})
 		first.stop()
 		w.dropRanges(300)
-		n := w.connector(func(o *Options) {
-			o.LateLetters, o.Checkpoint = true, w.checkpointOf
+		n := w.connector(func(o *setup) {
+			o.LateLetters = true
 			o.CreateCheckpoint = func(context.Context, []offsets.Source, []int64) ([]int64, error) { return []int64{0}, nil }
 		})
 		w.produce("app", 0, 250, 100)
@@ -133,9 +126,14 @@ func TestLateCountedOnce(t *testing.T) {
 			}
 			return writeWorks
 		})
-		small := func(o *Options) { o.ChunkRows, o.Checkpoint = 50, w.checkpointOf }
-		first := w.connector(small, func(o *Options) {
-			o.RaiseCheckpoints = func(context.Context, map[offsets.Source]int64) error { return errors.New("no leader") }
+		small := func(o *setup) { o.ChunkRows = 50 }
+		first := w.connector(small, func(o *setup) {
+			o.Raise = func(ctx context.Context, to []Checkpoint) ([]offsets.Epoch, error) {
+				if to[0].Next == 0 { // it only records the leader epoch
+					return w.Raise(ctx, to)
+				}
+				return nil, errors.New("no leader")
+			}
 		})
 		w.awaitRows(700)
 		if got := first.Status().Counters; got.Restarts == 0 || got.Late != 0 {

@@ -36,7 +36,7 @@ func TestSessionEndsWhileRangeIsAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.addTable("events", rangeTable(), 0, 0)
-		n := w.connector(func(o *Options) { o.Acquire = w.acquireAtOnce })
+		n := w.connector(func(o *setup) { o.Acquire = w.acquireAtOnce })
 		w.produce("app", 0, 0, 1)
 		w.checkpointed(map[int32]int64{0: 1})
 		w.setNoRange(errors.New("three nodes are needed"))
@@ -61,7 +61,7 @@ func TestSessionEndsWhileMemoryIsAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		var waited atomic.Bool
-		n := w.connector(func(o *Options) {
+		n := w.connector(func(o *setup) {
 			o.Acquire = func(ctx context.Context, bytes int64) error {
 				if waited.Swap(true) {
 					return w.acquireAtOnce(ctx, bytes)

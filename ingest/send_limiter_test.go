@@ -62,7 +62,7 @@ func TestQueueRestsAfterSmallEntry(t *testing.T) {
 			return w.apply(w.mu.tablets[tablet], entry), nil
 		}})
 		defer sender.Close()
-		defer w.connector(func(o *Options) { o.Sender, o.ChunkRows = sender, entryRows }).stop()
+		defer w.connector(func(o *setup) { o.Sender, o.ChunkRows = sender, entryRows }).stop()
 		w.produce("app", 0, 0, trickleRows) // too many for the tick
 		w.awaitRows(trickleRows)
 		// period is the mean time from one entry of a tablet to the next.

@@ -14,13 +14,13 @@ import (
 )
 
 // countingSender replaces a connector's Sender with one that calls visit for each entry.
-func (w *world) countingSender(visit func(entry []byte)) func(*Options) {
+func (w *world) countingSender(visit func(entry []byte)) func(*setup) {
 	sender := NewSender(SenderOptions{EntryRate: 1e6, Write: func(ctx context.Context, tablet uint64, entry []byte) (Answer, error) {
 		visit(entry)
 		return w.write(ctx, tablet, entry)
 	}})
 	w.t.Cleanup(sender.Close)
-	return func(o *Options) { o.Sender = sender }
+	return func(o *setup) { o.Sender = sender }
 }
 
 // The 200 chunks of a backlog share a few entries, and its last rows do not wait.
@@ -35,7 +35,7 @@ func TestBacklogLingers(t *testing.T) {
 			w.produce("app", 0, 0, records)
 			var entries atomic.Int64
 			var first, last atomic.Int64
-			w.connector(w.countingSender(func([]byte) { entries.Add(1); last.Store(time.Now().UnixNano()) }), func(o *Options) {
+			w.connector(w.countingSender(func([]byte) { entries.Add(1); last.Store(time.Now().UnixNano()) }), func(o *setup) {
 				o.ChunkRows, o.SessionBytes = 20, c.memory
 				o.Reached = func(p Point) {
 					if p == Decoded { // decoding takes time, in which the queues could send

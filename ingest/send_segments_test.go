@@ -67,7 +67,7 @@ func TestLostWorkItemIsReadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		hold := make(chan struct{})
-		n := w.connector(func(o *Options) {
+		n := w.connector(func(o *setup) {
 			o.Acquire = func(ctx context.Context, bytes int64) error {
 				<-hold
 				return w.acquire(ctx, bytes)

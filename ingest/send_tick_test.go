@@ -82,7 +82,7 @@ func TestLargeClusterFetchesBeforeTick(t *testing.T) {
 		var fetched atomic.Int64 // records
 		var slowest time.Duration
 		var mu sync.Mutex
-		w.connector(func(o *Options) {
+		w.connector(func(o *setup) {
 			o.Sender = sender
 			o.Reached = func(p Point) {
 				if p == Fetched {

@@ -192,7 +192,7 @@ func (c *Connector) Status() ConnectorStatus {
 	if st.Survey.groupDenied {
 		st.Stalls = append(st.Stalls, groupDeniedStall(st.Group))
 	}
-	stopped, others := st.sumPartitions(c.options.host().DiskFull())
+	stopped, others := st.sumPartitions(c.options.Host.DiskFull())
 
 	// Several states may apply. A failure precedes a pause, which would otherwise hide it.
 	switch {

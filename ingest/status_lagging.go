@@ -169,7 +169,7 @@ func (o *owner) starving() (starving, bool) {
 // tombstone some time after it was written, and a consumer that arrives later keeps the deleted row
 // permanently.
 func (w *laggingPartitions) warnOfMissedDeletes(ctx context.Context) {
-	d, err := w.options.settingsVersions()
+	d, err := w.options.Host.SettingsVersions()
 	if err != nil || !d.Each[len(d.Each)-1].Settings.Changes {
 		return
 	}

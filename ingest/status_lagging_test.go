@@ -40,7 +40,7 @@ func TestMissedDeletes(t *testing.T) {
 				if err := w.cluster.CreateTopic("app", 1, map[string]string{"cleanup.policy": c.policy, "retention.ms": "-1"}); err != nil {
 					t.Fatal(err)
 				}
-				changes := func(o *Options) { o.Changes = c.changes }
+				changes := func(o *setup) { o.Changes = c.changes }
 				w.produceRecords(&kgo.Record{Topic: "app", Key: []byte(`{"tenant":0,"id":0}`), Value: event(0, 0)})
 				n := w.connector(changes)
 				w.checkpointed(map[int32]int64{0: 1})
@@ -71,7 +71,7 @@ func TestMissedDeletes(t *testing.T) {
 // miss a delete.
 func TestFirstLoad(t *testing.T) {
 	now := time.Now()
-	o := newOwner(&session{connector: &Connector{}, options: &Options{}, ctx: t.Context()}, "app", Checkpoint{}, 0)
+	o := newOwner(&session{connector: &Connector{}, options: &new(world).newSetup().Options, ctx: t.Context()}, "app", Checkpoint{}, 0)
 	o.setEnd(10, now)
 	o.setOldest(now.AddDate(0, 0, -100))
 	if o.missesDeletes(24*time.Hour, now) == "" {

@@ -32,14 +32,6 @@ func TestStandbyFindsDeniedTopic(t *testing.T) {
 	})
 }
 
-// recordedTopics is Accounts that has only topics.
-type recordedTopics struct {
-	Accounts
-	known map[offsets.TopicID]KnownTopic
-}
-
-func (r recordedTopics) Topics() map[offsets.TopicID]KnownTopic { return r.known }
-
 func TestOnlySelectedTopicsCanBeDenied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1, "app-moved": 1, "former": 1})
@@ -49,9 +41,11 @@ func TestOnlySelectedTopicsCanBeDenied(t *testing.T) {
 			known[id] = KnownTopic{ID: id, Name: name, Deleted: moved, Moved: moved}
 			w.cluster.Fault(kfake.Fault{Topic: name, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		}
+		w.recorded.connectors["app"] = &connectorRecord{known: known}
 		for pattern, denied := range map[string]bool{"^app": false, "^app|former": true} {
-			logs, err := OpenLogs(t.Context(), Options{Name: "app", TopicsRegex: topicpattern.Pattern(pattern), Accounts: recordedTopics{known: known},
-				Kafka: Kafka{Brokers: w.cluster.ListenAddrs(), Dial: w.dial}})
+			o := w.newSetup()
+			o.Topics, o.TopicsRegex = nil, topicpattern.Pattern(pattern)
+			logs, err := OpenLogs(t.Context(), o.Options)
 			if err == nil {
 				logs.Close()
 			}

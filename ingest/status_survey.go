@@ -107,7 +107,6 @@ func (s *session) survey() {
 	s.awaitTopics()
 	for {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
-		s.noteExisting(ctx)
 		found := v.ask(ctx)
 		s.noteTopics(ctx)
 		cancel()
@@ -163,7 +162,7 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 	out := &Survey{At: time.Now(), Unread: last.Unread, unreadAt: last.unreadAt}
 	topics, err := v.confirmedTopics(ctx, out)
 	v.connector.noteMissingSASL(err)
-	if err == nil && v.options.host().WatchesTopics() {
+	if err == nil && v.options.Host.WatchesTopics() {
 		err = v.listLeftOut(ctx, out)
 	}
 	if err != nil {
@@ -214,7 +213,7 @@ func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assi
 		// node counts as read only once it has an owner.
 		at := topicPartition{p.Topic, p.Partition}
 		reader, taken := given.readers[at]
-		if v.owner(at) != nil || (taken && !reader.self && slices.Contains(v.options.host().Members(), reader.client)) {
+		if v.owner(at) != nil || (taken && !reader.self && slices.Contains(v.options.Host.Members(), reader.client)) {
 			return
 		}
 
@@ -277,7 +276,7 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	out := &assignments{readers: map[topicPartition]reader{}, counts: true}
 	self, _ := v.client.GroupMetadata()
 	for _, m := range group.Members {
-		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.host().Members(), m.ClientID) {
+		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.Host.Members(), m.ClientID) {
 			out.counts = false
 		}
 		for topic, partitions := range group.Assigned[m.MemberID] {
@@ -354,7 +353,7 @@ func (v *surveyor) findNext(ctx context.Context, list []UnreadPartition) error {
 		u := v.unread[topicPartition{p.Topic, p.Partition}]
 		p.Next = u.start
 		source := offsets.Source{Connector: v.options.Name, Topic: p.TopicID, Partition: p.Partition}
-		if next, ok := v.options.host().Checkpoint(source); ok {
+		if next, ok := v.options.Host.Checkpoint(source); ok {
 			p.Next = next
 		} else if u.start < 0 {
 			unknown = append(unknown, candidate{topicPartition: topicPartition{p.Topic, p.Partition}, source: source})

@@ -19,7 +19,7 @@ func TestTopicsThatAreAbsent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": 2})
-				n := w.connector(func(o *Options) { o.Topics = topics })
+				n := w.connector(func(o *setup) { o.Topics = topics })
 				var absent []AbsentTopic
 				w.await("the topic is named", func() bool { absent = n.Status().Survey.Absent; return len(absent) > 0 })
 				if len(absent) != 1 || absent[0].Topic != "later" || !strings.Contains(absent[0].Why, "Kafka has no topic of this name") {
@@ -43,12 +43,12 @@ func TestTopicsThatAreAbsent(t *testing.T) {
 func TestPatternThatMatchesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 2})
-		n := w.connector(func(o *Options) { o.Topics, o.TopicsRegex = nil, "^events-.*" })
+		n := w.connector(func(o *setup) { o.Topics, o.TopicsRegex = nil, "^events-.*" })
 		w.await("the pattern is named", func() bool { return len(n.Status().Survey.Absent) == 1 })
 		if a := n.Status().Survey.Absent[0]; a.Topic != "^events-.*" || !strings.Contains(a.Why, "topics_regex") {
 			t.Errorf("got %+v", a)
 		}
-		m := w.connector(func(o *Options) { o.Group, o.Topics, o.TopicsRegex = "other", nil, ".*ap.*" })
+		m := w.connector(func(o *setup) { o.Group, o.Topics, o.TopicsRegex = "other", nil, ".*ap.*" })
 		w.await("both partitions are read", func() bool { return len(m.Status().Partitions) == 2 })
 		if a := m.Status().Survey.Absent; len(a) != 0 {
 			t.Errorf("got %+v", a)
@@ -64,8 +64,7 @@ func TestPartitionsThatOthersRead(t *testing.T) {
 		for p := range int32(4) {
 			w.produce("app", p, 0, 10)
 		}
-		next := map[int32]int64{}
-		n := w.connector(func(o *Options) { o.Kafka.ClientID, o.Members = "nyala-n1", []string{"nyala-n1", "nyala-n2"} })
+		n := w.connector(func(o *setup) { o.Kafka.ClientID, o.Members = "nyala-n1", []string{"nyala-n1", "nyala-n2"} })
 		w.awaitRows(40)
 		w.await("no partition is unread", func() bool { s := n.Status().Survey; return !s.At.IsZero() && len(s.Unread) == 0 })
 		other, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext),
@@ -90,9 +89,9 @@ func TestPartitionsThatOthersRead(t *testing.T) {
 			if !strings.HasPrefix(p.Reader, "client console-consumer at ") || !p.Counted {
 				t.Errorf("got %+v", p)
 			}
-			if want := time.Since(began).Seconds(); p.End != 15 || records != p.End-next[p.Partition] || seconds < want-1 {
-				t.Errorf("partition %d: got %d records and %.0f s, want from offset %d and %.0f s: %+v",
-					p.Partition, records, seconds, next[p.Partition], want, p)
+			if want := time.Since(began).Seconds(); p.End != 15 || records != 5 || seconds < want-1 {
+				t.Errorf("partition %d: got %d records and %.0f s, want 5 and %.0f s: %+v",
+					p.Partition, records, seconds, want, p)
 			}
 		}
 	})

@@ -39,7 +39,7 @@ func (o *Options) expectedTopics() (names []string) {
 		return o.Topics
 	}
 	matches := o.TopicsRegex.Matcher()
-	for _, t := range o.knownTopics() {
+	for _, t := range o.Host.Accounts().Topics() {
 		if !t.Deleted && matches(t.Name) {
 			names = append(names, t.Name)
 		}
@@ -152,7 +152,7 @@ func lacksRead(rights []kadm.ACLOperation) bool {
 
 // idsOf returns the recorded topics that have had a name.
 func (o *Options) idsOf(name string) (ids []offsets.TopicID) {
-	for id, t := range o.knownTopics() {
+	for id, t := range o.Host.Accounts().Topics() {
 		if t.Name == name {
 			ids = append(ids, id)
 		}
@@ -186,7 +186,7 @@ func (v *surveyor) listLeftOut(ctx context.Context, out *Survey) error {
 		return fmt.Errorf("ingest: topics: %w", err)
 	}
 	for _, name := range all.Names() {
-		if why := v.options.host().Unread(name); why != "" {
+		if why := v.options.Host.Unread(name); why != "" {
 			out.Absent = append(out.Absent, AbsentTopic{name, why})
 		}
 	}

@@ -28,11 +28,11 @@ func (c hungBroker) Write(b []byte) (int, error) {
 }
 
 // withHungBroker moves partition 0 to the broker with id 1, which hangs for the node on request.
-func (w *world) withHungBroker(hangs *atomic.Bool) func(*Options) {
+func (w *world) withHungBroker(hangs *atomic.Bool) func(*setup) {
 	if err := w.cluster.MoveTopicPartition("app", 0, 1); err != nil {
 		w.t.Fatal(err)
 	}
-	return func(o *Options) {
+	return func(o *setup) {
 		for o.Group = "g"; w.cluster.CoordinatorFor(o.Group) == 1; {
 			o.Group += "g"
 		}
@@ -174,7 +174,7 @@ func TestHungBrokerIsNotAFailedLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		var hangs, named atomic.Bool
-		w.connector(w.withHungBroker(&hangs), func(o *Options) {
+		w.connector(w.withHungBroker(&hangs), func(o *setup) {
 			o.Attempted = func(work, subject string, err error) {
 				if err != nil && work == WorkLogin {
 					t.Errorf("%s failed to log in: %v", subject, err)

@@ -34,7 +34,7 @@ func TestWrongUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.addTable("events", timeTable(), 0, 0)
-		n := w.connector(func(o *Options) { o.Settings = boundedSettings() })
+		n := w.connector(func(o *setup) { o.Settings = boundedSettings() })
 		now := time.Now()
 		for i := range 300 {
 			at := []int64{now.UnixMilli(), now.Unix(), now.UnixMicro()}[i%3]

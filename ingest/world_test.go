@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/ingest/decode"
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -33,6 +32,7 @@ type world struct {
 	t       *testing.T
 	net     *kfake.VirtualNetwork
 	cluster *kfake.Cluster
+	kafka   Kafka // how a connector reaches the cluster
 	admin   *kgo.Client
 	logger  *slog.Logger
 
@@ -53,6 +53,7 @@ type world struct {
 		problems    []string
 		low         map[offsets.Source]int64 // greatest checkpoint seen
 	}
+	recorded records // guarded by mu
 }
 
 // tablet is one tablet's rows and ledger.
@@ -98,6 +99,8 @@ func newWorld(t *testing.T, topics map[string]int32, opts ...kfake.Opt) *world {
 		w.logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	w.mu.layouts, w.mu.tablets, w.mu.low = map[string]*Layout{}, map[uint64]*tablet{}, map[offsets.Source]int64{}
+	w.recorded.diverged = map[offsets.Source]Divergence{}
+	w.recorded.connectors = map[string]*connectorRecord{}
 	w.mu.delays = rand.New(rand.NewPCG(1, 2))
 	w.addTable("events", eventTable(), -everything, everything)
 	w.addTable(schema.DeadLettersTable, schema.DeadLetters(), -everything, everything)
@@ -111,6 +114,7 @@ func newWorld(t *testing.T, topics map[string]int32, opts ...kfake.Opt) *world {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.cluster.Close)
+	w.kafka = Kafka{Brokers: w.cluster.ListenAddrs(), Dial: w.dial}
 	w.admin, err = kgo.NewClient(kgo.SeedBrokers(w.cluster.ListenAddrs()...), kgo.Dialer(w.net.DialContext),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -274,22 +278,16 @@ func (w *world) applyRow(t *tablet, p *batch.Parsed, i int, key string) {
 }
 
 // connector starts a connector with a Sender of its own: one node.
-func (w *world) connector(change ...func(*Options)) *node {
+func (w *world) connector(change ...func(*setup)) *node {
 	w.t.Helper()
 	n := &node{world: w, sender: NewSender(SenderOptions{Write: w.write, Logger: w.logger})}
-	o := Options{
-		Name: "app", Topics: []string{"app"}, Table: "events",
-		Kafka:    Kafka{Brokers: w.cluster.ListenAddrs(), Dial: w.dial},
-		Settings: Settings{Options: decode.Options{Add: map[string]string{"part": "partition", "off": "offset"}}},
-		Router:   w, Sender: n.sender, Logger: w.logger,
-		CreateCheckpoint: w.createCheckpoint, RaiseCheckpoints: w.raiseCheckpoints,
-		Acquire: w.acquire, Release: w.release,
-	}
+	o := w.newSetup()
+	o.Sender = n.sender
 	for _, c := range change {
-		c(&o)
+		c(o)
 	}
 	var err error
-	if n.Connector, err = New(o); err != nil {
+	if n.Connector, err = New(o.Options); err != nil {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(n.stop)
@@ -349,21 +347,6 @@ func (w *world) createCheckpoint(ctx context.Context, sources []offsets.Source, 
 		out[i], _ = w.mu.checkpoints.CreateIfAbsent(s, starts[i])
 	}
 	return out, nil
-}
-
-func (w *world) raiseCheckpoints(ctx context.Context, next map[offsets.Source]int64) error {
-	if !wait.Sleep(ctx, time.Millisecond) {
-		return ctx.Err()
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.mu.stuck {
-		return errors.New("system group has no leader")
-	}
-	for s, n := range next {
-		w.mu.checkpoints.Raise(s, n)
-	}
-	return nil
 }
 
 func (w *world) acquire(ctx context.Context, n int64) error {

@@ -12,15 +12,7 @@ import (
 // listSourceChanges counts each change that nobody has acknowledged as a difference.
 func (r *Run) listSourceChanges(difference func(*api.Difference) error) error {
 	for _, k := range r.o.Connectors {
-		// A program may still set the released field in place of a Host.
-		mirrors := k.Mirrors
-		if k.Host != nil {
-			mirrors = k.Host.Mirrors()
-		}
-		if mirrors == nil {
-			continue
-		}
-		for _, c := range slices.DeleteFunc(mirrors.History().Open(), mirror.Change.Suspected) {
+		for _, c := range slices.DeleteFunc(k.Host.Mirrors().History().Open(), mirror.Change.Suspected) {
 			r.result.Differences++
 			r.result.Kinds[api.UnfollowedChange]++
 			if r.result.Differences > int64(r.o.Limit) {

@@ -22,7 +22,6 @@ import (
 // instanceHost implements ingest.Host. Its methods about sources are in sources.go, those about dead
 // letters in dead_letters.go, and ChangeTable is in evolve.go.
 type instanceHost struct {
-	ingest.BaseHost
 	set         *Set
 	connector   configs.Connector
 	incarnation uint32 // the catalog rejects the commands of an earlier one
@@ -66,11 +65,6 @@ func (s *Set) newHost(c configs.Connector, view *catalog.Snapshot, incarnation u
 // CreateCheckpoint implements ingest.Host.
 func (h *instanceHost) CreateCheckpoint(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 	return h.set.System.CreateCheckpoints(ctx, h.incarnation, sources, starts)
-}
-
-// RaiseCheckpoints implements ingest.Host.
-func (h *instanceHost) RaiseCheckpoints(ctx context.Context, next map[offsets.Source]int64) error {
-	return h.set.System.RaiseCheckpoints(ctx, h.incarnation, next)
 }
 
 // Checkpoint implements ingest.Host.

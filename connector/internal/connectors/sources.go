@@ -72,9 +72,6 @@ func (h *instanceHost) EarlierRuns(source offsets.Source) int64 {
 	return h.set.Catalog.Snapshot().Reached(source)
 }
 
-// KnowsPredecessors implements ingest.Host.
-func (h *instanceHost) KnowsPredecessors() bool { return true }
-
 // Predecessor implements ingest.Host.
 func (h *instanceHost) Predecessor(own offsets.Source) (furthest int64, found bool) {
 	for _, k := range h.set.Catalog.Snapshot().ConnectorsOf(h.connector.Table) {

@@ -25,7 +25,6 @@ import (
 	"nyala/connector/internal/remedytest"
 	"nyala/connector/load"
 	"nyala/ingest"
-	"nyala/offsets"
 )
 
 const (
@@ -303,7 +302,9 @@ func TestSumsContinueAtEndOfTruncatedLog(t *testing.T) {
 	withSums(t, func(c *sums) {
 		c.SetDesired(catalog.Paused)
 		n := c.Nodes["n1"] // the broker cannot truncate a log, so the checkpoint is raised instead
-		c.Must(n.System.RaiseCheckpoints(c.T.Context(), 0, map[offsets.Source]int64{n.Catalog.Checkpoints()[0].Source: 9}))
+		raised := catalog.Checkpoint{Source: n.Catalog.Checkpoints()[0].Source, Next: 9}
+		_, err := n.System.Propose(c.T.Context(), catalog.RaiseCheckpoints{Checkpoints: []catalog.Checkpoint{raised}})
+		c.Must(err)
 		c.wantNoSeek(api.SeekRequest{To: api.SeekEarliest, Force: true}, countsTwice)
 		c.Seek(api.SeekRequest{To: api.SeekLatest, Force: true})
 		c.produce(addOne)

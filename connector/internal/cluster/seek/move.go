@@ -68,10 +68,7 @@ func checkVotes(ctx context.Context, record position.Record, kafka string) error
 // findMove searches the logs for the stored records, if the seek leaves their topics. Otherwise it
 // returns nil. A seek to other positions than the mirror's continues even if the search fails.
 func (s *Server) findMove(ctx context.Context, k *catalog.Connector, t targets, o ingest.Options, logs *ingest.Logs) (*mirror, error) {
-	record, ok := o.Host.Positions().(position.Record)
-	if !ok {
-		return nil, nil
-	}
+	record := o.Host.Positions().(position.Record)
 	if logs.Kafka != k.Kafka {
 		if err := checkVotes(ctx, record, logs.Kafka); err != nil {
 			return nil, err

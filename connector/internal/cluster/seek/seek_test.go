@@ -17,6 +17,7 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/remedytest"
+	"nyala/ingest"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -228,7 +229,7 @@ func TestSeekRejectsEarlierOwners(t *testing.T) {
 			t.Fatalf("the checkpoints add up to %d after a rewind of all partitions", below)
 		}
 		source := c.Nodes["n1"].Catalog.Checkpoints()[0].Source
-		if old.Host.RaiseCheckpoints(t.Context(), map[offsets.Source]int64{source: 5}) == nil {
+		if _, err := old.Host.Positions().Raise(t.Context(), []ingest.Checkpoint{{Source: source, Next: 5}}); err == nil {
 			t.Error("an earlier run raised a checkpoint")
 		}
 		if _, err := old.Host.BeginTruncation(t.Context(), source, 5); err == nil {

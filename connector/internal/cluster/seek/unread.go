@@ -51,7 +51,8 @@ func (s *Server) leaveUnread(ctx context.Context, view *catalog.Snapshot, k *cat
 		return err
 	}
 	defer logs.Close()
-	if record, ok := o.Host.Positions().(position.Record); ok && logs.Kafka != k.Kafka {
+	if logs.Kafka != k.Kafka {
+		record := o.Host.Positions().(position.Record)
 		if err := checkVotes(ctx, record, logs.Kafka); err != nil { // the other nodes may still read up to the cut
 			return err
 		}

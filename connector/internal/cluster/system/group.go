@@ -250,15 +250,3 @@ func (s *Group) CreateCheckpoints(ctx context.Context, incarnation uint32, sourc
 	}
 	return r.Values, err
 }
-
-// RaiseCheckpoints advances the checkpoints of sources. It never moves one back.
-func (s *Group) RaiseCheckpoints(ctx context.Context, incarnation uint32, next map[offsets.Source]int64) error {
-	c := catalog.RaiseCheckpoints{}
-	for source, at := range next {
-		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, incarnation), Next: at})
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
-	defer cancel()
-	_, err := s.Propose(ctx, c)
-	return err
-}

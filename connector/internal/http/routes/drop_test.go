@@ -16,9 +16,10 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
-	"nyala/offsets"
+	"nyala/ingest"
 	"nyala/store/schema"
 )
 
@@ -40,9 +41,9 @@ func TestDropUnderLoad(t *testing.T) {
 				view := c.Nodes["n1"].Catalog.Snapshot()
 				old, _ := view.Table("events")
 
-				late := map[offsets.Source]int64{}
+				var late []ingest.Checkpoint
 				for _, k := range c.Nodes["n1"].Catalog.Checkpoints() {
-					late[k.Source] = k.Next + 1000
+					late = append(late, ingest.Checkpoint{Source: k.Source, Next: k.Next + 1000})
 				}
 
 				var ended atomic.Bool
@@ -63,7 +64,8 @@ func TestDropUnderLoad(t *testing.T) {
 					before := awaitConnector(c, "n1", "app", 0)
 					c.DropNow("n1", "events")
 					awaitConnector(c, "n1", "app", before.InForce().Version+1)
-					if err := c.Nodes["n1"].System.RaiseCheckpoints(t.Context(), before.Life, late); err == nil {
+					record := position.Record{System: c.Nodes["n1"].System, Incarnation: before.Life}
+					if _, err := record.Raise(t.Context(), late); err == nil {
 						t.Error("a checkpoint of the old connector counts for the new one")
 					}
 				}
