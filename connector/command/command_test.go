@@ -108,7 +108,7 @@ func TestUsageErrors(t *testing.T) {
 		{"scan a --at yesterday", `--at "yesterday": want a time, as '2026-11-20 10:00'`},
 		{"scan a --where tenant=", "want a value after ="},
 		{"scan a --limit 0x3", "want an integer"},
-		{"scan a --at 2026", "for the year write 1767225600000000"},
+		{"scan a --at 2026", "a number is microseconds"},
 		{"scan a --count --limit 3", "count"},
 		{"scan a --group-by x --count", "group-by"},
 		{"scan a --aggregate count --follow", "aggregate"},

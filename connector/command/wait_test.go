@@ -64,7 +64,7 @@ func TestWaitChecksOnce(t *testing.T) {
 		{"events|--through|now|--export|", exitUsage, "", "--export is empty"},
 		{"events", exitUsage, "", "pass --through TIME"},
 		{"events|--through|{{ ts }}", exitUsage, "", "want a time"},
-		{"events|--through|1799060400", exitUsage, "", "for this many seconds write"},
+		{"events|--through|1799060400", exitUsage, "", "a number is microseconds"},
 		{"events|--through|0", exitUsage, "", "after 1970"},
 		{"events|--through|now|--timeout|-1s", exitUsage, "", "negative"},
 		{"events|--through|now|--token-file|missing", exitUsage, "", "--token-file"},

@@ -72,7 +72,7 @@ func openLink(ctx context.Context, manifest string, o place.Options) (l link, er
 	text, err := place.Read(ctx, l.dir, l.name)
 	switch {
 	case err != nil:
-	case json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &l.ExportManifest) != nil || l.Format == 0:
+	case json.Unmarshal(text, &l.ExportManifest) != nil || l.Format == 0:
 		err = fmt.Errorf("%s is not an export manifest", manifest)
 	case l.Format > api.ExportChangesFormat:
 		err = fmt.Errorf("%s has format %d: a newer nyala wrote it", manifest, l.Format)

@@ -7,6 +7,9 @@ import (
 	"io"
 	"net/http"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"nyala/connector/web"
 )
 
@@ -30,8 +33,12 @@ func (r *Reader) withBody(req *http.Request, limit, factor int64, serve func(bod
 	}
 	if int64(len(body)) > limit {
 		return web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body exceeds %d MiB: send fewer keys or values", limit/mib)
-	} else if err != nil {
+	}
+	if err == nil {
+		body, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), body)
+	}
+	if err != nil {
 		return web.BadRequest("the body is incomplete: %v", err)
 	}
-	return serve(bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff"))))
+	return serve(bytes.TrimSpace(body))
 }

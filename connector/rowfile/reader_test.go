@@ -126,7 +126,7 @@ func TestText(t *testing.T) {
 		{file: "id;price\n1;1.234", want: "2:1|1.234|EOF"},
 		{file: zstdCSV, want: "2:1|EOF"},
 		{file: zstdCSV, want: "the text is compressed with zstd", options: Options{Format: CSV}},
-		{file: "\xfd7zXZ\x00\x00\x04", want: "the file is compressed with xz"},
+		{file: "\xfd7zXZ\x00\x00\x04", want: "line 1: the text is not UTF-8"},
 		{file: `{"day": -86400000,"id":86400000}`, want: `1:{"day": "1969-12-31","id":86400000}EOF`, options: Options{DayLength: 864e5}},
 		{file: `{"day":86400001}`, want: `1:{"day":86400001}EOF`, options: Options{DayLength: 86_400_000}},
 		{file: `{"day":86400}`, want: `1:{"day":86400}EOF`, options: Options{DayLength: 86_400}},

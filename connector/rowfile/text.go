@@ -24,6 +24,7 @@ import (
 // GzipMagic starts a gzip stream.
 const GzipMagic = "\x1f\x8b"
 
+// byteOrderMark starts a line wherever files were concatenated.
 const byteOrderMark = "\ufeff"
 
 // lines reads text line by line.
@@ -31,6 +32,9 @@ type lines struct {
 	in     *bufio.Scanner
 	number int64 // of the last line read
 	again  bool  // next returns the last line again
+	// searched is how many bytes of the next line have no line break. The text arrives in small pieces,
+	// so searching a long line from its start each time would take quadratic time.
+	searched int
 }
 
 func (r *Reader) openText(raw *io.SectionReader, head []byte) error {
@@ -38,12 +42,12 @@ func (r *Reader) openText(raw *io.SectionReader, head []byte) error {
 	if err != nil {
 		return err
 	}
-	if file, err = asUTF8(bufio.NewReaderSize(file, 16), r.options.Encoding); err != nil {
+	if file, err = asUTF8(file, r.options.Encoding); err != nil {
 		return err
 	}
 	l := &lines{in: bufio.NewScanner(file)}
 	l.in.Buffer(make([]byte, min(raw.Size()+1, 64<<10)), api.WriteBytesMax)
-	l.in.Split(splitLines)
+	l.in.Split(l.split)
 	first, err := l.nextFilled()
 	if err != nil && err != io.EOF {
 		return err
@@ -66,10 +70,6 @@ func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
 	is := func(magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
 	zstandard, bzip := is("\x28\xb5\x2f\xfd"), is("BZh") && bytes.HasSuffix(head, []byte("1AY&"))
 	switch {
-	case is("PK\x03\x04"), is("\xd0\xcf\x11\xe0"):
-		return nil, errors.New("got a workbook or a zip archive: save the sheet as CSV, or unpack the archive")
-	case is("\xfd7zXZ\x00"), is("\x04\x22\x4d\x18"):
-		return nil, errors.New("the file is compressed with xz or lz4: decompress it, or use gzip, zstd or bzip2")
 	case is(GzipMagic):
 		return gzip.NewReader(file)
 	case (zstandard || bzip) && r.Format != "":
@@ -84,32 +84,36 @@ func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
 
 // asUTF8 decodes text by its byte order mark, or else by the named encoding. UTF-8 is passed
 // through, because a decoder would silently replace invalid bytes.
-func asUTF8(in *bufio.Reader, name string) (io.Reader, error) {
-	head, _ := in.Peek(3) // an error recurs when the first line is read
-	if bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff")) {
-		return transform.NewReader(in, unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()), nil
+func asUTF8(in io.Reader, name string) (io.Reader, error) {
+	var named transform.Transformer = transform.Nop
+	if name != "" && fold(name) != "utf8" {
+		e, err := ianaindex.IANA.Encoding(name)
+		if err != nil || e == nil {
+			return nil, fmt.Errorf("got the encoding %q, want one such as windows-1252, latin1, utf-16le or shift_jis", name)
+		}
+		named = e.NewDecoder()
 	}
-	if name == "" || fold(name) == "utf8" || string(head) == byteOrderMark {
-		return in, nil
-	}
-	e, err := ianaindex.IANA.Encoding(name)
-	if err != nil || e == nil {
-		return nil, fmt.Errorf("got the encoding %q, want one such as windows-1252, latin1, utf-16le or shift_jis", name)
-	}
-	return transform.NewReader(in, e.NewDecoder()), nil
+	return transform.NewReader(in, unicode.BOMOverride(named)), nil
 }
 
-// splitLines splits after LF, CRLF and CR, and keeps the line endings.
-func splitLines(data []byte, atEOF bool) (int, []byte, error) {
-	end := indexLineBreak(data) + 1
-	switch {
-	case len(data) == 0, !atEOF && (end == 0 || end == len(data) && data[end-1] == '\r'):
+// split splits after LF, CRLF and CR, and keeps the line endings.
+func (l *lines) split(data []byte, atEOF bool) (int, []byte, error) {
+	end := len(data)
+	at := indexLineBreak(data[l.searched:])
+	if at >= 0 {
+		end = l.searched + at + 1
+	}
+
+	// A CR at the end of the data may be the first half of a line ending.
+	isComplete := at >= 0 && (end < len(data) || data[end-1] == '\n')
+	if len(data) == 0 || (!isComplete && !atEOF) {
+		l.searched = max(0, len(data)-1)
 		return 0, nil, nil
-	case end == 0:
-		end = len(data)
-	case data[end-1] == '\r' && end < len(data) && data[end] == '\n':
+	}
+	if bytes.HasPrefix(data[end-1:], []byte("\r\n")) {
 		end++
 	}
+	l.searched = 0
 	return end, data[:end], nil
 }
 
@@ -129,9 +133,8 @@ func (l *lines) next() ([]byte, error) {
 	case !more:
 		return nil, io.EOF
 	case !utf8.Valid(l.in.Bytes()), l.number == 1 && bytes.IndexByte(l.in.Bytes(), 0) >= 0:
-		return nil, fmt.Errorf(
-			"line %d: the text is not UTF-8: save it as UTF-8, or pass its encoding to nyala load, such as --encoding windows-1252",
-			l.number)
+		return nil, fmt.Errorf("line %d: the text is not UTF-8: save it as UTF-8, or pass its encoding to nyala load, such as "+
+			"--encoding windows-1252; a workbook must be saved as CSV, and an archive must be unpacked", l.number)
 	}
 	return l.in.Bytes(), nil
 }

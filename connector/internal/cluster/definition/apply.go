@@ -5,7 +5,6 @@ package definition
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -29,7 +28,7 @@ const (
 // ServeApply validates a definition, stores it as the next revision, and responds with the plan.
 func (s *Server) ServeApply(w http.ResponseWriter, r *http.Request) error {
 	var req api.ApplyRequest
-	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
+	body := web.JSONBody(w, r, requestBytesMax)
 	body.DisallowUnknownFields()
 	if err := body.Decode(&req); err != nil {
 		return web.BadRequest(`want a JSON object of at most 4 MiB, such as {"text": "tables: ..."}: %v`, err)

@@ -6,7 +6,6 @@ package seek
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -159,7 +158,7 @@ func (s *Server) ServeCheckpoints(w http.ResponseWriter, r *http.Request) error 
 // ServeSeek takes an api.SeekRequest, and responds with an api.SeekPlan.
 func (s *Server) ServeSeek(w http.ResponseWriter, r *http.Request) error {
 	var req api.SeekRequest
-	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
+	body := web.JSONBody(w, r, requestBytesMax)
 	body.DisallowUnknownFields()
 	if err := body.Decode(&req); err != nil {
 		return web.BadRequest(`want a JSON object of at most 4 MiB, such as {"to": "-24h", "dry_run": true}: %v`, err)

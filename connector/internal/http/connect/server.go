@@ -4,7 +4,6 @@ package connect
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"sync"
@@ -73,7 +72,7 @@ func respond(w http.ResponseWriter, code int, body any) error {
 }
 
 func decode(w http.ResponseWriter, r *http.Request, into any, example string) error {
-	in := json.NewDecoder(http.MaxBytesReader(w, r.Body, bodyBytesMax))
+	in := web.JSONBody(w, r, bodyBytesMax)
 	in.UseNumber()
 	if err := in.Decode(into); err != nil {
 		return web.BadRequest("want at most 2 MiB of JSON such as %s: %v", example, err)

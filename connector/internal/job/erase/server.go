@@ -54,7 +54,7 @@ type Server struct {
 // ServeDelete takes an api.DeleteRequest, and responds with an api.Deletion every second.
 func (s *Server) ServeDelete(w http.ResponseWriter, req *http.Request) error {
 	q := &request{Table: req.PathValue("table"), Now: int64(s.Clocks.Times().Now)}
-	body := json.NewDecoder(http.MaxBytesReader(w, req.Body, requestBytesMax))
+	body := web.JSONBody(w, req, requestBytesMax)
 	body.DisallowUnknownFields()
 	const want = `want a JSON body of at most 256 KiB, such as {"where": ["user_id = 42"], "dry_run": true}`
 	if req.URL.RawQuery != "" {

@@ -4,7 +4,6 @@ package restore
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"path"
@@ -38,7 +37,7 @@ type Service struct {
 // ServeBegin plans a restore, and begins it unless the request is a dry run.
 func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error) {
 	var q api.RestoreRequest
-	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
+	body := web.JSONBody(w, r, requestBytesMax)
 	body.DisallowUnknownFields()
 	if err := body.Decode(&q); err != nil {
 		return web.BadRequest(`want a JSON object such as {"from": "s3://vault/tracking"}: %v`, err)
