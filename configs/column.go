@@ -3,7 +3,6 @@ package configs
 // Parsing of a column's type and default.
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -256,10 +255,9 @@ func parseDecimalDefault(v yamldoc.Value, t schema.Type, want string) (any, erro
 // parseTextDefault parses the defaults that are written as text.
 func parseTextDefault(v yamldoc.Value, t schema.Type) (any, error) {
 	if t.Kind == schema.Timestamp {
-		want := "a time in RFC 3339, such as 2026-01-31T12:00:00Z"
-		at, err := parseTime(v, want)
+		at, err := parseTime(v, "a time with its zone, such as 2026-01-31T12:00:00Z")
 		if err != nil {
-			return nil, yamldoc.Got(v, want).WithHint(cmp.Or(withoutZone(v.Text), otherDate(v.Text), sinceEpoch(v.Text)))
+			return nil, err
 		}
 		if at.Nanosecond()%1000 != 0 {
 			return nil, yamldoc.Got(v, "a time with at most six fractional digits")
@@ -270,7 +268,7 @@ func parseTextDefault(v yamldoc.Value, t schema.Type) (any, error) {
 	canonical := err == nil && strings.EqualFold(string(schema.AppendText(nil, t, parsed)), v.Text)
 	switch {
 	case !canonical && t.Kind == schema.Date:
-		return nil, yamldoc.Got(v, "a date such as 2026-01-31").WithHint(otherDate(v.Text))
+		return nil, yamldoc.Got(v, "a date such as 2026-01-31")
 	case !canonical:
 		return nil, yamldoc.Got(v, wantedTexts[t.Kind])
 	case t.Kind == schema.Date:

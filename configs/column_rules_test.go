@@ -54,7 +54,7 @@ func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {
 
 		{"props.plan", `props.a\.b.c`, ""},
 		{"props.plan", "tags.colours", ""},
-		{"props.plan", `"props['plan']"`, "write props.plan"},
+		{"props.plan", `"props['plan']"`, "names separated by dots"},
 		{"props.plan", "props", "is an entire column"},
 		{"props.plan", "context.plan", "set fields: {plan: context.plan}"},
 		{"props, type: json", "props, type: struct, fields: [{name: tier, type: string}]", "props has no field plan"},

@@ -33,9 +33,9 @@
 //
 // # Editor artifacts
 //
-// UTF-16, byte-order marks, a code fence around the file and non-breaking spaces in its structure
-// are tolerated, also in the files that it refers to. Anything that can only be accidental is an
-// error that names the cause: typographic quotes around a value, invisible characters, and merge
+// A file is UTF-8, or UTF-16 with a byte-order mark, and so are the files that it refers to.
+// Anything that can only be accidental is an error that names the cause: typographic quotes around
+// a value, non-breaking spaces and invisible characters outside of quotes, code fences and merge
 // conflict markers. Doubts returns warnings about settings that are valid but may be unintended.
 //
 // # Settings without effect
@@ -47,7 +47,7 @@
 // Files that the configuration refers to (ca_file, cert_file, key_file, password_file,
 // ${file:PATH}) are resolved relative to the configuration file's directory. A node's data
 // directory is relative to the node's working directory. In both, a leading ~ or $NAME is expanded
-// as in a shell, unless a file or directory with that literal name exists.
+// as in a shell.
 // Kafka.CurrentTLS and its siblings read the files of the kafka section again.
 //
 // # Defaults

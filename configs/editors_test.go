@@ -9,8 +9,6 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"pgregory.net/rapid"
-
 	"nyala/configs/internal/yamldoc"
 )
 
@@ -38,8 +36,7 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 	return string(b)
 }
 
-// TestSavedForms parses one configuration in the forms in which editors, shells and web pages save
-// it.
+// TestSavedForms parses one configuration in the forms in which editors and shells save it.
 func TestSavedForms(t *testing.T) {
 	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, faults := w.parse(t, "nyala.yaml", savedFile)
@@ -47,21 +44,15 @@ func TestSavedForms(t *testing.T) {
 		t.Fatal(faults)
 	}
 	for name, form := range map[string]func(string) string{
-		"byte-order mark":           func(s string) string { return "\ufeff" + s },
-		"UTF-16, little endian":     func(s string) string { return inUTF16(binary.LittleEndian, "\ufeff"+s) },
-		"UTF-16, big endian":        func(s string) string { return inUTF16(binary.BigEndian, "\ufeff"+s) },
-		"UTF-16 without its mark":   func(s string) string { return inUTF16(binary.LittleEndian, s) },
-		"line ends of Windows":      func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
-		"code fence":                func(s string) string { return "\n```yaml\n" + s + "```\n\n" },
-		"beginning of a code fence": func(s string) string { return "```\n" + s },
+		"byte-order mark":       func(s string) string { return "\ufeff" + s },
+		"UTF-16, little endian": func(s string) string { return inUTF16(binary.LittleEndian, "\ufeff"+s) },
+		"UTF-16, big endian":    func(s string) string { return inUTF16(binary.BigEndian, "\ufeff"+s) },
+		"line ends of Windows":  func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := testEnv{files: map[string]string{}}
 			for file, text := range map[string]string{"user": "ann\n", "secret": "hunter2\n"} {
-				w.files[file] = strings.ReplaceAll(form(text), "```", "")
-				if strings.Contains(name, "fence") {
-					w.files[file] = text // a password may contain anything
-				}
+				w.files[file] = form(text)
 			}
 			got, err := Parse("nyala.yaml", []byte(form(savedFile)), w.lookup, w.read)
 			if err != nil || !reflect.DeepEqual(got, want) {
@@ -71,46 +62,62 @@ func TestSavedForms(t *testing.T) {
 	}
 }
 
-// TestNoBreakSpaces checks that special spaces in the file's structure are equivalent to plain
-// ones, and that quoted ones are kept.
+func TestOtherFormsAreRejectedWithTheirCause(t *testing.T) {
+	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
+	for file, cause := range map[string]string{
+		inUTF16(binary.LittleEndian, savedFile):    "UTF-16 without a byte-order mark",
+		inUTF16(binary.BigEndian, savedFile):       "UTF-16 without a byte-order mark",
+		strings.Replace(savedFile, "é", "\xe9", 1): "Windows-1252",
+		"\n```yaml\n" + savedFile + "```\n":        "code fence",
+	} {
+		if _, err := Parse("nyala.yaml", []byte(file), w.lookup, w.read); err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("got %v, want %q", err, cause)
+		}
+	}
+}
+
+// TestNoBreakSpaces puts a special space in place of each plain one, and at the end of each line.
 func TestNoBreakSpaces(t *testing.T) {
 	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, _ := w.parse(t, "nyala.yaml", savedFile)
-	rapid.Check(t, func(rt *rapid.T) {
-		blank := rapid.SampledFrom([]rune{' ', '\u00a0', '\u202f', '\u2003', '\u3000'})
-		var b strings.Builder
-		quoted := false
-		for _, r := range savedFile {
-			if r == '\'' && !strings.HasSuffix(b.String(), "é") {
-				quoted = !quoted
-			}
-			if r == ' ' && !quoted {
-				r = blank.Draw(rt, "blank")
-			}
-			b.WriteRune(r)
+	for i, r := range savedFile {
+		before, after := savedFile[:i], strings.TrimPrefix(savedFile[i:], " ")
+		if (r != ' ' && r != '\n') || strings.HasSuffix(before, "'a") {
+			continue
 		}
-		got, err := Parse("nyala.yaml", []byte(b.String()), w.lookup, w.read)
-		if err != nil || !reflect.DeepEqual(got, want) {
-			rt.Fatalf("got %+v and %v\n%s", got, err, b.String())
+		line := strings.Count(before, "\n") + 1
+		inComment := strings.Contains(before[strings.LastIndexByte(before, '\n')+1:], "#")
+		for _, special := range []string{"\u00a0", "\u202f", "\u3000"} {
+			got, faults := w.parse(t, "nyala.yaml", before+special+after)
+			if inComment && !reflect.DeepEqual(got, want) {
+				t.Errorf("got %+v and %v for %q in a comment", got, faults, special)
+			}
+			if !inComment && (len(faults) != 1 || faults[0].Line != line || !strings.Contains(faults[0].Message, "special space")) {
+				t.Errorf("got %v, want the %q in line %d, after %q", faults, special, line, before[max(0, i-20):])
+			}
 		}
-	})
+	}
+
+	block := strings.Replace(savedFile, "{name: note, type: string, default: 'a b'}",
+		"name: note\n        type: string\n        default: >- # a comment\n          a\u00a0b", 1)
+	if c, faults := w.parse(t, "nyala.yaml", block); faults != nil || c.Tables[0].Columns[1].Default != "a\u00a0b" {
+		t.Errorf("got %v and %v, want the text as it is in a block scalar", c, faults)
+	}
 	c, faults := w.parse(t, "nyala.yaml", strings.Replace(savedFile, "'a b'", "'a\u00a0b '", 1))
 	if faults != nil || c.Tables[0].Columns[1].Default != "a\u00a0b " {
 		t.Errorf("got %v and %v, want the text as it is in quotes", c, faults)
 	}
 }
 
-// TestOtherPaths checks that paths in other notations are rejected, with a hint in our notation.
-func TestOtherPaths(t *testing.T) {
-	for path, want := range map[string]string{
-		"$.user.id": "write user.id", "$['user']['a.b']": `write user.a\.b`, `$["id"]`: "write id", "/user/id": "write user.id",
-		"/a~1b/c.d": `write a/b.c\.d`,
-		".user.id":  "write user.id", "user[0].id": "array", "items[*]": "array", "a.*.b": "array", "$.a[2]": "array",
-		"user.id": "", `a\.b`: "", "soap:Body": "", "_id.$oid": "", "a/b": "", "$type": "",
-	} {
-		_, err := parsePath(yamldoc.Value{Text: path})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", path, err, want)
+func TestPathsInOtherNotationsAreRejected(t *testing.T) {
+	for _, path := range []string{"$.user.id", "$['user']['a.b']", `$["id"]`, "/user/id", ".user.id", "user[0].id", "items[*]", "a.*.b"} {
+		if _, err := parsePath(yamldoc.Value{Text: path}); err == nil || !strings.Contains(err.Error(), "such as user.id") {
+			t.Errorf("%s: got %v, want an error with an example", path, err)
+		}
+	}
+	for _, path := range []string{"user.id", `a\.b`, "soap:Body", "_id.$oid", "a/b", "$type"} {
+		if !IsPath(path) {
+			t.Errorf("%s is rejected", path)
 		}
 	}
 }
@@ -131,8 +138,7 @@ func TestDoubts(t *testing.T) {
 	}
 }
 
-// TestDataFolder checks that ~ and $NAME expand as in a shell, unless a directory has that literal
-// name.
+// TestDataFolder checks that ~ and $NAME expand as in a shell.
 func TestDataFolder(t *testing.T) {
 	t.Chdir(t.TempDir())
 	env := testEnv{env: map[string]string{"HOME": "/home/ann", "DATA": "/srv/"}}.lookup
@@ -150,8 +156,18 @@ func TestDataFolder(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join("~", "nyala"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := (ClusterNode{Data: "~/nyala"}).DataFolder(env); err != nil || got != "~/nyala" {
-		t.Errorf("got %q and %v, want the directory that is there", got, err)
+	if got, err := (ClusterNode{Data: "~/nyala"}).DataFolder(env); err != nil || got != "/home/ann/nyala" {
+		t.Errorf("got %q and %v, although the directory with the literal name has no data", got, err)
+	}
+
+	if err := os.WriteFile(filepath.Join("~", "nyala", "node.json"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := (ClusterNode{Data: "~/nyala"}).DataFolder(env); err == nil || !strings.Contains(err.Error(), "write ./~/nyala") {
+		t.Errorf("got %q and %v, want an error that says how to use the data", got, err)
+	}
+	if got, err := (ClusterNode{Data: "./~/nyala"}).DataFolder(env); err != nil || got != "./~/nyala" {
+		t.Errorf("got %q and %v, want the directory with the data", got, err)
 	}
 }
 

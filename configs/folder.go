@@ -33,29 +33,28 @@ func expandPath(path string, env func(string) (string, bool)) (string, error) {
 }
 
 // DataFolder returns the node's data directory on this machine: Data, with a leading ~ or $NAME
-// expanded as in a shell. If a directory with the literal name exists, it is used instead, because
-// earlier releases did not expand the path.
+// expanded as in a shell.
 func (n ClusterNode) DataFolder(env func(string) (string, bool)) (string, error) {
-	if _, err := os.Stat(n.Data); err == nil {
-		return n.Data, nil
+	expanded, err := expandPath(n.Data, env)
+	if expanded == n.Data {
+		return expanded, nil
 	}
-	return expandPath(n.Data, env)
+
+	// Release 0.1.0 did not expand the path. Its node must not start empty in another directory.
+	if _, missing := os.Stat(filepath.Join(n.Data, "node.json")); missing == nil {
+		return "", fmt.Errorf("configs: the node's data is in a directory with the literal name %q: write ./%s to keep using it",
+			n.Data, n.Data)
+	}
+	return expanded, err
 }
 
-// parseDirectory accepts a directory unchanged, but rejects file:// URLs and %NAME% variables.
+// notDirectoryPattern matches a URL of a file, and a variable of Windows. Either would otherwise be
+// taken for a relative path.
+var notDirectoryPattern = regexp.MustCompile(`^(file://|%[A-Za-z_][A-Za-z0-9_()]*%)`)
+
 func parseDirectory(v yamldoc.Value) (string, error) {
-	text, err := parseText(v)
-	if err != nil {
-		return "", err
+	if notDirectoryPattern.MatchString(v.Text) {
+		return "", yamldoc.Got(v, "a directory such as /var/lib/nyala or ${env:DATA}/nyala")
 	}
-	p := yamldoc.Got(v, "a directory such as /var/lib/nyala")
-	if rest, found := strings.CutPrefix(text, "file://"); found {
-		p.Hint = "write " + rest
-		return "", p
-	}
-	if match := regexp.MustCompile(`^%([A-Za-z_][A-Za-z0-9_()]*)%`).FindStringSubmatch(text); match != nil {
-		p.Hint = fmt.Sprintf("write ${env:%s} for the variable, or ./%s for a directory of this name", match[1], text)
-		return "", p
-	}
-	return text, nil
+	return parseText(v)
 }

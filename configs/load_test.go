@@ -282,7 +282,7 @@ func TestOverride(t *testing.T) {
 			Override("node.memry", "1GiB"))
 		got := faults.Error()
 		for _, want := range []string{
-			`--memory: node: memory: got "3GB", want a size such as 256MiB or 4GiB; did you mean "3GiB"?`,
+			`--memory: node: memory: got "3GB", want a size such as 256MiB or 4GiB`,
 			`--durability: node: durability: got "never", want fsync or page_cache`,
 			`node.memry: this key cannot be overridden; did you mean "node.memory"?`,
 		} {

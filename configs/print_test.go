@@ -308,8 +308,7 @@ func drawConnector(t *rapid.T, number int, known []Table) Connector {
 		switch rapid.IntRange(0, 2).Draw(t, "source") {
 		case 0:
 			path := escapeName(oneLine.Filter(func(s string) bool {
-				_, other := otherPath(escapeName(s) + "." + escapeName(s))
-				return other == ""
+				return IsPath(escapeName(s) + "." + escapeName(s))
 			}).Draw(t, "path"))
 			f := Field{Column: column.Name, Path: path + "." + path}
 			if column.Type.kind() == schema.Timestamp {

@@ -3,7 +3,6 @@ package configs
 // The YAML reader, with the state that reading a configuration adds to it.
 
 import (
-	"errors"
 	"io/fs"
 	"path/filepath"
 
@@ -44,16 +43,14 @@ func newReader(src *yamldoc.Source, env func(string) (string, bool), readFile fu
 		readFile = func(string) ([]byte, error) { return nil, fs.ErrNotExist }
 	}
 	readRelative := func(written string) ([]byte, error) {
-		name := written
-		if !filepath.IsAbs(name) {
+		name, err := expandPath(written, env)
+		if err != nil {
+			return nil, err
+		}
+		if name == written && !filepath.IsAbs(name) {
 			name = filepath.Join(filepath.Dir(src.Name), name)
 		}
-		data, err := readFile(name)
-		expanded, expandErr := expandPath(written, env)
-		if errors.Is(err, fs.ErrNotExist) && expandErr == nil && expanded != written {
-			return readFile(expanded)
-		}
-		return data, err
+		return readFile(name)
 	}
 	return &reader{Reader: yamldoc.NewReader(src, fileSchema, yamldoc.Resolver{Env: env, ReadFile: readRelative})}
 }

@@ -26,7 +26,7 @@ connectors: [{name: k, topics: [x], table: t, %s}]
 		`rows: data, fields: {b: $.data.x}`:                                              `write "x"`,
 		`rows: data, fields: {b: data.x}`:                                                `write "x"`,
 		`rows: data, drop_fields: [data.b]`:                                              `write "b"`,
-		`rows: ".", fields: {b: $.db}`:                                                   "write db",
+		`rows: ".", fields: {b: $.db}`:                                                   "a path has no prefix",
 		`rows: "x[].y[].z", fields: {b: "$.x[].y[].f"}, drop_fields: ["$.x[].y[].f.ip"]`: "",
 		`rows: "x[*].y[*]"`:                                                              `write "x[].y"`,
 		`rows: "[].y"`:                                                                   "a field name before each []",

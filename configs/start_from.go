@@ -3,7 +3,6 @@ package configs
 // A connector's start_from.
 
 import (
-	"cmp"
 	"time"
 
 	"nyala/configs/internal/yamldoc"
@@ -70,18 +69,17 @@ func parseStartFrom(v yamldoc.Value) (StartFrom, error) {
 	if v.Text == string(StartEarliest) || v.Text == string(StartLatest) {
 		return StartFrom{At: StartPosition(v.Text)}, nil
 	}
-	want := "earliest, latest, a time in RFC 3339 such as 2026-01-31T12:00:00Z, or a list of TOPIC:PARTITION:OFFSET"
+	want := "earliest, latest, a time with its zone such as 2026-01-31T12:00:00Z, or a list of TOPIC:PARTITION:OFFSET"
 	if at, err := parseTime(v, want); err == nil {
 		return StartFrom{At: StartAtTime, Time: at}, nil
 	}
 
 	// A time without a zone, such as 2026-01-31T12:00:00, also has the form of a position.
-	p := yamldoc.Got(v, want)
-	p.Hint = cmp.Or(yamldoc.Suggest(v.Text, []string{string(StartEarliest), string(StartLatest)}), withoutZone(v.Text))
-	if position, ok := startoffsets.Parse(v.Text); ok && p.Hint == "" {
+	_, notTime := time.Parse("2006-01-02T15:04:05", v.Text)
+	if position, ok := startoffsets.Parse(v.Text); ok && notTime != nil {
 		return StartFrom{At: StartAtOffsets, Offsets: position.String()}, nil
 	}
-	return StartFrom{}, p
+	return StartFrom{}, yamldoc.Got(v, want).WithHint(yamldoc.Suggest(v.Text, []string{string(StartEarliest), string(StartLatest)}))
 }
 
 func parseStartOffset(v yamldoc.Value) (startoffsets.Position, error) {

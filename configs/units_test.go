@@ -23,19 +23,15 @@ func TestUnits(t *testing.T) {
 			t.Errorf("%s: got %s, %v, want %s", text, got, err, want)
 		}
 	}
-	for text, hint := range map[string]string{
-		"4GB": "4GiB", "4G": "4GiB", "512mb": "512MiB", "4 GiB": "4GiB", "4 gb": "4GiB", "": "", "GiB": "", "4": "", "-1GiB": "",
-		"1.5GiB": "", "1GiB1MiB": "", "1h": "", "4XB": "",
-	} {
-		_, err := parseSize(yamldoc.Value{Text: text})
-		checkUnitHint(t, text, err, hint)
+	for _, text := range []string{"4GB", "4G", "512mb", "4 GiB", "", "GiB", "4", "-1GiB", "1.5GiB", "1GiB1MiB", "1h", "4XB"} {
+		if _, err := parseSize(yamldoc.Value{Text: text}); err == nil || !strings.Contains(err.Error(), "such as 256MiB") {
+			t.Errorf("%q: got %v, want an error with an example", text, err)
+		}
 	}
-	for text, hint := range map[string]string{
-		"1 day": "1d", "2weeks": "14d", "1w": "7d", "3 hours": "3h", "10min": "10m", "1H30Min": "1h30m", "1ns": "", "1GiB": "", "1y": "",
-		"h": "", "1h 30": "",
-	} {
-		_, err := parseDuration(yamldoc.Value{Text: text})
-		checkUnitHint(t, text, err, hint)
+	for _, text := range []string{"1 day", "1w", "10min", "1H30Min", "1ns", "1GiB", "1y", "h", "1h 30", "1h30"} {
+		if _, err := parseDuration(yamldoc.Value{Text: text}); err == nil || !strings.Contains(err.Error(), "such as 90s") {
+			t.Errorf("%q: got %v, want an error with an example", text, err)
+		}
 	}
 	for _, text := range []string{"8388608TiB", "99999999999999999999B"} {
 		if _, err := parseSize(yamldoc.Value{Text: text}); err == nil || !strings.Contains(err.Error(), "smaller") {
@@ -46,13 +42,6 @@ func TestUnits(t *testing.T) {
 		if _, err := parseDuration(yamldoc.Value{Text: text}); err == nil || !strings.Contains(err.Error(), "smaller") {
 			t.Errorf("%s: got %v", text, err)
 		}
-	}
-}
-
-func checkUnitHint(t *testing.T, text string, err error, hint string) {
-	t.Helper()
-	if p, ok := err.(yamldoc.Problem); !ok || hint == "" && p.Hint != "" || hint != "" && p.Hint != yamldoc.DidYouMean(hint) {
-		t.Errorf("%q: got %v, want a problem with the hint %q", text, err, hint)
 	}
 }
 

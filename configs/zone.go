@@ -22,11 +22,7 @@ var zoneText string
 // zoneOffsetMax is the largest UTC offset in use, in hours.
 const zoneOffsetMax = 14
 
-var (
-	zoneOffset  = regexp.MustCompile(`^([+-])([0-9]{1,2})(?::?([0-9]{2}))?$`)
-	zonePrefix  = regexp.MustCompile(`^(?i:UTC|GMT) ?([+-])`)
-	zoneLetters = regexp.MustCompile(`^[A-Z]{2,5}$`)
-)
+var zoneOffset = regexp.MustCompile(`^([+-])([0-9]{1,2})(?::?([0-9]{2}))?$`)
 
 // parseZone parses a time zone name, or a UTC offset, which it returns as +HH:MM. Empty text means
 // no zone.
@@ -37,15 +33,16 @@ func parseZone(v yamldoc.Value) (string, error) {
 	if zone, ok := offsetZone(v.Text); ok {
 		return zone, nil
 	}
-	p := yamldoc.Got(v, "a time zone such as Europe/Berlin, UTC or +02:00")
-	if !v.IsText() {
-		return "", p
-	}
 	names := strings.Fields(zoneText)
 	if _, known := slices.BinarySearch(names, v.Text); known {
 		return v.Text, nil
 	}
-	p.Hint = zoneHint(v.Text, names)
+
+	// The name that is nearest to an abbreviation would be that of another zone.
+	p := yamldoc.Got(v, "a time zone such as Europe/Berlin, UTC or +02:00")
+	if strings.Contains(v.Text, "/") {
+		p.Hint = yamldoc.Suggest(v.Text, names)
+	}
 	return "", p
 }
 
@@ -64,25 +61,4 @@ func offsetZone(text string) (zone string, ok bool) {
 		return "UTC", true
 	}
 	return fmt.Sprintf("%s%02d:%02d", m[1], hours, minutes), minutes < 60 && hours*60+minutes <= zoneOffsetMax*60
-}
-
-// zoneHint returns a suggestion for an invalid zone.
-func zoneHint(text string, names []string) string {
-	if strings.EqualFold(text, "local") {
-		return "it could differ between nodes, so name the zone"
-	}
-	if m := zonePrefix.FindStringSubmatch(text); m != nil {
-		if zone, ok := offsetZone(m[1] + text[len(m[0]):]); ok {
-			return yamldoc.DidYouMean(zone)
-		}
-	}
-	for _, name := range names { // only the city was given
-		if _, city, found := strings.Cut(name, "/"); found && yamldoc.Fold(city) == yamldoc.Fold(text) {
-			return yamldoc.DidYouMean(name)
-		}
-	}
-	if zoneLetters.MatchString(text) {
-		return "an abbreviation can be ambiguous, so use a Region/City name"
-	}
-	return yamldoc.Suggest(text, names)
 }

@@ -56,44 +56,28 @@ func relative(text string, now time.Time) (time.Time, bool) {
 	return now.Add(-d), err == nil
 }
 
-// units are the other common units of epoch times, with their ratios to a microsecond.
-var units = []struct {
-	name         string
-	times, fewer int64
-}{{"seconds", 1e6, 1}, {"milliseconds", 1e3, 1}, {"nanoseconds", 1, 1e3}}
-
 // checkUnit rejects a number that is implausible as microseconds, but plausible in another unit or
-// as a date. A comparison with it would match all rows or none.
+// as a date. A comparison with it would match all rows or none. Other small numbers are accepted,
+// because stored conditions may have them.
 func checkUnit(n int64, text string) error {
-	at := func(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
-	if y := at(n).Year(); (y > 1970 && y <= 9999) || n <= 0 {
+	year := time.UnixMicro(n).UTC().Year()
+	if n <= 0 || (year > 1970 && year <= 9999) {
 		return nil
 	}
-	wrong := func(unit string, t time.Time) error {
-		return fmt.Errorf("a number is microseconds since 1970, which is %s here; for %s write %d, or '%s'",
-			at(n).Format("the year 2006"), unit, t.UnixMicro(), t.Format(time.RFC3339Nano))
+
+	const digits = "20060102150405" // of a time, of which those of a year or a date are a prefix
+	isDate := false
+	if len(text) == 4 || len(text) == 8 || len(text) == len(digits) {
+		t, err := time.Parse(digits[:len(text)], text)
+		isDate = err == nil && plausible(t)
 	}
-	//nyala:allow order at most one layout has the length of the text
-	for layout, what := range map[string]string{"2006": "the year", "20060102": "this date", "20060102150405": "this time"} {
-		if t, err := time.Parse(layout, text); err == nil && plausible(t) {
-			return wrong(what, t)
-		}
+	if year == 1970 && !isDate && !plausible(time.Unix(n, 0)) && !plausible(time.UnixMilli(n)) {
+		return nil
 	}
-	for _, u := range units {
-		if n > (1<<63-1)/u.times {
-			continue
-		}
-		if t := at(n * u.times / u.fewer); plausible(t) {
-			return wrong("this many "+u.name, t)
-		}
-	}
-	if n > 0 && at(n).Year() > 9999 {
-		return fmt.Errorf("a number is microseconds since 1970, and this one is beyond the year 9999")
-	}
-	return nil
+	return fmt.Errorf("a number is microseconds since 1970, which is the year %d here: write a time such as '2026-11-20 10:00'", year)
 }
 
-func plausible(t time.Time) bool { return t.Year() >= 1990 && t.Year() < 2100 }
+func plausible(t time.Time) bool { return t.UTC().Year() >= 1990 && t.UTC().Year() < 2100 }
 
 // dateOf parses a date. A time within a day compares as after that day and before the next.
 func dateOf(text string, now time.Time) (constant, error) {

@@ -85,7 +85,7 @@ var outside = map[string][]string{
 	"github.com/schollz/progressbar/v3":           {"connector"},
 	"github.com/mattn/go-isatty":                  {"connector"},
 	"github.com/yuin/goldmark":                    {"connector"},
-	"golang.org/x/text":                           {"connector"},
+	"golang.org/x/text":                           {"configs", "connector"},
 	"golang.org/x/term":                           {"connector"},
 	"net/http":                                    {"connector"},
 	"github.com/cenkalti/backoff/v4":              {"connector", "ingest", "internal"},

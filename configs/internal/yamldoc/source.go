@@ -58,16 +58,12 @@ func NewSource(name string, data []byte) *Source {
 	}
 	text := strings.ReplaceAll(DecodeText(data), "\r\n", "\n")
 	text = strings.ReplaceAll(text, "\r", "\n")
-	if !utf8.ValidString(text) {
-		src.invalid = []Located[Problem]{src.notUTF8(text)}
+	if i := indexNotText(text); i >= 0 {
+		src.invalid = []Located[Problem]{src.notUTF8(text, i)}
 		return src
 	}
-	lines := strings.Split(text, "\n")
-	dropFences(lines)
 	depth := 0
-	for i, line := range lines {
-		line = normalizeSpaces(line)
-		lines[i] = line
+	for i, line := range strings.Split(text, "\n") {
 		src.Lines = append(src.Lines, []rune(line))
 		column, p := checkLine(line, src.Lines[i], &depth)
 		if p.Message != "" {
@@ -75,7 +71,7 @@ func NewSource(name string, data []byte) *Source {
 		}
 	}
 	src.redacted = redactLines(src.Lines)
-	src.masked = mask(strings.Join(lines, "\n"))
+	src.masked = mask(text)
 	return src
 }
 
@@ -87,23 +83,27 @@ func (s *Source) Clone() *Source {
 	return &clone
 }
 
-// notUTF8 returns the only error for a file in another encoding, at its first invalid byte.
-func (s *Source) notUTF8(text string) Located[Problem] {
-	at := Position{File: s.Name, Width: 1}
-	for i, line := range strings.Split(text, "\n") {
-		s.Lines = append(s.Lines, []rune(strings.ToValidUTF8(line, "\ufffd")))
-		if at.Line > 0 || utf8.ValidString(line) {
-			continue
+// indexNotText returns the index of the first byte that is zero or not UTF-8, or -1.
+func indexNotText(text string) int {
+	for i, r := range text {
+		if r == 0 || (r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError))) {
+			return i
 		}
-		at.Line, at.Column = i+1, 1
-		for r, size := utf8.DecodeRuneInString(line); r != utf8.RuneError || size != 1; r, size = utf8.DecodeRuneInString(line) {
-			line, at.Column = line[size:], at.Column+1
-		}
-		text = line
+	}
+	return -1
+}
+
+// notUTF8 returns the only error for a file in another encoding, at the byte with an index.
+func (s *Source) notUTF8(text string, index int) Located[Problem] {
+	for line := range strings.SplitSeq(text, "\n") {
+		s.Lines = append(s.Lines, []rune(line))
 	}
 	s.redacted = redactLines(s.Lines)
-	return Located[Problem]{Problem{fmt.Sprintf("got the byte 0x%02x, want a UTF-8 file", text[0]),
-		"save it as UTF-8; it may currently be Latin-1 or Windows-1252"}, at}
+
+	before := strings.Split(text[:index], "\n")
+	at := Position{File: s.Name, Line: len(before), Column: utf8.RuneCountInString(before[len(before)-1]) + 1, Width: 1}
+	return Located[Problem]{Problem{fmt.Sprintf("got the byte 0x%02x, want a UTF-8 file", text[index]),
+		"save it as UTF-8; it may currently be Windows-1252, or UTF-16 without a byte-order mark"}, at}
 }
 
 // checkLine returns the problem that prevents a line from being parsed, and its index in
@@ -115,6 +115,9 @@ func checkLine(line string, characters []rune, depth *int) (column int, p Proble
 	}
 	if conflictMarkerPattern.MatchString(line) {
 		return 0, Problem{"got a git conflict marker", "resolve the conflict and remove the markers"}
+	}
+	if fencePattern.MatchString(line) {
+		return 0, Problem{"got a Markdown code fence", "remove everything that is not part of the configuration"}
 	}
 	if fault, column := badCharacter(line); fault != "" {
 		return column, Problem{fault, ""}
@@ -135,6 +138,12 @@ func checkLine(line string, characters []rune, depth *int) (column int, p Proble
 	}
 	return 0, Problem{}
 }
+
+// These match the lines that git and Markdown put around a configuration.
+var (
+	conflictMarkerPattern = regexp.MustCompile(`^(<<<<<<<|>>>>>>>|\|\|\|\|\|\|\|)( |$)`)
+	fencePattern          = regexp.MustCompile(`^\s*` + "```")
+)
 
 // A tab is allowed at the end of a line or in a comment. Elsewhere, YAML forbids it or the parser
 // drops it, reading M<tab>M as MM.

@@ -75,12 +75,12 @@ func SuggestOrList(written, what string, known []string) string {
 // Nearest returns the known name with the smallest edit distance to the written one, if that
 // distance is small relative to its length. The first name wins a tie.
 func Nearest(written string, known []string) string {
-	folded := Fold(written)
+	folded := fold(written)
 	if folded == "" {
 		return ""
 	}
 	for _, name := range known {
-		if Fold(name) == folded {
+		if fold(name) == folded {
 			return name
 		}
 	}
@@ -91,15 +91,15 @@ func Nearest(written string, known []string) string {
 	}
 	best, bestDistance := "", max(1, (len([]rune(folded))+1)/3)+1
 	for _, name := range known {
-		if d := distance([]rune(folded), []rune(Fold(name)), bestDistance); d < bestDistance {
+		if d := distance([]rune(folded), []rune(fold(name)), bestDistance); d < bestDistance {
 			best, bestDistance = name, d
 		}
 	}
 	return best
 }
 
-// Fold normalizes case and word separators.
-func Fold(name string) string { return strings.ToLower(separators.Replace(name)) }
+// fold normalizes case and word separators.
+func fold(name string) string { return strings.ToLower(separators.Replace(name)) }
 
 var separators = strings.NewReplacer("_", "", "-", "", " ", "", ".", "")
 

@@ -47,9 +47,9 @@ type Entry struct {
 // parseYAML returns the text's only document, or nil after reporting an error. An empty document is
 // a node of KindNull.
 func parseYAML(src *Source, text string, report func(Position, Problem)) *Node {
-	file, err := parseProtected(text)
-	if costly, ok := errors.AsType[shapeError](err); ok {
-		report(converter{src: src}.position(costly.at, ""), costly.Problem)
+	file, err := parseProtected(src, text)
+	if early, ok := errors.AsType[tokenError](err); ok {
+		report(early.at, early.Problem)
 		return nil
 	}
 	if err != nil {
@@ -78,7 +78,7 @@ func parseYAML(src *Source, text string, report func(Position, Problem)) *Node {
 }
 
 // parseProtected recovers from the panics that malformed input can cause in the YAML library.
-func parseProtected(text string) (file *ast.File, err error) {
+func parseProtected(src *Source, text string) (file *ast.File, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			file, err = nil, fmt.Errorf("the YAML parser failed: %v", r)
@@ -86,15 +86,18 @@ func parseProtected(text string) (file *ast.File, err error) {
 	}()
 	tokens := lexer.Tokenize(text)
 	if at, p := checkShape(tokens); at != nil {
-		return nil, shapeError{p, at}
+		return nil, tokenError{p, converter{src: src}.position(at, "")}
+	}
+	if at, p := findSpecialSpace(src, tokens); p.Message != "" {
+		return nil, tokenError{p, at}
 	}
 	return parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 }
 
-// shapeError is a finding of checkShape.
-type shapeError struct {
+// tokenError is a problem that is found before the tokens are parsed.
+type tokenError struct {
 	Problem
-	at *token.Token
+	at Position
 }
 
 // converter turns the library's tree into ours.
@@ -300,8 +303,6 @@ func syntaxError(src *Source, err error) (Position, Problem) {
 		at, p = c.secondColon(at)
 	case message == "',' or ']' must be specified", message == "',' or '}' must be specified":
 		p = c.notClosed(at)
-	case fencePattern.MatchString(string(src.Lines[at.Line-1])):
-		p = Problem{"got a Markdown code fence", "remove everything that is not part of the configuration"}
 	case strings.HasPrefix(message, "found invalid tag character"):
 		p = Problem{"got a tag (!), which is not supported", "text that begins with ! needs quotes"}
 	case strings.HasSuffix(message, "is a reserved character"):
@@ -317,9 +318,6 @@ func syntaxError(src *Source, err error) (Position, Problem) {
 	case p.Hint != "":
 	case strings.Contains(line, "${") && !referencePattern.MatchString(line):
 		p.Hint = "the reference ${ in this line is not closed"
-	}
-	if i, fullWidth := findFullWidth(src.Lines[at.Line-1]); fullWidth.Message != "" {
-		at.Column, at.Width, p = i+1, 1, fullWidth
 	}
 	// The parser stops at the first error, so this is the only one that the user sees.
 	p.Hint = strings.TrimPrefix(p.Hint+"; nothing else could be checked", "; ")

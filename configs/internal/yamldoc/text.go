@@ -1,133 +1,60 @@
 package yamldoc
 
-// Handling of encodings, code fences, whitespace and quotes in copied files.
+// The encoding of a file, and the characters that look like YAML's but are not.
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/goccy/go-yaml/token"
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"nyala/offsets/assert"
 )
 
-// Editors, shells and web pages alter the files that they save. Where the intent is clear, such a
-// file is read like a clean one. Characters keep their positions, so that errors show the line that
-// the user sees.
-
-// DecodeText decodes a UTF-8 or UTF-16 file, with or without a byte-order mark. Windows PowerShell
-// writes UTF-16 where other shells write UTF-8.
+// DecodeText decodes a file by its byte-order mark. Without one, it returns the bytes as they are,
+// so the caller must check that they are UTF-8.
 func DecodeText(data []byte) string {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")):
-		order, data = binary.LittleEndian, data[2:]
-	case bytes.HasPrefix(data, []byte("\xfe\xff")):
-		order, data = binary.BigEndian, data[2:]
-	case len(data) >= 4 && data[0] != 0 && data[1] == 0 && data[2] != 0 && data[3] == 0:
-		order = binary.LittleEndian
-	case len(data) >= 4 && data[0] == 0 && data[1] != 0 && data[2] == 0 && data[3] != 0:
-		order = binary.BigEndian
-	default:
-		return strings.TrimPrefix(string(data), "\ufeff")
-	}
-	units := make([]uint16, len(data)/2)
-	for i := range units {
-		units[i] = order.Uint16(data[2*i:])
-	}
-	return string(utf16.Decode(units))
+	text, _, err := transform.Bytes(encoding.BOMOverride(transform.Nop), data)
+	assert.That(err == nil, "yamldoc: decode text: %v", err)
+	return string(text)
 }
 
-// fencePattern matches a line that starts or ends a Markdown code block.
-var fencePattern = regexp.MustCompile("^\\s*(```+|~~~+)\\s*[A-Za-z0-9_+-]*\\s*$")
+// isSpecialSpace reports whether a character looks like a space, although YAML takes it for text.
+func isSpecialSpace(r rune) bool { return r != ' ' && unicode.Is(unicode.Zs, r) }
 
-// dropFences blanks the lines of a code fence that was copied along with the text.
-func dropFences(lines []string) {
-	first, last := -1, -1
-	for i, line := range lines {
-		if strings.TrimSpace(line) != "" {
-			if first < 0 {
-				first = i
-			}
-			last = i
-		}
-	}
-	for _, i := range []int{first, last} {
-		if i >= 0 && fencePattern.MatchString(lines[i]) {
-			lines[i] = ""
-		}
-	}
-}
-
-// IsSpace reports whether a character looks like a space.
-func IsSpace(r rune) bool {
-	return r == ' ' || r == '\t' || r != '\u2028' && r != '\u2029' && unicode.Is(unicode.Z, r)
-}
-
-// normalizeSpaces replaces special spaces in the YAML structure with plain ones, such as the
-// non-breaking spaces in text copied from a web page. It replaces those before and after a line, a
-// comment or a value. Spaces inside a value or in quotes are kept.
-func normalizeSpaces(line string) string {
-	if !strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII && IsSpace(r) }) {
-		return line
-	}
-	characters := []rune(line)
-	quote := rune(0)
-	before := rune(0) // the last non-blank character; 0 at the start of the line
-	for i := 0; i < len(characters); {
-		r := characters[i]
-		if !IsSpace(r) {
-			switch {
-			case quote != 0 && r == '\\' && quote == '"':
-				i++
-			case quote != 0 && r == quote:
-				quote = 0
-			case quote == 0 && (r == '"' || r == '\'') && strings.ContainsRune("\x00:-,[{", before):
-				quote = r
-			case quote == 0 && r == '#' && i > 0 && IsSpace(characters[i-1]):
-				return string(characters)
-			}
-			before = r
-			if r == '-' && strings.TrimFunc(string(characters[:i]), IsSpace) != "" {
-				before = 'x' // not a list marker
-			}
-			i++
+// findSpecialSpace returns the first special space outside of quotes, block scalars and comments.
+// Text from a web page often has non-breaking spaces, which would become part of a key or a value,
+// or change the indentation. The problem is zero if there is none.
+func findSpecialSpace(src *Source, tokens token.Tokens) (Position, Problem) {
+	inBlock := false
+	for _, tk := range tokens {
+		if tk.Type == token.CommentType {
 			continue
 		}
-		end := i
-		for end < len(characters) && IsSpace(characters[end]) {
-			end++
+		isPlain := tk.Type == token.StringType && !inBlock
+		inBlock = tk.Type == token.LiteralType || tk.Type == token.FoldedType
+		if !isPlain || !strings.ContainsFunc(tk.Value, isSpecialSpace) {
+			continue
 		}
-		if quote == 0 && (strings.ContainsRune("\x00:-,[{", before) || end == len(characters) ||
-			strings.ContainsRune(":,]}#", characters[end])) {
-			for j := i; j < end; j++ {
-				if characters[j] != '\t' {
-					characters[j] = ' '
-				}
+
+		// The text may span lines, so the space is on its first line or on a later one.
+		at := converter{src: src}.position(tk, tk.Value)
+		for i, line := range src.Lines[at.Line-1:] {
+			if column := slices.IndexFunc(line, isSpecialSpace); column >= 0 {
+				at.Line, at.Column, at.Width = at.Line+i, column+1, 1
+				break
 			}
 		}
-		i = end
+		space, _ := utf8.DecodeRuneInString(tk.Value[strings.IndexFunc(tk.Value, isSpecialSpace):])
+		return at, Problem{fmt.Sprintf("got the non-breaking or special space U+%04X, want a plain space", space),
+			"replace it throughout the file, or put the value in quotes if the character is intended"}
 	}
-	return string(characters)
-}
-
-// conflictMarkerPattern matches a git conflict marker.
-var conflictMarkerPattern = regexp.MustCompile(`^(<<<<<<<|>>>>>>>|\|\|\|\|\|\|\|)( |$)`)
-
-// fullWidthPunctuation maps the full-width punctuation of Chinese and Japanese keyboards to YAML's.
-var fullWidthPunctuation = map[rune]string{'：': ":", '，': ",", '［': "[", '］': "]", '｛': "{", '｝': "}", '＃': "#", '＂': `"`, '＇': "'"}
-
-// findFullWidth explains a syntax error by a character in the line that only resembles YAML
-// punctuation. The problem is zero if there is none.
-func findFullWidth(line []rune) (column int, p Problem) {
-	for i, r := range line {
-		if plain := fullWidthPunctuation[r]; plain != "" {
-			return i, Problem{fmt.Sprintf("got %c, want a plain %s", r, plain), fmt.Sprintf("this is the full-width character U+%04X", r)}
-		}
-	}
-	return 0, Problem{}
+	return Position{}, Problem{}
 }
 
 const (
