@@ -260,17 +260,3 @@ func (k *Claim) unlessWrittenByOthers() int64 {
 	}
 	return max(k.UnlessWritten, *k.Replayed+1)
 }
-
-// Put writes claims to their table, and returns the positions of those whose range the table
-// rejects or has dropped.
-//
-// Deprecated: its segments start at 0, which hides rows that a tablet lost. Use a ClaimWriter.
-func (w *TableWriter) Put(ctx context.Context, table string, claims []Claim) (rejected []uint32, err error) {
-	outcomes, err := (&ClaimWriter{TableWriter: *w}).Send(ctx, table, claims)
-	for i, o := range outcomes {
-		if o == ClaimUnplaced && err == nil {
-			rejected = append(rejected, uint32(i))
-		}
-	}
-	return rejected, err
-}

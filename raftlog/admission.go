@@ -31,11 +31,7 @@ const (
 	OlderCopy                         // it has lost writes that the other node saw it make
 	Duplicate                         // another process is connected with a copy of the same directory
 	OlderRelease                      // the node presents no credentials, or a format below Options.FormatMin
-
-	// Deprecated: a node without credentials is always rejected as OlderRelease.
-	Unverified
-
-	DeclaredLost // a recovery has continued without the data directory (Options.Lost)
+	DeclaredLost                      // a recovery has continued without the data directory (Options.Lost)
 )
 
 // RejectedError is a handshake that failed because of the data directory or release of one side.
@@ -231,11 +227,6 @@ func (l *Log) Hears(node, incarnation string) bool {
 	}
 	return false
 }
-
-// Dialled reports whether any other node has a connection open to this one.
-//
-// Deprecated: use Hears or Peer, which say which node.
-func (l *Log) Dialled() bool { return len(l.inbounds)+len(l.sending)+l.waiting.count() > 0 }
 
 // Rejections lists the peers whose last handshake was rejected, by name.
 func (l *Log) Rejections() []*RejectedError {

@@ -388,15 +388,12 @@ type Stats struct {
 	Transfers  int64 // leaderships given up by the watchdog
 	Elections  int64 // elections that this node started, including transfers to it
 	OverMemory int64 // times that entries from other nodes were accepted despite memory pressure
-	// Deprecated: use OverMemory, which has the same value.
-	Squeezed int64
 }
 
 // Stats returns the counters.
 func (l *Log) Stats() Stats {
 	s := Stats{WAL: l.wal.Stats(), Sent: l.counters.sent.Load(), Installed: l.counters.installed.Load(),
 		Shifted: l.counters.shifted.Load(), Transfers: l.counters.transfers.Load(), OverMemory: l.counters.overMemory.Load()}
-	s.Squeezed = s.OverMemory
 	s.Elections = l.counters.elections.Load()
 	for _, g := range l.Groups() {
 		s.Groups++

@@ -72,8 +72,8 @@ func TestFollowerWithoutMemory(t *testing.T) {
 		if got := f.group().Applied() - before; got == 0 || got > (seconds+pipelineDepth)*appendMax {
 			t.Errorf("%d large entries applied in %d s without memory", got, seconds)
 		}
-		if s := f.log.Stats(); s.OverMemory == 0 || s.Squeezed != s.OverMemory {
-			t.Errorf("got OverMemory %d and Squeezed %d, want the same positive number", s.OverMemory, s.Squeezed)
+		if s := f.log.Stats(); s.OverMemory == 0 {
+			t.Error("got no OverMemory, want a positive number")
 		}
 		close(short.over)
 		if !w.until(5*time.Second, func() bool { return f.caughtUp(l) }) {

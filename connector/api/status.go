@@ -336,11 +336,6 @@ type Offset struct {
 	Kafka      string `json:"kafka,omitempty"`       // see Connector
 }
 
-// Feed is the former name of NodeConnector.
-//
-// Deprecated: use NodeConnector.
-type Feed = NodeConnector
-
 // NodeConnector is one node's status of its share of a connector.
 type NodeConnector struct {
 	State      string            `json:"state"`

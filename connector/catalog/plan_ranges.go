@@ -66,13 +66,6 @@ func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected bo
 	return cmd, rejected
 }
 
-// PlanRanges is PlanNextRanges for as many ranges as leave the table with that many tablets awake.
-//
-// Deprecated: use PlanNextRanges. The nodes' limits bound the awake tablets.
-func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) []EnsureRange {
-	return s.PlanNextRanges(t, values, at, max(tablets/t.rangeTablets(), 2*t.crowdedAbove())-s.countAwake(t))
-}
-
 // PlanNextRanges returns the commands that create the next ranges of a backfill at once, up to most.
 // Each value is of another range. PlanRange must decide those that are left out: rejected and due
 // ranges, and those beyond a limit.

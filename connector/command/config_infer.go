@@ -125,7 +125,7 @@ func (p *program) propose(ctx context.Context, o inferOptions) (text string, _ e
 		err = ingest.EachSample(ctx, kafka, []string{o.topic}, infer.Records, func(_ int, s *ingest.Sample) (err error) {
 			unsearched, err := infer.FindSources(ctx, kafka, s)
 			if err == nil {
-				text, warnings, err = infer.ProposeWithKey(ctx, s, kafka.Registry, o.key)
+				text, warnings, err = infer.Propose(ctx, s, kafka.Registry, o.key)
 				warnings = append(warnings, unsearched...)
 			}
 			return err

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"nyala/connector"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/node"
 	"nyala/store"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -27,12 +27,12 @@ func (p *program) dumpCommand() *cobra.Command {
 		p.dumpOne("wal DIR...", "a node's write-ahead log, record by record",
 			`Prints the write-ahead log in a node's data directory, or in its wal subdirectory: segments, drains,
 and every record with its position.`,
-			func(name string, w io.Writer) error { return connector.DumpLog(files, name, w) }),
+			func(name string, w io.Writer) error { return node.DumpLog(files, name, w) }),
 		p.dumpOne("manifest PATH...", "the manifest of a tablet or of the catalog",
 			`For a tablet's directory or manifest file, prints the durable index, the ledger, and the rowsets
 with their sizes, hashes and dead row counts. For the catalog directory, prints the nodes, tables,
 tablets and checkpoints. For a node's data directory, prints all of these.`,
-			func(name string, w io.Writer) error { return connector.DumpManifest(files, name, w) }),
+			func(name string, w io.Writer) error { return node.DumpManifest(files, name, w) }),
 		p.dumpOne("rowset FILE...", "the layout of a DiskRowSet or an exported file",
 			`Prints the layout of a DiskRowSet (pass its .parquet or .keys file) or of an exported Parquet file:
 the row groups, the columns with their encodings, sizes and bounds, and the footer.`,
@@ -131,7 +131,7 @@ nothing. The exit status is 0 only if all files are intact.`,
 }
 
 func (p *program) check(dir string) error {
-	r, err := connector.CheckData(vfs.OS(), filepath.ToSlash(filepath.Clean(dir)))
+	r, err := node.CheckData(vfs.OS(), filepath.ToSlash(filepath.Clean(dir)))
 	if err != nil {
 		return err
 	}

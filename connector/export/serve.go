@@ -22,8 +22,6 @@ import (
 // Server creates snapshots on a node.
 type Server struct {
 	Reader *read.Reader
-	// Deprecated: it is not read. The catalog has the table of each connector.
-	Tables map[string]string
 	// Completeness returns what is known at the time of its call. If it is nil, snapshots have no
 	// CompleteThrough.
 	Completeness func() Completeness

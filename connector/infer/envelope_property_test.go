@@ -211,7 +211,7 @@ func TestEveryEnvelopeGivesTheSameTable(t *testing.T) {
 			for _, name := range names {
 				sample := produce(c, name, changes)
 				if name != "own" {
-					sections, _, err := infer.Propose(c.T.Context(), sample, nil)
+					sections, _, err := infer.Propose(c.T.Context(), sample, nil, nil)
 					c.Must(err)
 					c.Apply(clustertest.Adding(sections))
 				}

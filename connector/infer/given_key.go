@@ -14,7 +14,7 @@ import (
 	"nyala/store/schema"
 )
 
-// ErrKey is returned by ProposeWithKey for a key that does not fit the topic.
+// ErrKey is returned by Propose for a key that does not fit the topic.
 var ErrKey = errors.New("the key does not fit")
 
 // errOwnKey rejects a key for change events, whose deletes have only the key of their source.

@@ -43,12 +43,12 @@ func TestFollowingTheHintsGivesOneRowForEachKey(t *testing.T) {
 	const first, second = `{"order_id":1,"version":1,"status":"new"}`, `{"order_id":1,"version":2,"status":"paid"}`
 	const other = `{"order_id":2,"version":1,"status":"new"}`
 	for _, s := range []*ingest.Sample{sampleOf(first, other, second), sampleOf("1 => "+first, "3 => "+other, "1 => "+second, "3 => ")} {
-		plain, _, err := Propose(t.Context(), s, nil)
+		plain, _, err := Propose(t.Context(), s, nil, nil)
 		hint := regexp.MustCompile(`--key (\w+)`).FindStringSubmatch(plain)
 		if err != nil || hint == nil || strings.Contains(plain, "version_column") {
 			t.Fatalf("got %v\n%s\nwant a key, and no version that the offset would make idle", err, plain)
 		}
-		keyed, _, err := ProposeWithKey(t.Context(), s, nil, hint[1:])
+		keyed, _, err := Propose(t.Context(), s, nil, hint[1:])
 		if err != nil || !strings.Contains(keyed, "# version_column: version") {
 			t.Fatalf("got %v\n%s", err, keyed)
 		}
@@ -63,19 +63,19 @@ func TestFollowingTheHintsGivesOneRowForEachKey(t *testing.T) {
 func TestGivenKeyMustFitTheTopic(t *testing.T) {
 	s := sampleOf(`{"meter":7,"site":{"name":"a"},"kw":0.5}`, `{"meter":7,"site":{"name":"a"},"kw":1}`)
 	s.Records[1].Partition = 1
-	got, _, err := ProposeWithKey(t.Context(), s, nil, []string{"site.name", "meter"})
+	got, _, err := Propose(t.Context(), s, nil, []string{"site.name", "meter"})
 	for _, want := range []string{"primary_key: [site_name, meter]", "{name: meter, type: int64}", "are in several partitions"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %v\n%s\nwant %s", err, got, want)
 		}
 	}
 	for key, want := range map[string]string{"metre": "want one of meter, site_name, kw", "kw": "of type float64", "meter,meter": "twice"} {
-		_, _, err := ProposeWithKey(t.Context(), s, nil, strings.Split(key, ","))
+		_, _, err := Propose(t.Context(), s, nil, strings.Split(key, ","))
 		if !errors.Is(err, ErrKey) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", key, err, want)
 		}
 	}
-	if _, _, err := ProposeWithKey(t.Context(), sampleOf(maxwellRow("")), nil, []string{"id"}); !errors.Is(err, ErrKey) {
+	if _, _, err := Propose(t.Context(), sampleOf(maxwellRow("")), nil, []string{"id"}); !errors.Is(err, ErrKey) {
 		t.Errorf("got %v for change events", err)
 	}
 }

@@ -36,7 +36,7 @@ func TestHBaseCellsBecomeColumns(t *testing.T) {
 		hbasePut("ns:visits", "\x01salted", "url", "/b"): {"{name: row_key, type: binary}"},
 		hbasePut("users", "r1", "name", "Ann"):           {"has the HBase tables ns:visits, users, and all but ns:visits"},
 	} {
-		got, _, err := Propose(t.Context(), sampleOf(append(records, other)...), nil)
+		got, _, err := Propose(t.Context(), sampleOf(append(records, other)...), nil, nil)
 		for _, want := range wants {
 			if err != nil || !strings.Contains(got, want) || strings.Contains(got, "cf_name") {
 				t.Errorf("got %v and\n%s\nwant %s", err, got, want)
@@ -54,7 +54,7 @@ func wantProposal(t *testing.T, event func(n, millis int64) []string, wants ...s
 	for n := range int64(40) {
 		records = append(records, event(n, noon-n*60_001)...)
 	}
-	got, _, err := Propose(t.Context(), sampleOf(records...), nil)
+	got, _, err := Propose(t.Context(), sampleOf(records...), nil, nil)
 	for _, want := range append(wants, fmt.Sprintf("accepts %d of", len(records))) {
 		if text, absent := strings.CutPrefix(want, "not "); err != nil || strings.Contains(got, text) == absent {
 			t.Errorf("got %v and\n%s\nwant %s", err, got, want)

@@ -30,14 +30,9 @@ type inference struct {
 }
 
 // Propose returns the tables and connectors sections for a topic, and what the user should know
-// even without reading them. schemas may be nil.
-func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (sections string, warnings []string, err error) {
-	return ProposeWithKey(ctx, s, schemas, nil)
-}
-
-// ProposeWithKey is Propose for a table with one row for each value of some columns, unless key is empty.
-func ProposeWithKey(ctx context.Context, s *ingest.Sample, schemas *registry.Client, key []string) (sections string, warnings []string,
-	err error) {
+// even without reading them. schemas may be nil. Unless key is empty, the table has one row for each
+// value of those columns.
+func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client, key []string) (sections string, warnings []string, err error) {
 	drafts, warnings, err := (&inference{Sample: s, registry: schemas, key: key}).drafts(ctx)
 	if err != nil {
 		return "", nil, fmt.Errorf("infer: topic %s: %w", s.Topic, err)
@@ -46,14 +41,6 @@ func ProposeWithKey(ctx context.Context, s *ingest.Sample, schemas *registry.Cli
 		return combine(drafts, ""), warnings, nil
 	}
 	return drafts[0].text(), warnings, nil
-}
-
-// Sections is Propose without the warnings.
-//
-// Deprecated: use [Propose].
-func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (string, error) {
-	sections, _, err := Propose(ctx, s, schemas)
-	return sections, err
 }
 
 func (in *inference) draft(ctx context.Context) (*draft, error) {

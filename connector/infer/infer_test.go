@@ -66,7 +66,7 @@ func answer(kind, text string) json.RawMessage {
 // with !.
 func wantWords(t *testing.T, s *ingest.Sample, schemas *registry.Client, words ...string) {
 	t.Helper()
-	got, _, err := Propose(t.Context(), s, schemas)
+	got, _, err := Propose(t.Context(), s, schemas, nil)
 	for _, w := range words {
 		if word, absent := strings.CutPrefix(w, "!"); strings.Contains(fmt.Sprint(got, err), word) == absent {
 			t.Errorf("got %v\n%s\nwant %q", err, got, w)
@@ -161,7 +161,7 @@ func wideSample(records, groups int) *ingest.Sample {
 func BenchmarkWideRecords(b *testing.B) {
 	s := wideSample(Records, 10)
 	for b.Loop() {
-		if _, _, err := Propose(b.Context(), s, nil); err != nil {
+		if _, _, err := Propose(b.Context(), s, nil, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -88,7 +88,7 @@ func TestRowsCrossEnvelopesInEnvelopes(t *testing.T) {
 }
 
 func TestEnvelopeWithoutElementsHasARowOnlyForItsFields(t *testing.T) {
-	sections, _, _ := Propose(t.Context(), sampleOf(`{"batch":[{"id":1}],"app":"a"}`), nil)
+	sections, _, _ := Propose(t.Context(), sampleOf(`{"batch":[{"id":1}],"app":"a"}`), nil, nil)
 	records := sampleOf(`{"batch":[],"app":"b"}`, `{"batch":[]}`, `{"app":"c"}`).Records
 	for change, want := range map[[2]string]string{
 		{}: "[0 2] 0",
@@ -144,7 +144,7 @@ func TestMongoDBDocuments(t *testing.T) {
 	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, `price, type: "decimal(`, "!warning")
 	wantWords(t, sampleOf(document(`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, "")), nil, "{name: _id, type: string, nullable")
 
-	sections, _, err := Propose(t.Context(), sampleOf(document("7", "")), nil)
+	sections, _, err := Propose(t.Context(), sampleOf(document("7", "")), nil, nil)
 	v, errSettings := settingsOf(sections)
 	if err != nil || errSettings != nil {
 		t.Fatal(err, errSettings)

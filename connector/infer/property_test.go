@@ -140,7 +140,7 @@ func TestNoLeafIsLost(t *testing.T) {
 		}
 		all := sample.Records
 		sample.Records = all[:1+s.IntN(records)]
-		sections, _, err := Propose(t.Context(), sample, nil)
+		sections, _, err := Propose(t.Context(), sample, nil, nil)
 		if err != nil && strings.Contains(err.Error(), "no field with a value") {
 			continue
 		} else if err != nil {

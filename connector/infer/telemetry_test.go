@@ -26,7 +26,7 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 }
 
 func TestRecordKeysDoNotReplaceTelemetry(t *testing.T) {
-	got, _, err := Propose(t.Context(), compacted("a => cpu,host=a used=1\nmem,host=a used=2"), nil)
+	got, _, err := Propose(t.Context(), compacted("a => cpu,host=a used=1\nmem,host=a used=2"), nil, nil)
 	if !strings.Contains(got, "kafka_offset, kafka_index]") {
 		t.Errorf("want a key that ends with the index, got %v\n%s", err, got)
 	}

@@ -16,7 +16,7 @@ func maxwellRow(members string) string {
 // evolvedType returns the type of the column that a record adds to the table inferred for another.
 func evolvedType(t *testing.T, first, later string) string {
 	t.Helper()
-	sections, _, err := Propose(t.Context(), sampleOf(first), nil)
+	sections, _, err := Propose(t.Context(), sampleOf(first), nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestTimeWithAFewWrongClocksIsNamed(t *testing.T) {
 			records = append(records, fmt.Sprintf(`{%q:%d}`, field, 1795169400+i))
 		}
 
-		_, warnings, err := Propose(t.Context(), sampleOf(records...), nil)
+		_, warnings, err := Propose(t.Context(), sampleOf(records...), nil, nil)
 		if got := fmt.Sprint(warnings); err != nil || strings.Contains(got, field+`" `+warning) != isNamed {
 			t.Errorf("%s: got %s, %v", field, got, err)
 		}

@@ -32,7 +32,6 @@ type tabletGroups struct {
 	caller context.Context
 	ctx    context.Context // ends with caller, with the first error, or with Close
 	cancel context.CancelCauseFunc
-	done   func() // called by Close
 
 	found    []*groupcache.Entry // written by the first worker before isReady is closed
 	firstErr error               // likewise
@@ -49,7 +48,7 @@ func (r *Reader) openGroups(ctx context.Context, local Replica, scan tabletScan)
 		return nil, explainTooOld(local, scan, err)
 	}
 	t := &tabletGroups{
-		reader: r, id: catalog.TabletID(local.Tablet.Spec().ID), scan: scan, pieces: pieces, caller: ctx, done: r.Reading(scan.at),
+		reader: r, id: catalog.TabletID(local.Tablet.Spec().ID), scan: scan, pieces: pieces, caller: ctx,
 		isReady: make(chan struct{}), isChosen: make(chan struct{}), hasEnded: make(chan struct{}),
 	}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
@@ -137,7 +136,6 @@ func (t *tabletGroups) Next() (*batch.Batch, error) {
 // Close implements query.Stream.
 func (t *tabletGroups) Close() error {
 	t.cancel(errReadEnded)
-	t.done()
 	return nil
 }
 

@@ -34,7 +34,6 @@ type diskStream struct {
 	ctx  context.Context
 	from *store.Scanner
 	next chan diskBatch // receives the batch being read; nil if there is none
-	done func()         // called by Close
 	// unpaid, if not nil, has yet to count the scan's cold bytes. The first read resets it.
 	unpaid *coldLimit
 
@@ -155,7 +154,6 @@ func (d *diskStream) Next() (*batch.Batch, error) {
 // Close implements query.Stream. If a disk read is still pending, the underlying stream is closed
 // when it completes.
 func (d *diskStream) Close() error {
-	d.done()
 	if d.next == nil {
 		return d.from.Close()
 	}

@@ -1,6 +1,7 @@
 package read_test
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/internal/clustertest"
+	"nyala/store"
 )
 
 func TestLastEventsScanOnlyTheRangesThatHaveThem(t *testing.T) {
@@ -31,7 +33,7 @@ func TestLastEventsScanOnlyTheRangesThatHaveThem(t *testing.T) {
 		c.AwaitThat("the ranges sleep", func() bool { asleep, _ := c.Asleep("n1"); return asleep >= 4 })
 		time.Sleep(5 * time.Second) // their replicas stop
 		scans := 0
-		c.Nodes["n1"].Reader.Reading = func(int64) func() { scans++; return func() {} }
+		c.Nodes["n1"].Reader.Decline = func(context.Context, *store.Tablet) error { scans++; return nil }
 		wantLast := func(date string) {
 			t.Helper()
 			scans = 0

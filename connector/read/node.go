@@ -73,10 +73,6 @@ type Options struct {
 	Scanned func(rows int)                  // called with the number of rows that tablets return
 	Readers *readers.Registry               // keeps the history for long reads; may be nil
 	Groups  *groupcache.Cache               // remembers the groups of aggregations; may be nil
-	// Reading, if not nil, is called when a read of a local replica starts, and done at its end.
-	//
-	// Deprecated: a node does not set it, because it does not identify the table.
-	Reading func(at int64) (done func())
 	// Leader guesses the leader of a tablet without a replica here; nil means the preferred one.
 	Leader func(catalog.TabletID) string
 	// Order, if not nil, moves replicas on unresponsive nodes to the end.
@@ -106,9 +102,6 @@ type Reader struct {
 // New creates a Reader.
 func New(o Options) *Reader {
 	r := &Reader{Options: o, admission: newAdmission(o.Budget, cmp.Or(o.QueueMax, queueMax))}
-	if r.Reading == nil {
-		r.Reading = func(int64) func() { return func() {} }
-	}
 	if r.Decline == nil {
 		r.Decline = func(context.Context, *store.Tablet) error { return nil }
 	}

@@ -367,7 +367,7 @@ func TestCountUsesTheSettledView(t *testing.T) {
 		for _, id := range []catalog.TabletID{a, b} {
 			l.command(0, catalog.Sleep{Tablet: id, Content: catalog.Content{Closed: 1, Rows: 5}})
 		}
-		r.Scanned, r.Reading = func(int) {}, func(int64) func() { return func() {} }
+		r.Scanned = func(int) {}
 		rows, err := r.Rows(t.Context(), "events", query.Request{Count: true})
 		if err != nil {
 			t.Fatal(err)

@@ -210,7 +210,7 @@ func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) 
 	if err != nil {
 		return nil, explainTooOld(local, scan, err)
 	}
-	stream := &diskStream{r: r, ctx: ctx, from: s, done: r.Reading(scan.at)}
+	stream := &diskStream{r: r, ctx: ctx, from: s}
 	if s.HasColdFiles() {
 		stream.unpaid = scan.cold
 	}

@@ -199,7 +199,7 @@ func TestDamagedBloomFilterHidesNoRow(t *testing.T) {
 	r = open(t, fsys, "1")
 	defer r.Close()
 	var reported error
-	r.SetOtherCopies(func(_ []byte, _ int64, cause error) error { reported = cause; return errors.New("no replica") }, nil)
+	r.parquet.spare.Store(new(OtherCopy(func(_ []byte, _ int64, cause error) error { reported = cause; return errors.New("no replica") })))
 	if got, _ := search(t, r, s.Columns[1], schema.Value{Int: 7}); got != 1 {
 		t.Errorf("got %d rows, want 1", got)
 	}

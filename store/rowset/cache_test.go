@@ -21,7 +21,7 @@ func TestCachedScansOfScatteredRows(t *testing.T) {
 		rows := modelRows(t, r, s, n)
 		write(t, fsys, "a", s, rows, Options{GroupRows: 3000})
 		set, cache := open(t, fsys, "a"), new(Cache)
-		set.UseCache(cache)
+		set.handle.pages.Cache = cache
 		for range 40 {
 			o, c := ScanOptions{Columns: s.Columns, Cached: true, Rows: r.IntN(2) * 3}, &s.Columns[r.IntN(len(s.Columns))]
 			if r.IntN(2) == 0 {
@@ -52,9 +52,8 @@ func TestCachedScansOfScatteredRows(t *testing.T) {
 			}
 			checkScan(t, s.Columns, rows, got, want)
 		}
-		if err := set.RenewParquet(fsys); err != nil || cache.Stats().Hits == 0 || cache.Stats().Bytes != 0 {
-			t.Errorf("seed %d: got %+v and %v after a repair, want hits and an empty cache", seed, cache.Stats(), err)
+		if err := set.Close(); err != nil || cache.Stats().Hits == 0 || cache.Stats().Bytes != 0 {
+			t.Errorf("seed %d: got %+v and %v after Close, want hits and an empty cache", seed, cache.Stats(), err)
 		}
-		set.Close()
 	}
 }

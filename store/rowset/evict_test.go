@@ -3,37 +3,44 @@ package rowset
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/internal/cache"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
-// evictions are the eviction states of a RowSet. Each is reached from the previous one.
+// cacheFilter lifts the limit of the RowSet's Cache, and loads the key filter into it.
+func cacheFilter(r *RowSet) error {
+	r.keys.cache.SetLimit(math.MaxInt64)
+	_, err := r.keys.loadFilter(r.footer, cache.Filter(1, 1))
+	return r.keys.named(err)
+}
+
+// evictKeys evicts the keys and the insert times, and leaves the Cache no room for them.
+func evictKeys(r *RowSet) {
+	r.keys.index.Drop()
+	r.keys.times.Drop()
+	r.keys.cache.SetLimit(r.keys.cache.Stats().Bytes)
+}
+
+func evictAll(r *RowSet) { r.keys.cache.SetLimit(0) }
+
+// evictions are the states of a RowSet's Cache. Each is reached from the previous one.
 var evictions = []struct {
-	name         string
-	to           func(r *RowSet) error
-	keys, filter bool // evicted
+	name      string
+	to        func(r *RowSet) error
+	hasFilter bool
 }{
-	{"open", func(*RowSet) error { return nil }, false, false},
-	{"keys", func(r *RowSet) error { r.Evict(false); return nil }, true, false},
-	{"all", func(r *RowSet) error { r.Evict(true); return nil }, true, true},
-	{"filter loaded", func(r *RowSet) error { _, err := r.LoadFilter(); return err }, true, false},
-	{"keys loaded", loadKeys, false, false},
-	{"all again", func(r *RowSet) error { r.Evict(true); return nil }, true, true},
+	{name: "open", to: func(*RowSet) error { return nil }, hasFilter: true},
+	{name: "keys evicted", to: func(r *RowSet) error { evictKeys(r); return nil }, hasFilter: true},
+	{name: "all evicted", to: func(r *RowSet) error { evictAll(r); return nil }},
+	{name: "loaded again", to: cacheFilter, hasFilter: true},
 }
 
-func loadKeys(r *RowSet) error {
-	k, err := r.ReadKeys()
-	if err == nil {
-		r.UseKeys(k)
-	}
-	return err
-}
-
-// Results are the same in every eviction state, and MemoryBytes reflects the state.
 func TestEvictionPreservesResults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
@@ -46,45 +53,22 @@ func TestEvictionPreservesResults(t *testing.T) {
 				write(t, fsys, "1", s, rows, Options{})
 				r := open(t, fsys, "1")
 				defer r.Close()
-				full := r.MemoryBytes()
-				hashes := blockHashes(t, r)
 				past := insertedUntil(t, r, int64(n/2))
 				for _, e := range evictions {
-					before := r.MemoryBytes()
 					if err := e.to(r); err != nil {
 						t.Fatal(err)
 					}
-					if keys, filter := r.Evicted(); keys != e.keys || filter != e.filter {
-						t.Fatalf("%s: evicted %v and %v, want %v and %v", e.name, keys, filter, e.keys, e.filter)
-					}
-					if now := r.MemoryBytes(); e.keys && now >= full || e.filter != (now < before) && e.name != "keys" && e.name != "open" {
-						t.Fatalf("%s: %d bytes after %d, %d at first", e.name, now, before, full)
+					if hasFilter := r.keys.filter.Get() != nil; hasFilter != e.hasFilter {
+						t.Fatalf("%s: the filter is cached: %t, want %t", e.name, hasFilter, e.hasFilter)
 					}
 					checkLookups(t, s, rows, r)
-					if got := blockHashes(t, r); !slices.Equal(got, hashes) {
-						t.Fatalf("%s: hashes of blocks differ", e.name)
-					}
 					if got := insertedUntil(t, r, int64(n/2)); got != past {
 						t.Fatalf("%s: %d rows of the past, want %d", e.name, got, past)
 					}
 				}
-				if again := r.Evict(true); again != 0 {
-					t.Errorf("evicted twice: %d bytes", again)
-				}
 			})
 		}
 	}
-}
-
-func blockHashes(t *testing.T, r *RowSet) (out []uint64) {
-	t.Helper()
-	var err error
-	for b := range r.KeyBlocks() {
-		if out, err = r.AppendBlockHashes(out, b); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return out
 }
 
 func insertedUntil(t *testing.T, r *RowSet, at int64) (rows int) {
@@ -124,10 +108,10 @@ func TestEvictedDamaged(t *testing.T) {
 	for i := 0; i < len(data); i += stride {
 		put(t, fsys, "1"+KeysSuffix, data)
 		r := open(t, fsys, "1")
-		r.Evict(true)
+		evictAll(r)
 		bad[i] ^= 1 << (i % 8)
 		put(t, fsys, "1"+KeysSuffix, bad)
-		if err := r.RenewKeys(fsys); err != nil {
+		if err := r.handle.Renew(); err != nil {
 			t.Fatal(err)
 		}
 		got, err := answers(s, rows, r)
@@ -139,21 +123,21 @@ func TestEvictedDamaged(t *testing.T) {
 		case got != want:
 			t.Fatalf("byte %d: got %s, want %s", i, got, want)
 		}
-		if err := loadKeys(r); !errors.Is(err, ErrCorrupt) {
+		if err := r.keys.verifySums(nil); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("byte %d: got %v for all of the file, want damage", i, err)
 		}
-		r.SetOtherCopies(nil, func(b []byte, off int64, cause error) error {
+		r.keys.spare.Store(new(OtherCopy(func(b []byte, off int64, cause error) error {
 			if !errors.Is(cause, ErrCorrupt) {
 				t.Errorf("byte %d: read another copy because of %v", i, cause)
 			}
 			asked++
 			copy(b, data[off:])
 			return nil
-		})
+		})))
 		if got, err := answers(s, rows, r); err != nil || got != want {
 			t.Fatalf("byte %d, with another copy: got %s, want %s (%v)", i, got, want, err)
 		}
-		if err := loadKeys(r); err != nil {
+		if err := r.keys.verifySums(nil); err != nil {
 			t.Fatalf("byte %d, all of another copy: %v", i, err)
 		}
 		if got, err := answers(s, rows, r); err != nil || got != want {
@@ -174,18 +158,15 @@ func answers(s *schema.Schema, rows *Rows, r *RowSet) (string, error) {
 	for _, ref := range rows.Refs {
 		keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
 	}
-	skip := make([]bool, keys.Len())
-	hits, err := r.LookupAll(keys, AppendHashes(nil, keys), skip, nil)
+	hits, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
 	if err != nil {
 		return "", err
 	}
-	if _, err := r.LoadFilter(); err != nil {
+	defer evictAll(r)
+	if err := cacheFilter(r); err != nil {
 		return "", err
 	}
-	again, err := r.LookupAll(keys, AppendHashes(nil, keys), skip, nil)
-	if keys, _ := r.Evicted(); keys {
-		r.Evict(true)
-	}
+	again, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
 	if err != nil {
 		return "", err
 	}

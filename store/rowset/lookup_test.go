@@ -110,16 +110,13 @@ func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
 			t.Fatalf("key %x: %d rows at %d, want %d at %d (%v)", k, n, row, h.Count, h.Row, err)
 		}
 	}
-	hits, err := r.LookupAll(keys, AppendHashes(nil, keys), make([]bool, keys.Len()), nil)
+	hits, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
 	if err != nil || len(hits) != len(want) {
 		t.Fatalf("%d hits, want %d (%v)", len(hits), len(want), err)
 	}
-	skip := make([]bool, keys.Len())
-	for i := 0; i < len(skip); i += 2 {
-		skip[i] = true
-	}
-	rest, err := r.LookupAll(keys, AppendHashes(nil, keys), skip, nil)
-	unskipped := slices.DeleteFunc(slices.Clone(hits), func(h Hit) bool { return skip[h.Key] })
+	odd := slices.DeleteFunc(allPositions(keys), func(at uint32) bool { return at%2 == 0 })
+	rest, err := r.handle.Find(keys, AppendHashes(nil, keys), odd, nil)
+	unskipped := slices.DeleteFunc(slices.Clone(hits), func(h Hit) bool { return h.Key%2 == 0 })
 	if err != nil || !slices.Equal(rest, unskipped) {
 		t.Fatalf("%d hits where every other key is skipped, want %d (%v)", len(rest), len(unskipped), err)
 	}
@@ -175,4 +172,12 @@ func TestKeyParts(t *testing.T) {
 			}
 		}
 	})
+}
+
+func allPositions(keys *batch.Keys) []uint32 {
+	at := make([]uint32, keys.Len())
+	for i := range at {
+		at[i] = uint32(i)
+	}
+	return at
 }

@@ -160,7 +160,7 @@ func TestMerge(t *testing.T) {
 		defer c.close()
 		for _, i := range c.inputs {
 			if r.IntN(2) == 0 {
-				i.Evict(r.IntN(2) == 0)
+				evictAll(i.RowSet)
 			}
 		}
 		c.check(t, fsys, Options{GroupRows: rapid.SampledFrom([]int{0, 1, 1000}).Draw(rt, "group") << r.IntN(3),
@@ -277,7 +277,7 @@ func TestMergeFaults(t *testing.T) {
 			inputs := slices.Clone(c.inputs)
 			for i := range inputs {
 				inputs[i].RowSet = open(t, pool, fmt.Sprint("input", i))
-				inputs[i].Evict(true)
+				evictAll(inputs[i].RowSet)
 			}
 			faulty.Add(vfs.Rule{Op: op, After: calls, Count: 1, Err: broken})
 			out, err := w.Merge(context.Background(), faulty, "merged", inputs)

@@ -17,31 +17,22 @@ import (
 // RowSet is a DiskRowSet whose footers are in memory. It reads everything else through its Handle.
 // It is immutable and safe for concurrent use.
 type RowSet struct {
-	handle   *Handle
-	parquet  *parquetFile
-	keys     *keysFile
-	footer   *keyFooter
-	resident *resident // nil unless it comes from Open
+	handle  *Handle
+	parquet *parquetFile
+	keys    *keysFile
+	footer  *keyFooter
 }
 
 // Open opens base.parquet and base.keys, for tools that have no manifest. It verifies the entire
 // key file, and everything in the Parquet file except the pages, which are verified as they are
-// read. Errors for damaged files wrap ErrCorrupt. Unlike a Handle, the RowSet keeps the insert times
-// and all keys that it reads in memory.
+// read. Errors for damaged files wrap ErrCorrupt. The RowSet has no Cache.
 func Open(fsys vfs.FS, base string) (*RowSet, error) {
 	r, err := openFooters(fsys, base)
 	if err != nil {
 		return nil, err
 	}
-	r.keys.cache = new(Cache)
-	r.resident = new(resident)
-	keys, err := r.ReadKeys()
-	if err == nil {
-		r.UseKeys(keys)
-		_, err = r.LoadFilter()
-	}
-	if err != nil {
-		return nil, errors.Join(err, r.Close())
+	if err := r.keys.verifySums(nil); err != nil {
+		return nil, errors.Join(r.keys.named(err), r.Close())
 	}
 	return r, nil
 }

@@ -192,10 +192,10 @@ func BenchmarkLookup(b *testing.B) {
 		hashes := AppendHashes(nil, c.keys)
 		b.Run(c.name, func(b *testing.B) {
 			var hits []Hit
-			skip := make([]bool, c.keys.Len())
+			at := allPositions(c.keys)
 			started := cpuTime()
 			for b.Loop() {
-				hits, _ = r.LookupAll(c.keys, hashes, skip, hits[:0])
+				hits, _ = r.handle.Find(c.keys, hashes, at, hits[:0])
 			}
 			per(b, started, c.keys.Len())
 			b.ReportMetric(float64(len(hits))/float64(c.keys.Len()), "hits/key")

@@ -35,10 +35,15 @@ func write(t testing.TB, fsys vfs.FS, base string, s *schema.Schema, rows *Rows,
 	return out
 }
 
+// open opens a RowSet with an unlimited Cache, which has its key filter.
 func open(t testing.TB, fsys vfs.FS, base string) *RowSet {
 	t.Helper()
 	r, err := Open(fsys, base)
 	if err != nil {
+		t.Fatal(err)
+	}
+	r.keys.cache = new(Cache)
+	if err := cacheFilter(r); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -155,9 +160,13 @@ func TestEveryType(t *testing.T) {
 				t.Fatal(err)
 			}
 			checkScan(t, s.Columns, rows, collect(t, scan), numbers(n))
+			times, err := r.handle.AppendInsertTimes(nil, 0, n)
+			if err != nil {
+				t.Fatal(err)
+			}
 			for i, ref := range rows.Refs {
-				if r.Birth(i) != rows.insertTime(ref) {
-					t.Fatalf("row %d: insert time %d, want %d", i, r.Birth(i), rows.insertTime(ref))
+				if times[i] != rows.insertTime(ref) {
+					t.Fatalf("row %d: insert time %d, want %d", i, times[i], rows.insertTime(ref))
 				}
 			}
 			if err := Verify(fsys, "1"); err != nil {

@@ -76,14 +76,6 @@ func (t Type) FitsDecimal(v Value) bool {
 	return Compare(t, limits[0], v) <= 0 && Compare(t, v, limits[1]) <= 0
 }
 
-// ParseDecimal returns the unscaled value of a number with at most 18 digits.
-//
-// Deprecated: use ParseValue.
-func ParseDecimal(text []byte, precision, scale uint8) (int64, error) {
-	v, err := parseDecimal(text, min(precision, Decimal64DigitsMax), scale)
-	return v.Int, err
-}
-
 // parseDecimal reads a plain or exponential decimal number exactly as an unscaled value: "-1.50"
 // with scale 2 is -150. A number with more digits than the type has is an error, never rounded.
 func parseDecimal(text []byte, precision, scale uint8) (Value, error) {

@@ -23,14 +23,12 @@ import (
 	"nyala/connector/export/place"
 	"nyala/connector/internal/job/icebergcatalog"
 	"nyala/connector/internal/lakecommit"
-	"nyala/internal/wait"
 	"nyala/store/vfs"
 )
 
 const (
-	pollInterval = time.Second
-	runningMax   = 2                // concurrent exports per node; each buffers a row group and an upload part
-	graceMax     = 30 * time.Second // how long a run waits for its table to be complete
+	runningMax = 2                // concurrent exports per node; each buffers a row group and an upload part
+	graceMax   = 30 * time.Second // how long a run waits for its table to be complete
 )
 
 // SchedulerOptions configure a Scheduler.
@@ -125,19 +123,6 @@ func (s *Scheduler) SetExports(exports []configs.Export) {
 		jobs = append(jobs, j)
 	}
 	s.jobs.Store(&jobs)
-}
-
-// Run runs the exports one after the other, until ctx is done.
-//
-// Deprecated: call Due and Step. A node does that with fences and backoffs.
-func (s *Scheduler) Run(ctx context.Context) {
-	for ; ctx.Err() == nil; wait.Sleep(ctx, pollInterval) {
-		for _, j := range *s.jobs.Load() {
-			if err := s.Step(ctx, j.Export); err != nil && ctx.Err() == nil {
-				s.Logger.Warn("export failed", "table", j.Table, "to", j.Location(), "error", err)
-			}
-		}
-	}
 }
 
 // Due reports whether Step has work.

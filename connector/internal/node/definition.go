@@ -56,7 +56,14 @@ func (n *Node) runDefinition(ctx context.Context) {
 	n.Connectors.Stop(ctx) // immediately, since ctx is done
 }
 
-// Reload implements connector.Node.Reload, which documents it.
+// Reload replaces the node's file with the one that load returns. The definition, dead_letters,
+// node.destinations, cluster.replicas and the other nodes in cluster.nodes take effect as they would
+// after a restart. The log level is the caller's.
+// Certificates and tokens are read again. Other changed settings are reported in the log and the
+// status as needing a restart.
+//
+// After an error, the node continues with its previous file, and the status is unhealthy until a
+// reload succeeds. Calls must not overlap.
 func (n *Node) Reload(load func() (*configs.Config, error)) error {
 	n.Guard.Reload(n.Context)
 	file, err := load()

@@ -46,29 +46,38 @@ import (
 	"nyala/store/vfs"
 )
 
-// Options configure a node. The fields of the first group are those of connector.Options, which
-// documents them.
+// Options configure a node. All access to the machine goes through them, so that an entire cluster
+// can run in a simulation.
 type Options struct {
-	Config    *configs.Config
-	Node      string
-	FS        vfs.FS
-	Listen    func(addr string) (net.Listener, error)
-	Dial      func(ctx context.Context, addr string) (net.Conn, error)
-	Entropy   io.Reader
-	Now       func() time.Time
-	Logger    *slog.Logger
-	Version   string
-	Timings   raftlog.Timings
-	Flush     FlushOptions
-	Segment   int64
+	Config  *configs.Config
+	Node    string // the node's id in the configuration
+	FS      vfs.FS
+	Listen  func(addr string) (net.Listener, error)
+	Dial    func(ctx context.Context, addr string) (net.Conn, error) // to other nodes and to Kafka
+	Entropy io.Reader
+	Now     func() time.Time // the machine's clock, never used for waits and ages; nil means time.Now
+	Logger  *slog.Logger
+	Version string          // reported in the status and the metrics; "" means that of this build
+	Timings raftlog.Timings // the zero value means the defaults
+	Flush   FlushOptions
+	Segment int64 // size of a log segment in bytes; 0 means the log's default
+	// Freshness, if not nil, is called as rows become readable, with the age of the oldest. The
+	// metric is updated either way.
 	Freshness func(seconds float64, rows int)
-	Machine   fs.FS
-	Manual    fs.FS
-
-	DroppedLines func() (lines int64, last time.Time)
-
+	// Machine is the machine's root directory, where proc and sys show the process's memory limit.
+	// If it is nil, the limit is unknown.
+	Machine fs.FS
+	// ExportFS is the file system of scheduled exports, which other users read; nil means FS.
 	ExportFS vfs.FS
-	Lookup   func(ctx context.Context, host string) ([]netip.Addr, error)
+	// DroppedLines, if not nil, returns how many lines Logger has dropped, and when it last did. Logger
+	// should drop lines rather than block, because the node waits for it.
+	DroppedLines func() (lines int64, last time.Time)
+	// Lookup resolves the host names of nodes. The node remembers the answers, and uses them while
+	// lookups fail. If it is nil, Dial and Listen receive the names.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+	// Manual has the manual's pages under their paths in the repository, such as
+	// docs/operate/runbooks.md. If it is nil, the console names a page instead of showing it.
+	Manual fs.FS
 
 	// Only tests set the fields below.
 
@@ -99,11 +108,14 @@ const logWriteTimeout = 8 * time.Second
 // openFilesMax is the maximum number of open tablet files. Reopening one takes microseconds.
 const openFilesMax = 16 << 10
 
-// FlushOptions is connector.FlushOptions, plus the sizes that only simulations shrink.
+// FlushOptions control when a tablet's MemRowSet is flushed, and how much of the files stays in
+// memory. Zero values mean the store's defaults.
 type FlushOptions struct {
 	Bytes int64
 	Age   time.Duration
-	Keys  int64
+	Keys  int64 // bytes of key files kept in memory
+
+	// Only simulations set the fields below.
 
 	File   int64 // store.ManagerOptions.FileBytes
 	Memory int64 // the store's budget; 0 means its share of node.memory
@@ -114,7 +126,7 @@ type FlushOptions struct {
 //
 // Each component receives its dependencies when it is created, in open or assemble. If two
 // components call each other, the earlier one receives a method of the Node. The exported
-// components are for cluster tests; package connector exposes none of them.
+// components are for cluster tests.
 type Node struct {
 	*feature.Host // the services that the features use too
 

@@ -40,7 +40,9 @@ type DataReport struct {
 	Problems []string // each names a file and position; empty if the directory is intact
 }
 
-// CheckData implements connector.CheckData, which documents it.
+// CheckData reads all of a stopped node's data directory: every log record, the catalog, and every
+// tablet file. It changes nothing, and holds the directory's lock so that it never reports on a
+// running node. An error means that the directory could not be checked at all.
 func CheckData(fsys vfs.FS, dir string) (r *DataReport, err error) {
 	r = &DataReport{}
 	name := path.Join(dir, identityFile)
