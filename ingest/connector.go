@@ -1,6 +1,6 @@
 package ingest
 
-// Connector runs one session at a time, and can be paused, resumed and restarted.
+// Connector runs one session at a time, and can be restarted.
 
 import (
 	"cmp"
@@ -54,7 +54,6 @@ type Connector struct {
 		sync.Mutex
 		session       *session
 		pool          *decodedPool
-		paused        bool
 		started       bool      // partitions have been assigned at least once
 		startingSince time.Time // when started was last reset
 		closed        bool
@@ -107,39 +106,6 @@ func (c *Connector) Life() uint32 { return c.options.Life }
 // This also restarts failed partitions. It does not block.
 func (c *Connector) Restart() {
 	wait.Signal(c.restart)
-}
-
-// Pause stops fetching; the partitions stay assigned.
-func (c *Connector) Pause() { c.setPaused(true) }
-
-// Resume resumes fetching after Pause.
-func (c *Connector) Resume() { c.setPaused(false) }
-
-func (c *Connector) setPaused(paused bool) {
-	c.mu.Lock()
-	c.mu.paused = paused
-	s := c.mu.session
-	c.mu.Unlock()
-	if s == nil {
-		return
-	}
-	topics := map[string]bool{}
-	for _, o := range s.all() {
-		topics[o.topic] = true
-	}
-	for topic := range topics {
-		if paused {
-			s.client.PauseFetchTopics(topic)
-		} else {
-			s.client.ResumeFetchTopics(topic)
-		}
-	}
-}
-
-func (c *Connector) isPaused() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.mu.paused
 }
 
 // supervise runs one session at a time until Close.

@@ -290,29 +290,14 @@ func TestWorkerWaitsForMemory(t *testing.T) {
 	})
 }
 
-// TestPause pauses a connector, resumes it, and restarts it.
-func TestPause(t *testing.T) {
+func TestRestartContinuesAtTheCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		n := w.connector()
 		w.produce("app", 0, 0, 10)
 		w.awaitRows(10)
-		n.Pause()
-		if st := n.Status(); st.State != Paused {
-			t.Errorf("state %s", st.State)
-		}
-		time.Sleep(time.Second)
-		w.produce("app", 0, 10, 10)
-		time.Sleep(20 * time.Second)
-		if got := len(w.rows("events")); got != 10 {
-			t.Errorf("%d rows while paused", got)
-		}
 		n.Restart()
-		time.Sleep(20 * time.Second)
-		if got := len(w.rows("events")); got != 10 {
-			t.Errorf("%d rows while paused and restarted", got)
-		}
-		n.Resume()
+		w.produce("app", 0, 10, 10)
 		w.awaitRows(20)
 		w.checkpointed(map[int32]int64{0: 20})
 		w.exactlyOnce(map[int32][]int{0: ids(20)})

@@ -20,14 +20,15 @@ func TestBacklogBesideQuietPartitions(t *testing.T) {
 				w := newWorld(t, map[string]int32{"app": partitions})
 				n := w.connector(func(o *setup) { o.SessionBytes, o.ChunkRows = 256<<10, 20 })
 				w.await("a session", func() bool { return n.partition(0) != nil })
-				n.Pause()
 				n.longFetchWait.Store(wait == remoteWait)
 				n.endSession() // the next one has that wait
 				time.Sleep(time.Minute)
+				n.client().PauseFetchTopics("app")
+				time.Sleep(time.Minute) // the last fetch ends
 				for i := range batches {
 					w.produce("app", 0, i*records, records)
 				}
-				n.Resume()
+				n.client().ResumeFetchTopics("app")
 				w.awaitRows(1)
 				begin := time.Now()
 				w.awaitRows(batches * records)

@@ -292,11 +292,7 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 	}
 	s.adopt(c.topicPartition, o)
 
-	// Pause reaches only the topics that had an owner when it was called. The partition itself may
-	// still be paused for a previous owner.
-	if s.connector.isPaused() {
-		s.client.PauseFetchTopics(c.topic)
-	}
+	// The partition may still be paused for a previous owner.
 	s.client.ResumeFetchPartitions(map[string][]int32{c.topic: {c.partition}})
 	s.options.reached(OwnerBegan)
 	s.options.Logger.Info("partition assigned", "topic", c.topic, "partition", c.partition, "start", start)

@@ -20,12 +20,11 @@ import (
 // State is the state of a connector or of one of its partitions.
 type State string
 
-// The states. TopicRecreated applies only to partitions; Starting, Paused, Suspended and Stopped
+// The states. TopicRecreated applies only to partitions; Starting, Suspended and Stopped
 // only to connectors.
 const (
 	Starting       State = "STARTING"
 	Running        State = "RUNNING"
-	Paused         State = "PAUSED"
 	Suspended      State = "SUSPENDED" // see Host.Idle
 	Failed         State = "FAILED"    // for a connector: it has no client, or a partition has stopped
 	TopicRecreated State = "TOPIC_RECREATED"
@@ -159,7 +158,7 @@ func (c *Connector) Status() ConnectorStatus {
 
 	c.mu.Lock()
 	s := c.mu.session
-	paused, started, closed := c.mu.paused, c.mu.started, c.mu.closed
+	started, closed := c.mu.started, c.mu.closed
 	failure := cmp.Or(c.mu.excluded, c.mu.failure)
 	idle := c.idle.Load()
 	unknownSince := c.mu.startingSince
@@ -207,8 +206,6 @@ func (c *Connector) Status() ConnectorStatus {
 		}
 	case idle:
 		st.State = Suspended
-	case paused:
-		st.State = Paused
 	case !started:
 		st.State = Starting
 	}

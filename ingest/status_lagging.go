@@ -114,9 +114,8 @@ func (w *laggingPartitions) findStarving(ctx context.Context, now time.Time) {
 	before := w.starving
 	found := map[*owner]starving{}
 	owners := map[topicPartition]*owner{}
-	paused := w.connector.isPaused()
 	for _, o := range w.all() {
-		if at, ok := o.starving(); ok && !paused {
+		if at, ok := o.starving(); ok {
 			found[o] = at
 			owners[topicPartition{o.topic, o.source.Partition}] = o
 		}

@@ -78,7 +78,7 @@ func TestLagIsTheAgeOfTheOldestMissingRecord(t *testing.T) {
 		unknown bool
 	}{
 		"stuck tablet":  {fault: func(w *world, _ *node) { w.stickNextTablet() }},
-		"paused":        {fault: func(_ *world, n *node) { n.Pause() }, noticed: surveyEvery},
+		"paused":        {fault: func(_ *world, n *node) { n.client().PauseFetchTopics("app") }, noticed: surveyEvery},
 		"empty fetches": {fault: func(w *world, _ *node) { w.withholdRecords() }, noticed: surveyEvery},
 		"hung broker":   {fault: func(*world, *node) { hangs.Store(true) }, noticed: fetchGrace, unknown: true},
 		"rejected owner": {fault: func(w *world, _ *node) { w.setWrite(func(uint64, int) writeFault { return writeHole }) },
@@ -131,7 +131,8 @@ func TestLagOfABacklogThatIsNotFetched(t *testing.T) {
 		w.produce("app", 0, 0, 10)
 		time.Sleep(time.Hour)
 		n := w.connector()
-		n.Pause()
+		synctest.Wait() // the session exists, but has no checkpoint to fetch from yet
+		n.client().PauseFetchTopics("app")
 		for i := range 30 {
 			s := n.Status()
 			if s.LagUnknown && i > 20 || !s.LagUnknown && s.LagSeconds < 3600 {

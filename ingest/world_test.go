@@ -302,6 +302,13 @@ type node struct {
 	once   sync.Once
 }
 
+// client returns the Kafka client of the current session.
+func (n *node) client() *kgo.Client {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mu.session.client
+}
+
 // stop is a graceful stop.
 func (n *node) stop() {
 	n.once.Do(func() {

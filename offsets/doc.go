@@ -44,13 +44,6 @@
 //	topic id          16      zero for a direct writer
 //	partition         4       int32
 //
-//	Segment           bytes
-//	source            22 + length
-//	start             8       int64
-//	first             8       int64
-//	next              8       int64
-//	settings          4       uint32, the settings version under which it was decided
-//
 //	Ledger, Checkpoints
 //	version           1       1
 //	kind              1       'L', 'C', or 'B' for the sources' start offsets, a table that may precede 'C'

@@ -1,6 +1,6 @@
 package offsets
 
-// Encoding and decoding of sources, segments, ledgers and checkpoints. doc.go describes the format.
+// Encoding and decoding of sources, ledgers and checkpoints. doc.go describes the format.
 
 import (
 	"encoding/binary"
@@ -23,10 +23,9 @@ const (
 	kindBegun       = 'B'
 	kindMarks       = 'M'
 
-	positionsHeader = 8                // version, kind, zero, count
-	sourceBytes     = 2 + 16 + 4       // excluding the connector name
-	entryBytes      = sourceBytes + 8  // minimum size of a table entry
-	segmentBytes    = sourceBytes + 28 // minimum size of a segment
+	positionsHeader = 8               // version, kind, zero, count
+	sourceBytes     = 2 + 16 + 4      // excluding the connector name
+	entryBytes      = sourceBytes + 8 // minimum size of a table entry
 )
 
 var le = binary.LittleEndian
@@ -61,32 +60,6 @@ func ParseSource(b []byte) (s Source, rest []byte, err error) {
 		return s, nil, fmt.Errorf("offsets: source %s: partition %d, want at least 0: %w", s, s.Partition, ErrMalformed)
 	}
 	return s, b[4:], nil
-}
-
-// AppendTo appends the encoding of g to b.
-func (g Segment) AppendTo(b []byte) []byte {
-	b = g.Source.AppendTo(b)
-	b = le.AppendUint64(b, uint64(g.Start))
-	b = le.AppendUint64(b, uint64(g.First))
-	b = le.AppendUint64(b, uint64(g.Next))
-	return le.AppendUint32(b, g.Settings)
-}
-
-// ParseSegment decodes and validates a segment from the front of b, and returns the remaining
-// bytes. Errors wrap ErrMalformed.
-func ParseSegment(b []byte) (g Segment, rest []byte, err error) {
-	if len(b) < segmentBytes {
-		return g, nil, short("segment", len(b), segmentBytes)
-	}
-	if g.Source, b, err = ParseSource(b); err != nil {
-		return g, nil, err
-	}
-	if len(b) < 28 {
-		return g, nil, short("segment", len(b), 28)
-	}
-	g.Start, g.First, g.Next = int64(le.Uint64(b)), int64(le.Uint64(b[8:])), int64(le.Uint64(b[16:]))
-	g.Settings = le.Uint32(b[24:])
-	return g, b[28:], g.validate()
 }
 
 func appendPositions(b []byte, kind byte, p positions) []byte {

@@ -68,28 +68,6 @@ func TestMalformedTables(t *testing.T) {
 	}
 }
 
-func TestSegmentBytes(t *testing.T) {
-	g := Segment{Source: Source{"app", TopicID{9}, 4}, Start: 2, Settings: 6, Range: Range{3, 5}}
-	b := append(g.AppendTo(nil), "rest"...)
-	got, rest, err := ParseSegment(b)
-	if err != nil || got != g || string(rest) != "rest" {
-		t.Fatalf("%+v %q %v, want %+v", got, rest, err, g)
-	}
-	for n := range len(b) - len("rest") {
-		if _, _, err := ParseSegment(b[:n]); !errors.Is(err, ErrMalformed) {
-			t.Fatalf("%d bytes: %v, want malformed", n, err)
-		}
-	}
-	for _, wrong := range []Segment{
-		{Source: g.Source, Start: 4, Range: g.Range}, {Source: g.Source, Start: -1, Range: g.Range},
-		{Source: g.Source, Start: 2, Range: Range{3, 2}},
-	} {
-		if _, _, err := ParseSegment(wrong.AppendTo(nil)); !errors.Is(err, ErrMalformed) {
-			t.Errorf("%+v: %v, want malformed", wrong, err)
-		}
-	}
-}
-
 func TestNameTooLongPanics(t *testing.T) {
 	defer func() {
 		if recover() == nil {

@@ -40,9 +40,3 @@ func (l *Log) await(conn net.Conn) (done func()) {
 		w.conns.Remove(element) // has no effect if it was closed
 	}
 }
-
-func (w *waitingConns) count() int {
-	w.Lock()
-	defer w.Unlock()
-	return w.conns.Len()
-}

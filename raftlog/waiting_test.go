@@ -61,3 +61,9 @@ func TestOtherConnectionsLockNobodyOut(t *testing.T) {
 		})
 	}
 }
+
+func (w *waitingConns) count() int {
+	w.Lock()
+	defer w.Unlock()
+	return w.conns.Len()
+}

@@ -127,7 +127,7 @@ func TestPlanOfColumns(t *testing.T) {
 
 	w := spec(add(schema.Column{Name: "extra", Type: number, Default: &schema.Value{Int: 5}}))
 	w.Connectors = []ConnectorSpec{{"app", "events", "c"}, {"new", "events", "a"}} // "old" is no longer configured, and continues unchanged
-	commands, errs := Plan(w, r.Snapshot(), 0)
+	commands, errs := Plan(w, r.Snapshot(), TimesAt(0))
 	if len(errs) > 0 || len(commands) != 1 {
 		t.Fatalf("got %+v, %v", commands, errs)
 	}
@@ -137,7 +137,7 @@ func TestPlanOfColumns(t *testing.T) {
 		t.Errorf("got %+v", commands[0])
 	}
 	r.want(Done, c)
-	commands, errs = Plan(w, r.Snapshot(), 0)
+	commands, errs = Plan(w, r.Snapshot(), TimesAt(0))
 	if len(commands)+len(errs) > 0 {
 		t.Errorf("while it changes: %+v, %v", commands, errs)
 	}
@@ -170,7 +170,7 @@ func TestPlanOfColumns(t *testing.T) {
 			s.Columns[4].Type.Kind = schema.Float32
 		},
 	} {
-		commands, errs := Plan(spec(change), r.Snapshot(), 0)
+		commands, errs := Plan(spec(change), r.Snapshot(), TimesAt(0))
 		fmt.Fprintf(&text, "%v\n", errs)
 		for _, c := range commands {
 			if c.Kind() != KindChangeSettings {
@@ -180,7 +180,7 @@ func TestPlanOfColumns(t *testing.T) {
 	}
 	wide := SystemTables(3)
 	wide[1].Schema = wider(wide[1].Schema, "extra")
-	_, errs = Plan(Wanted{Tables: wide}, r.Snapshot(), 0)
+	_, errs = Plan(Wanted{Tables: wide}, r.Snapshot(), TimesAt(0))
 	fmt.Fprintf(&text, "%v\n", errs)
 	golden(t, "columns", text.String())
 }

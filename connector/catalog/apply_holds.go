@@ -46,17 +46,6 @@ func (s *Snapshot) HoldOf(node string, table TableID) HoldTable {
 	return HoldTable{}
 }
 
-// Held returns the earliest time that a long read or a rebuild still needs in any table, or 0.
-func (s *Snapshot) Held(now Micros) (at Micros) {
-	at = s.HeldIn(0, now)
-	for _, t := range s.Tables {
-		if held := s.HeldIn(t.ID, now); held != 0 && (at == 0 || held < at) {
-			at = held
-		}
-	}
-	return at
-}
-
 // HeldIn is Held for one table.
 func (s *Snapshot) HeldIn(table TableID, now Micros) (at Micros) {
 	at = s.HeldByRebuild(table)

@@ -11,7 +11,7 @@ func TestHeld(t *testing.T) {
 	now := r.Clock()
 	held := func(in time.Duration, want Micros) {
 		t.Helper()
-		if got := r.Snapshot().Held(now + Micros(in.Microseconds())); got != want {
+		if got := r.Snapshot().held(now + Micros(in.Microseconds())); got != want {
 			t.Errorf("in %s: history as of %d is held, want %d", in, got, want)
 		}
 	}
@@ -29,4 +29,15 @@ func TestHeld(t *testing.T) {
 	if got := len(r.Snapshot().Holds); got != 1 {
 		t.Errorf("%d holds, want 1", got)
 	}
+}
+
+// held returns the earliest time that a long read or a rebuild still needs in any table, or 0.
+func (s *Snapshot) held(now Micros) (at Micros) {
+	at = s.HeldIn(0, now)
+	for _, t := range s.Tables {
+		if held := s.HeldIn(t.ID, now); held != 0 && (at == 0 || held < at) {
+			at = held
+		}
+	}
+	return at
 }

@@ -41,7 +41,7 @@ func TestRebuildCommands(t *testing.T) {
 	r.want(Conflict, AdvanceRebuild{New: 3, From: cut, To: final})
 	r.want(Done, RaiseCheckpoints{[]Checkpoint{{source, 9}}})
 	r.want(Done, AdvanceRebuild{New: 3, From: cut, To: final})
-	if held := r.Snapshot().Held(1 << 60); held != final.Since {
+	if held := r.Snapshot().held(1 << 60); held != final.Since {
 		t.Errorf("the history is held from %d on, want %d", held, final.Since)
 	}
 	checked := final

@@ -17,7 +17,7 @@ func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
 		spec.Retain = 3 * spec.Schema.Range.Every
 		w := Wanted{Tables: []TableSpec{spec}, Archives: archives}
 		for range 4 {
-			commands, _ := Plan(w, r.Snapshot(), Micros(100*spec.Schema.Range.Every))
+			commands, _ := Plan(w, r.Snapshot(), TimesAt(Micros(100*spec.Schema.Range.Every)))
 			for _, c := range commands {
 				r.want(Done, c)
 			}

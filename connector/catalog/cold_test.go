@@ -131,7 +131,7 @@ func TestShortGraceStoresTheRetentionClockOften(t *testing.T) {
 	r.want(Done, SetCold{table.ID, Cold{After: time.Hour, To: lake, Grace: time.Minute}})
 	r.want(Done, SetRetentionClock{To: Micros(day(1)), Confirmed: true})
 	later := TimesAt(Micros(day(1)) + Micros((20 * time.Second).Microseconds()))
-	if got := r.Snapshot().PlanClocks(later); len(got) != 1 {
+	if got := r.Snapshot().PlanClocks(Wanted{}, later); len(got) != 1 {
 		t.Errorf("got the commands %v, want one that stores the clock", got)
 	}
 }

@@ -50,10 +50,7 @@ type Wanted struct {
 // them. Any other difference from a definition is reported as an error, and the commands should
 // still be proposed, in order. A plan for a new table only creates it, so the leader of the system
 // group plans again when the view changes, and periodically.
-func Plan(w Wanted, s *Snapshot, now Micros) ([]Command, []error) { return PlanAt(w, s, TimesAt(now)) }
-
-// PlanAt is Plan for a cluster whose clocks may differ.
-func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
+func Plan(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	p := planner{wanted: w, view: s, at: at, columnsDiffer: map[string]bool{}}
 	for _, spec := range w.Tables {
 		p.followTable(spec)
@@ -74,7 +71,7 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 	return p.commands, p.errs
 }
 
-// planner collects the result of PlanAt.
+// planner collects the result of Plan.
 type planner struct {
 	wanted   Wanted
 	view     *Snapshot

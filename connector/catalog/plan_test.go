@@ -17,7 +17,7 @@ func (r *replica) reconcile(w Wanted, now Micros) []string {
 	r.now = now
 	var done []string
 	for range 5 {
-		commands, errs := Plan(w, r.Snapshot(), now)
+		commands, errs := Plan(w, r.Snapshot(), TimesAt(now))
 		if len(errs) > 0 {
 			r.t.Fatal(errs)
 		}
@@ -99,7 +99,7 @@ func TestPlanOfOtherRanges(t *testing.T) {
 	spec := events("edge", 1, 1)
 	spec.Retain = math.MaxInt64
 	for _, now := range []Micros{math.MinInt64, math.MaxInt64} {
-		commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), now)
+		commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), TimesAt(now))
 		for _, c := range commands {
 			if d, ok := c.(DropRanges); ok && d.Below != 0 {
 				t.Errorf("at %d: got %+v", now, d)
@@ -140,14 +140,14 @@ func TestPlanNamesDifferences(t *testing.T) {
 		spec := events("events", 2, 1)
 		spec.RangesMax = 0
 		change(&spec, spec.Schema)
-		commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), now)
+		commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), TimesAt(now))
 		fmt.Fprintf(&text, "%v\n", errors.Join(errs...))
 		for _, c := range commands {
 			t.Errorf("a definition that differs gave %+v", c)
 		}
 	}
 	for _, c := range []ConnectorSpec{{"app", "other", "a"}, {"app", "events", "b"}, {"new", "none", "a"}} {
-		commands, errs := Plan(Wanted{Connectors: []ConnectorSpec{c}}, r.Snapshot(), now)
+		commands, errs := Plan(Wanted{Connectors: []ConnectorSpec{c}}, r.Snapshot(), TimesAt(now))
 		fmt.Fprintf(&text, "%v %+v\n", errors.Join(errs...), commands)
 	}
 	golden(t, "differences", text.String())
@@ -168,7 +168,7 @@ func TestPlanReplicas(t *testing.T) {
 		{3, "[]"}, {1, "[{events 1}]"}, {1, "[]"}, {3, "[{events 3}]"},
 	} {
 		w.Tables[0].Replicas = step.replicas
-		commands, errs := Plan(w, r.Snapshot(), 0)
+		commands, errs := Plan(w, r.Snapshot(), TimesAt(0))
 		if got := fmt.Sprint(commands); got != step.want || len(errs) > 0 {
 			t.Errorf("%d replicas: got %s, %v, want %s", step.replicas, got, errs, step.want)
 		}
@@ -199,7 +199,7 @@ func TestPlanReportsWhatItCannotCreate(t *testing.T) {
 	r.want(Done, CreateTable{spec})
 	r.want(Done, EnsureRange{Table: "events", Value: day(1)})
 	r.want(TooManyRanges, EnsureRange{Table: "events", Value: day(2)})
-	commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), Micros(day(1)))
+	commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), TimesAt(Micros(day(1))))
 	if len(commands) != 1 || commands[0] != (EnsureRange{Table: "events", Value: day(3), Scheduled: true}) || len(errs) != 1 ||
 		!strings.Contains(errs[0].Error(), "1 ahead of now") {
 		t.Errorf("got %+v, %v", commands, errs)

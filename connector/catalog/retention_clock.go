@@ -108,12 +108,9 @@ func (cmd SetRetentionClock) apply(c *change) Result {
 }
 
 // PlanClocks lowers floors that are above both the wall clock and the retention clock. It also
-// starts, stores or stops that clock, which runs only while a table has a retention or an expiry.
-func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wanted{}, at) }
-
-// PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters, backups or cold
-// objects expire.
-func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
+// starts, stores or stops that clock, which runs only while a table has a retention or an expiry, or
+// while dead letters, backups or cold objects expire.
+func (s *Snapshot) PlanClocks(w Wanted, at Times) (commands []Command) {
 	to := Micros(0)
 	every := retentionSaved
 	if w.LettersExpire || w.BackupsExpire {

@@ -146,7 +146,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	// of the plan below, which may be held back or replaced.
 	wanted := l.Wanted(view)
 	times := timesOf(l.Times, l.Now)
-	for _, command := range view.PlanClocksFor(wanted, times) {
+	for _, command := range view.PlanClocks(wanted, times) {
 		if lower, ok := command.(catalog.LowerFloor); ok {
 			l.Logger.Warn("lowering a retention floor that is in the future; records that were skipped as late stay missing",
 				"table", lower.Table)
@@ -189,9 +189,9 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 // nodes are not ready. The errors describe the parts of the definition that cannot be followed.
 // They do not keep the commands from being proposed.
 func planAgreed(wanted catalog.Wanted, view *catalog.Snapshot, times catalog.Times, queryNodes func() Nodes) ([]catalog.Command, []error) {
-	planned, errs := catalog.PlanAt(wanted, view, times)
+	planned, errs := catalog.Plan(wanted, view, times)
 
-	// PlanAt does not adjust the tables and connectors that the definition lacks. Such a table may
+	// Plan does not adjust the tables and connectors that the definition lacks. Such a table may
 	// need more replicas, and such a connector has to be marked as removed.
 	leftOut := planLeftOut(wanted, view)
 	forUndefined := slices.Concat(leftOut, view.PlanRemovals(wanted))
@@ -211,7 +211,7 @@ func planAgreed(wanted catalog.Wanted, view *catalog.Snapshot, times catalog.Tim
 	if hasDrops {
 		if confirmed, ok := nodes.DeletionTime(times.Now); ok {
 			times.Now = confirmed
-			planned, errs = catalog.PlanAt(wanted, view, times)
+			planned, errs = catalog.Plan(wanted, view, times)
 		} else {
 			planned = slices.DeleteFunc(planned, isDrop)
 		}

@@ -80,7 +80,7 @@ func TestTableForAConnectorWithAnEnvelope(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := TableFor(t.Context(), sampleOf(c.record), nil, d.Creators[0]); !strings.Contains(fmt.Sprint(got, err), c.want) {
+		if got, err := firstTable(t, sampleOf(c.record), nil, d.Creators[0]); !strings.Contains(fmt.Sprint(got, err), c.want) {
 			t.Errorf("%s: got %s%v, want %q", c.settings, got, err, c.want)
 		}
 	}

@@ -21,14 +21,9 @@ import (
 // ErrNoValues is returned by TableFor if a topic has nothing to infer from yet.
 var ErrNoValues = errors.New("it has no records with a value yet")
 
-// TableFor returns an element of the tables section that fits a topic and k, a connector with
-// create_tables. Its errors quote no values, because the status shows them.
-func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k configs.Connector) (string, error) {
-	return TableForTarget(ctx, s, schemas, k, TargetsOf(s, k)[0])
-}
-
-// TableForTarget is TableFor for one of the topic's tables.
-func TableForTarget(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k configs.Connector, target Target) (string, error) {
+// TableFor returns an element of the tables section for one target of a topic and k, a connector
+// with create_tables. Its errors quote no values, because the status shows them.
+func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k configs.Connector, target Target) (string, error) {
 	if !slices.ContainsFunc(s.Records, func(r decode.Record) bool { return r.Value != nil }) {
 		return "", ErrNoValues
 	}

@@ -18,7 +18,7 @@ func wantTable(t *testing.T, s *ingest.Sample, schemas *registry.Client, setting
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := TableFor(t.Context(), s, schemas, c.Creators[0])
+	got, err := firstTable(t, s, schemas, c.Creators[0])
 	if err != nil {
 		got = fmt.Sprint("error: ", err)
 	}
@@ -84,4 +84,9 @@ func TestTableFitsTheGivenConnector(t *testing.T) {
 	} {
 		wantTable(t, c.sample, nil, c.settings, c.words...)
 	}
+}
+
+// firstTable proposes the first table that a connector creates for a sample.
+func firstTable(t *testing.T, s *ingest.Sample, schemas *registry.Client, k configs.Connector) (string, error) {
+	return TableFor(t.Context(), s, schemas, k, TargetsOf(s, k)[0])
 }

@@ -107,7 +107,7 @@ func TestPhoenixIsRecognized(t *testing.T) {
 	}
 	wantProposal(t, event, "encoding: phoenix", "{salt: phoenix, buckets: 6}", "{column: row_key_1}", "descending: true",
 		"row_exists, type: bool", "0B, type: int64", "PRICE, type: binary")
-	_, err := TableFor(t.Context(), sampleOf(event(0, noon)...), nil, configs.Connector{Format: configs.FormatHBase})
+	_, err := firstTable(t, sampleOf(event(0, noon)...), nil, configs.Connector{Format: configs.FormatHBase})
 	if err == nil || !strings.Contains(err.Error(), "needs hbase.encoding") {
 		t.Errorf("got %v for a connector without the encoding", err)
 	}

@@ -25,11 +25,6 @@ func (b *Batch) Keeps() bool {
 }
 
 // Keeps reports whether any appended cell may be kept.
-func (b *Builder) Keeps() bool {
-	return slices.ContainsFunc(b.Columns, func(c ColumnBuilder) bool { return c.kept != nil })
-}
-
-// Keeps reports whether any appended cell may be kept.
 func (c *ColumnBuilder) Keeps() bool { return c.kept != nil }
 
 // KeepLast marks the cell that was appended last as kept.

@@ -31,11 +31,6 @@ func (c *Column) IsPatch(i int) bool {
 // No other path has this escape.
 const AnyCasePrefix = `\i`
 
-// Patched is ApplyPatches with FirstSemantics.
-func Patched(stored schema.Value, patches [][]byte) schema.Value {
-	return ApplyPatches(stored, patches, FirstSemantics)
-}
-
 // ApplyPatches returns a stored value after some patches, oldest first. A member of a patch replaces
 // those at its path, below it, and above it unless they are objects. A null only removes them. The
 // result is null if no member remains. A stored value that is not an object is kept under the empty path.

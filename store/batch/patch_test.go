@@ -26,7 +26,7 @@ func TestPatched(t *testing.T) {
 		for patch := range strings.FieldsSeq(c.patches) {
 			patches = append(patches, []byte(PatchPrefix+patch))
 		}
-		got := Patched(schema.Value{Null: c.stored == "", Bytes: []byte(c.stored)}, patches)
+		got := ApplyPatches(schema.Value{Null: c.stored == "", Bytes: []byte(c.stored)}, patches, FirstSemantics)
 		if string(got.Bytes) != c.want || got.Null != (c.want == "") {
 			t.Errorf("%.40s with %s: got %.40s, want %s", c.stored, c.patches, got.Bytes, c.want)
 		}

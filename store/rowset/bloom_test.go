@@ -241,7 +241,7 @@ func TestBloomFilterReachesOtherReaders(t *testing.T) {
 		wantInFilter(t, foreignFilter(t, file, 2), int32(8), false)
 	}
 
-	export, err := NewStream(fsys, "export", s, Options{Int32Decimals: true})
+	export, err := newFileStream(fsys, "export", s, Options{Int32Decimals: true})
 	must(err)
 	must(export.Append(rows.Batches[0], nil))
 	_, err = export.Finish()
@@ -264,7 +264,7 @@ func TestMergeLeavesNoBitsOfDroppedRows(t *testing.T) {
 	for _, next := range []uint32{1000, 990} {
 		var got *Written
 		if err == nil {
-			got, err = w.Merge(t.Context(), fsys, "merged", []Input{{r, func(row uint32) bool { return row >= next }}})
+			got, err = w.mergeOne(t.Context(), fsys, "merged", []Input{{r, func(row uint32) bool { return row >= next }}})
 		}
 		if err != nil || got.Close() != nil || (got.Parquet == want.Parquet) != (next == 990) {
 			t.Fatalf("a merge of %d rows: got %v and %v; 990 written rows are %v", next, got, err, want)

@@ -26,7 +26,7 @@
 //
 //	summary, rows, err := Summarize(fsys, "dir/7")                       // for the manifest
 //	h := NewHandle(fsys, "dir/7", HandleOptions{...})
-//	hits, err := h.Find(keys, hashes, at, hits)                          // hashes once: AppendHashes(nil, keys)
+//	hits, err := h.Find(keys, hashes, at, hits)                          // the same hashes serve all rowsets
 //	rs, err := h.Load()
 //	scan, err := rs.Scan(ScanOptions{Columns, Where, At, Mask})
 //	for { some, err := scan.Next() }                                     // some.Batch, some.Numbers (of rows)
@@ -34,7 +34,7 @@
 //	err = w.MergeInto(ctx, fsys, []Input{{RowSet: a}, {RowSet: b, LeftOut: dead}}, fileRows, base, done)
 //	err = Order(ctx, inputs, func(input int, row uint32) error)          // one call for each row of the outputs
 //
-//	st, err := NewStream(fsys, "x.parquet", schema, Options{Level: Default, SHA256: true})
+//	st, err := NewStreamTo(out, schema, Options{Level: Default, SHA256: true})
 //	err = st.Append(batch, rows)                                         // in order; then info, err := st.Finish()
 //
 // # Memory

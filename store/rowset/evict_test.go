@@ -158,7 +158,7 @@ func answers(s *schema.Schema, rows *Rows, r *RowSet) (string, error) {
 	for _, ref := range rows.Refs {
 		keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
 	}
-	hits, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
+	hits, err := r.handle.Find(keys, hashesOf(keys), allPositions(keys), nil)
 	if err != nil {
 		return "", err
 	}
@@ -166,7 +166,7 @@ func answers(s *schema.Schema, rows *Rows, r *RowSet) (string, error) {
 	if err := cacheFilter(r); err != nil {
 		return "", err
 	}
-	again, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
+	again, err := r.handle.Find(keys, hashesOf(keys), allPositions(keys), nil)
 	if err != nil {
 		return "", err
 	}

@@ -110,7 +110,7 @@ func check(t *testing.T, dir string) ([]byte, error) {
 
 // stream writes an export, which has other encodings and a higher compression level.
 func stream(t *testing.T, base string, s *schema.Schema, rows *Rows) {
-	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000, Int32Decimals: true, Portable: true})
+	st, err := newFileStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000, Int32Decimals: true, Portable: true})
 	if err != nil {
 		t.Fatal(err)
 	}

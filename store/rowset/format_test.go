@@ -36,7 +36,7 @@ func TestRandomUUIDsAreStoredOnce(t *testing.T) {
 			}
 			w := must(NewWriter(s, o))
 			w.spillAfter = 9000
-			if merged := must(w.Merge(t.Context(), fsys, "2", []Input{{RowSet: must(h.Load())}})); merged.Keys != out.Keys {
+			if merged := must(w.mergeOne(t.Context(), fsys, "2", []Input{{RowSet: must(h.Load())}})); merged.Keys != out.Keys {
 				t.Errorf("key %v, %s: a merge writes another key file", key, f)
 			}
 		}

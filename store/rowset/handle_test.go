@@ -115,7 +115,7 @@ func requestOf(s *schema.Schema, rows *Rows, first, stride int) request {
 		q.keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
 		q.at = append(q.at, uint32(len(q.at)))
 	}
-	q.hashes = AppendHashes(nil, q.keys)
+	q.hashes = hashesOf(q.keys)
 	return q
 }
 

@@ -44,7 +44,7 @@ func TestLargeDictionariesAreKeptOnlyIfTheyPay(t *testing.T) {
 		fsys := vfs.NewMem()
 		plain := write(t, fsys, "flushed", s, rows, Options{Format: LargePages})
 		flushed := open(t, fsys, "flushed")
-		merged := must(must(NewWriter(s, Options{Format: LargeDictionaries})).Merge(t.Context(), fsys, "1", []Input{{RowSet: flushed}}))
+		merged := must(must(NewWriter(s, Options{Format: LargeDictionaries})).mergeOne(t.Context(), fsys, "1", []Input{{RowSet: flushed}}))
 
 		had, got := flushed.parquet.groups[0].chunks[1].dictionaryPages(), open(t, fsys, "1").parquet.groups[0].chunks[1].dictionaryPages()
 		if had != 0 || (got == 1) != c.want || (merged.Parquet == plain.Parquet) == c.want {
@@ -68,11 +68,11 @@ func BenchmarkPrices(b *testing.B) {
 		fsys, w := vfs.NewMem(), must(NewWriter(s, Options{Format: format}))
 		write(b, fsys, "flushed", s, rows, Options{Format: LargePages})
 		inputs := []Input{{RowSet: open(b, fsys, "flushed")}}
-		size := must(w.Merge(b.Context(), fsys, "1", inputs)).Parquet.Size
+		size := must(w.mergeOne(b.Context(), fsys, "1", inputs)).Parquet.Size
 		b.Run(fmt.Sprint("merge/", format), func(b *testing.B) {
 			started := cpuTime()
 			for b.Loop() {
-				must(w.Merge(b.Context(), spillingSink{vfs.NewMem()}, "1", inputs))
+				must(w.mergeOne(b.Context(), spillingSink{vfs.NewMem()}, "1", inputs))
 			}
 			per(b, started, n)
 			b.ReportMetric(float64(size)/n, "B/row")

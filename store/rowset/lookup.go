@@ -19,17 +19,8 @@ type Hit struct {
 	Count uint32
 }
 
-// AppendHashes appends the Bloom filter hash of each key. Callers compute the hashes once for the
-// lookups in all rowsets.
-func AppendHashes(dst []uint64, keys *batch.Keys) []uint64 {
-	for i := range keys.Len() {
-		dst = append(dst, schema.HashBytes(keys.At(i)))
-	}
-	return dst
-}
-
 // Find appends a Hit for each key at the given positions that is present. Those keys must be
-// ascending, and may repeat. hashes must come from AppendHashes.
+// ascending, and may repeat. hashes has the schema.HashBytes of each key.
 func (h *Handle) Find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) ([]Hit, error) {
 	hits, _, err := h.find(keys, hashes, at, hits, false)
 	return hits, err

@@ -110,12 +110,12 @@ func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
 			t.Fatalf("key %x: %d rows at %d, want %d at %d (%v)", k, n, row, h.Count, h.Row, err)
 		}
 	}
-	hits, err := r.handle.Find(keys, AppendHashes(nil, keys), allPositions(keys), nil)
+	hits, err := r.handle.Find(keys, hashesOf(keys), allPositions(keys), nil)
 	if err != nil || len(hits) != len(want) {
 		t.Fatalf("%d hits, want %d (%v)", len(hits), len(want), err)
 	}
 	odd := slices.DeleteFunc(allPositions(keys), func(at uint32) bool { return at%2 == 0 })
-	rest, err := r.handle.Find(keys, AppendHashes(nil, keys), odd, nil)
+	rest, err := r.handle.Find(keys, hashesOf(keys), odd, nil)
 	unskipped := slices.DeleteFunc(slices.Clone(hits), func(h Hit) bool { return h.Key%2 == 0 })
 	if err != nil || !slices.Equal(rest, unskipped) {
 		t.Fatalf("%d hits where every other key is skipped, want %d (%v)", len(rest), len(unskipped), err)
@@ -180,4 +180,12 @@ func allPositions(keys *batch.Keys) []uint32 {
 		at[i] = uint32(i)
 	}
 	return at
+}
+
+func hashesOf(keys *batch.Keys) []uint64 {
+	hashes := make([]uint64, keys.Len())
+	for i := range hashes {
+		hashes[i] = schema.HashBytes(keys.At(i))
+	}
+	return hashes
 }

@@ -34,26 +34,17 @@ func (i *Input) left() int {
 	return n
 }
 
-// Merge writes the rows of the inputs to base.parquet and base.keys, sorted by key and insert time,
-// with the Writer's schema. Columns that an older input lacks get their default or null. Merge
-// returns nil and no error if no rows remain.
+// MergeInto writes the rows of the inputs, sorted by key and insert time, with the Writer's schema.
+// Columns that an older input lacks get their default or null. If no rows remain, there is no output.
 //
 // Given the same row group boundaries, the output is identical to that of Write. A merge holds only
 // a few pages of rows: it iterates over the keys of a row group, records where each row is, and
 // then copies the group column by column, with one page per input. Gathering complete rows would
 // need a page of every column of every input, plus a row group.
-func (w *Writer) Merge(ctx context.Context, fsys vfs.FS, base string, inputs []Input) (merged *Written, err error) {
-	err = w.MergeInto(ctx, fsys, inputs, 0, func(int) string { return base }, func(_ int, out *Written) error {
-		merged = out
-		return nil
-	})
-	return merged, err
-}
-
-// MergeInto is like Merge, but splits the rows into about equal outputs of at most about fileRows
-// rows; 0 means one output. An output ends between two keys, unless it reaches twice its share. Keys
-// with many versions can therefore leave fewer outputs. The bytes depend only on the inputs and
-// fileRows.
+//
+// The rows are split into about equal outputs of at most about fileRows rows; 0 means one output. An
+// output ends between two keys, unless it reaches twice its share. Keys with many versions can
+// therefore leave fewer outputs. The bytes depend only on the inputs and fileRows.
 //
 // Output i is named base(i). When it is complete, done must Sync or Close it. After an error,
 // partial files may remain.
@@ -228,9 +219,6 @@ func (s Step) take() {
 
 // mergeReadAhead returns how much of a column to read at once from each of n inputs.
 func mergeReadAhead(n int) int64 { return min(readAhead, 4*readAhead/int64(n)) }
-
-// MergeBytes is MergeIntoBytes for Merge.
-func MergeBytes(inputs []Input) int64 { return MergeIntoBytes(inputs, 0) }
 
 // MergeIntoBytes estimates the peak memory of MergeInto with default Options. It includes the
 // Writer, the footers of the inputs, and a Verify of each output. It performs no I/O.

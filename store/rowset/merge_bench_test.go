@@ -51,13 +51,13 @@ func TestMergeBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.Merge(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs); err != nil {
+	if _, err := w.mergeOne(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs); err != nil {
 		t.Fatal(err)
 	}
-	if want := MergeBytes(inputs); most > want || most < want/5 {
+	if want := MergeIntoBytes(inputs, 0); most > want || most < want/5 {
 		t.Errorf("a merge holds %d bytes, want %d at most", most, want)
 	}
-	t.Logf("%d of %d KiB", most>>10, MergeBytes(inputs)>>10)
+	t.Logf("%d of %d KiB", most>>10, MergeIntoBytes(inputs, 0)>>10)
 	runtime.KeepAlive(inputs)
 }
 
@@ -86,7 +86,7 @@ func BenchmarkMerge(b *testing.B) {
 		b.Fatal(err)
 	}
 	benchMerges(b, func(inputs []Input) error {
-		_, err := w.Merge(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs)
+		_, err := w.mergeOne(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs)
 		return err
 	})
 }

@@ -97,7 +97,7 @@ func TestMergeGolden(t *testing.T) {
 		inputs = append(inputs, Input{open(t, fsys, fmt.Sprint(i)), func(row uint32) bool { return row%10 == 9 }})
 	}
 	const want = "ff2cfe8e08b381af250601cd263dd6edfe615cf7a47ca624387b72f93495acbd"
-	if got := must(must(NewWriter(s, Options{})).Merge(t.Context(), fsys, "merged", inputs)).Keys.Hash; got.String() != want {
+	if got := must(must(NewWriter(s, Options{})).mergeOne(t.Context(), fsys, "merged", inputs)).Keys.Hash; got.String() != want {
 		t.Errorf("got hash %s, want %s", got, want)
 	}
 }

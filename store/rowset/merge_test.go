@@ -95,7 +95,7 @@ func (c *mergeCase) check(t testing.TB, fsys vfs.FS, o Options) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := w.Merge(ctx, fsys, "merged", c.inputs)
+	got, err := w.mergeOne(ctx, fsys, "merged", c.inputs)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestMergeRejectsIncompatibleSchema(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = w.Merge(context.Background(), fsys, "merged", c.inputs)
+		_, err = w.mergeOne(context.Background(), fsys, "merged", c.inputs)
 		wantError(t, err, want)
 	}
 }
@@ -218,7 +218,7 @@ func TestMergeDetectsInconsistentLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = w.Merge(context.Background(), fsys, "merged", c.inputs)
+	_, err = w.mergeOne(context.Background(), fsys, "merged", c.inputs)
 	wantError(t, err, "rowset: merge: got 10 rows, want 9: LeftOut changed its result after the rows were counted")
 }
 
@@ -280,7 +280,7 @@ func TestMergeFaults(t *testing.T) {
 				evictAll(inputs[i].RowSet)
 			}
 			faulty.Add(vfs.Rule{Op: op, After: calls, Count: 1, Err: broken})
-			out, err := w.Merge(context.Background(), faulty, "merged", inputs)
+			out, err := w.mergeOne(context.Background(), faulty, "merged", inputs)
 			if out != nil {
 				out.Close()
 			}
@@ -325,7 +325,7 @@ func TestMergeCancelled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out, err := w.Merge(ctx, fsys, "merged", c.inputs)
+		out, err := w.mergeOne(ctx, fsys, "merged", c.inputs)
 		cancel()
 		if err == nil {
 			out.Close()
@@ -338,4 +338,13 @@ func TestMergeCancelled(t *testing.T) {
 	if steps < len(c.inputs)*len(s.Columns) {
 		t.Errorf("%d steps, want at least one for each input of %d columns", steps, len(s.Columns))
 	}
+}
+
+// mergeOne is MergeInto for one output. It returns nil and no error if no rows remain.
+func (w *Writer) mergeOne(ctx context.Context, fsys vfs.FS, base string, inputs []Input) (merged *Written, err error) {
+	err = w.MergeInto(ctx, fsys, inputs, 0, func(int) string { return base }, func(_ int, out *Written) error {
+		merged = out
+		return nil
+	})
+	return merged, err
 }

@@ -232,7 +232,7 @@ func TestNestedRowsLargerThanAPage(t *testing.T) {
 
 func TestVerifyFindsLeavesThatDisagree(t *testing.T) {
 	s, fsys := tableOf(schema.ListOf(wideStruct(2))), vfs.NewMem()
-	st, err := NewStream(fsys, "x", s, Options{})
+	st, err := newFileStream(fsys, "x", s, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -261,7 +261,7 @@ func TestStatsOfNestedColumns(t *testing.T) {
 	tags.Name = "prices"
 	s, fsys := tableOf(schema.StructOf(tags, price)), vfs.NewMem()
 	id := s.Columns[0].Fields[1].ID
-	st, err := NewStream(fsys, "x", s, Options{Int32Decimals: true})
+	st, err := newFileStream(fsys, "x", s, Options{Int32Decimals: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -288,7 +288,7 @@ func TestMergeRejectsFieldsThatItWouldLose(t *testing.T) {
 		write(t, fsys, "a", s, rowsOf(s, []byte{}), Options{})
 		set := open(t, fsys, "a")
 		w, _ := NewWriter(old, Options{})
-		if _, err := w.Merge(t.Context(), fsys, "b", []Input{{RowSet: set}}); err == nil || !strings.Contains(err.Error(), "of c0") {
+		if _, err := w.mergeOne(t.Context(), fsys, "b", []Input{{RowSet: set}}); err == nil || !strings.Contains(err.Error(), "of c0") {
 			t.Errorf("got %v", err)
 		}
 		set.Close()

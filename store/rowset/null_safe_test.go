@@ -71,7 +71,7 @@ func TestExportedFilesLackMisleadingStatistics(t *testing.T) {
 	s, rows := nullCases()
 	for _, o := range []Options{{}, {Portable: true}} {
 		fsys := vfs.NewMem()
-		stream := must(NewStream(fsys, "x", s, o))
+		stream := must(newFileStream(fsys, "x", s, o))
 		must(0, stream.Append(rows.Batches[0], nil))
 		must(stream.Finish())
 		if got := withoutStatistics(readFile(t, fsys, "x")); !slices.Equal(got, misleadingColumns) {

@@ -63,7 +63,7 @@ func TestFailedSpillFailsTheFile(t *testing.T) {
 	broken := errors.New("the disk is broken")
 	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpRead} {
 		fsys, s := vfs.NewFaulty(vfs.NewMem(), vfs.Rule{Op: op, Path: "spill", Err: broken}), everyType()
-		st := must(NewStream(fsys, "x", s, Options{Portable: true, GroupRows: 10, Spill: must(fsys.Create("spill"))}))
+		st := must(newFileStream(fsys, "x", s, Options{Portable: true, GroupRows: 10, Spill: must(fsys.Create("spill"))}))
 		err := st.Append(rebatch(t, s, modelRows(t, seeded(1), s, 30), 1000).Batches[0], nil)
 		if err == nil {
 			_, err = st.Finish()

@@ -23,7 +23,7 @@ import (
 // writePortable writes the file x, and returns its bytes.
 func writePortable(t *testing.T, fsys vfs.FS, s *schema.Schema, rows *Rows, o Options) []byte {
 	o.Portable = true
-	st := must(NewStream(fsys, "x", s, o))
+	st := must(newFileStream(fsys, "x", s, o))
 	for _, b := range rebatch(t, s, rows, 1000).Batches {
 		must(0, st.Append(b, nil))
 	}

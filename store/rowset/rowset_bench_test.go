@@ -189,7 +189,7 @@ func BenchmarkLookup(b *testing.B) {
 		name string
 		keys *batch.Keys
 	}{{"hit", keys}, {"absent", absent}} {
-		hashes := AppendHashes(nil, c.keys)
+		hashes := hashesOf(c.keys)
 		b.Run(c.name, func(b *testing.B) {
 			var hits []Hit
 			at := allPositions(c.keys)
@@ -232,7 +232,7 @@ func BenchmarkNested(b *testing.B) {
 			})
 		}
 		run("write", func() error { _, err := w.Write(sink{}, "x", rows); return err })
-		run("merge", func() error { _, err := w.Merge(b.Context(), sink{}, "x", []Input{{RowSet: set}}); return err })
+		run("merge", func() error { _, err := w.mergeOne(b.Context(), sink{}, "x", []Input{{RowSet: set}}); return err })
 		run("scan", func() error { scan, err := set.Scan(ScanOptions{Columns: s.Columns}); collect(b, scan); return err })
 	}
 }

@@ -370,3 +370,8 @@ func TestHashOf(t *testing.T) {
 		}
 	}
 }
+
+// newFileStream starts a Stream in a file.
+func newFileStream(fsys vfs.FS, name string, s *schema.Schema, o Options) (*Stream, error) {
+	return newStream(s, o, func() (streamFile, error) { return fsys.Create(name) })
+}

@@ -253,7 +253,7 @@ func TestStream(t *testing.T) {
 		fsys := vfs.NewMem()
 		var want FileInfo
 		for _, size := range []int{100, 9000, 3331} {
-			st, err := NewStream(fsys, "x", s, o)
+			st, err := newFileStream(fsys, "x", s, o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -310,7 +310,7 @@ func span32(from, to uint32) []uint32 {
 // TestEmptyStream writes a file without rows, as the export of an empty table does.
 func TestEmptyStream(t *testing.T) {
 	fsys := vfs.NewMem()
-	st, err := NewStream(fsys, "x", eventSchema(), Options{})
+	st, err := newFileStream(fsys, "x", eventSchema(), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func TestOwnFilesAvoidTheFaultsOfParquetGo(t *testing.T) {
 		want = append(want, row)
 	}
 	fsys := vfs.NewMem()
-	out, err := NewStream(fsys, "x", s, Options{})
+	out, err := newFileStream(fsys, "x", s, Options{})
 	ok := func(err error) {
 		t.Helper()
 		if err != nil {

@@ -23,13 +23,6 @@ type ColumnStats struct {
 	Upper []byte `json:"upper,omitempty"`
 }
 
-// Stats summarizes the columns of the Parquet file, including dead rows. It performs no I/O, except for a
-// wide file that a Handle has loaded. If that fails, it returns nil.
-func (r *RowSet) Stats() []ColumnStats {
-	stats, _ := r.parquet.stats()
-	return stats
-}
-
 func (p *parquetFile) stats() (_ []ColumnStats, err error) {
 	stats := statsOf(p.leaves, len(p.groups), func(group, column int) *format.ColumnMetaData {
 		var c *columnChunk

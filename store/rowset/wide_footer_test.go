@@ -56,7 +56,7 @@ func TestWideFileReadsTheSameByChunk(t *testing.T) {
 	results := func(r *RowSet) []any {
 		pages := make([]byte, r.PagesEnd()/2)
 		least, greatest := r.Range(0)
-		return []any{r.Stats(), least, greatest, r.ScanBytes(s.Columns), r.ReadPages(pages, 1000), pages, must(r.Floors(&s.Columns[1], 64)),
+		return []any{must(r.parquet.stats()), least, greatest, r.ScanBytes(s.Columns), r.ReadPages(pages, 1000), pages, must(r.Floors(&s.Columns[1], 64)),
 			collect(t, must(r.Scan(ScanOptions{Columns: s.Columns, Where: where}))),
 			collect(t, must(r.Scan(ScanOptions{Columns: s.Columns, Only: Spans{{3, 4}, {49, 52}, {399, 400}}, Cached: true})))}
 	}
@@ -104,7 +104,7 @@ func TestMergeOfWideFilesKeepsNoMetadataOfItsInputs(t *testing.T) {
 	fsys, c := vfs.NewMem(), cacheOf(1<<30)
 	s := writeWide(t, fsys)
 	decoded, byChunk := []Input{{RowSet: open(t, fsys, "1")}}, []Input{{RowSet: must(handleOf(t, fsys, "1", c).Load())}}
-	if saved, footer := MergeBytes(decoded)-MergeBytes(byChunk), decoded[0].footerBytes(); saved < footer*4/5 {
+	if saved, footer := MergeIntoBytes(decoded, 0)-MergeIntoBytes(byChunk, 0), decoded[0].footerBytes(); saved < footer*4/5 {
 		t.Errorf("it reserves %d bytes less than with a decoded footer of %d", saved, footer)
 	}
 	before := c.Stats().Bytes

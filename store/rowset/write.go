@@ -211,11 +211,6 @@ type Stream struct {
 	bytes   int64
 }
 
-// NewStream creates or truncates the file.
-func NewStream(fsys vfs.FS, name string, s *schema.Schema, o Options) (*Stream, error) {
-	return newStream(s, o, func() (streamFile, error) { return fsys.Create(name) })
-}
-
 func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (*Stream, error) {
 	if err := o.fill(); err != nil {
 		return nil, err

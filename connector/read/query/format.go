@@ -260,14 +260,3 @@ func (w *tableWriter) Close() error {
 }
 
 // Converts JSON columns to strings for Parquet files, because Polars rejects Parquet's JSON type.
-
-// JSONAsStrings returns b with its JSON columns retyped as strings. It copies no values.
-func JSONAsStrings(b *batch.Batch) *batch.Batch {
-	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
-	for i := range out.Columns {
-		if t := &out.Columns[i].Type; t.Kind == schema.JSON {
-			t.Kind = schema.String
-		}
-	}
-	return out
-}

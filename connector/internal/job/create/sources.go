@@ -68,7 +68,7 @@ func (r *round) inferTable(ctx context.Context, kafka ingest.Kafka, in input, s 
 		if slices.Contains(r.k.SkipTables, target.Name) || r.taken(target.Name) {
 			continue
 		}
-		if table, err = infer.TableForTarget(ctx, s, kafka.Registry, r.k, target); err == nil {
+		if table, err = infer.TableFor(ctx, s, kafka.Registry, r.k, target); err == nil {
 			return table, nil
 		}
 	}
