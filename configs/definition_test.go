@@ -13,7 +13,7 @@ const (
 	nodeSections = smallest + "\nkafka: {brokers: [b:1], sasl: {mechanism: PLAIN, username: u, password: hunter2}}\n"
 	hashSecret   = "0123456789abcdef0123456789abcdef"
 	shop         = `tables:
-  - {name: shop_a, columns: [{name: id, type: int64}, {name: mail, type: string}], primary_key: [id], history: 10s}
+  - {name: shop_a, columns: [{name: id, type: int64}, {name: mail, type: string}], primary_key: [id], history: 2m}
   - {name: shop_b, columns: [{name: id, type: int64}, {name: mail, type: string}], primary_key: [id]}
 connectors:
   - {name: shop, topics_regex: '^shop\..*$', table: "{topic}", hash_columns: [mail], hash_secret: ` + hashSecret + `}
@@ -81,11 +81,11 @@ func TestSubmissionHasOnlyTheDefinitionAndItsReferences(t *testing.T) {
 }
 
 func TestChangesNameEachKeyAndNoSecret(t *testing.T) {
-	edit := strings.NewReplacer("shop_b", "shop_c", "}], primary_key: [id], history: 10s", "}, {name: n, type: int8, default: 1}], "+
+	edit := strings.NewReplacer("shop_b", "shop_c", "}], primary_key: [id], history: 2m", "}, {name: n, type: int8, default: 1}], "+
 		"primary_key: [id], history: 1h", hashSecret, hashSecret+"x, where: id > 0")
 	got := Changes(mustParse(t, nodeSections+shop).StoredDefinition(), mustParse(t, nodeSections+edit.Replace(shop)).StoredDefinition())
 	want := []Change{
-		{"table", "shop_a", "change", []string{"+ column n int8 default 1", "~ history 10s -> 1h"}},
+		{"table", "shop_a", "change", []string{"+ column n int8 default 1", "~ history 2m -> 1h"}},
 		{"table", "shop_c", "add", []string{"+ primary_key [id]"}},
 		{"table", "shop_b", "remove", nil},
 		{"connector", "shop", "change", []string{"+ where id > 0", "~ hash_secret *** -> ***"}},

@@ -59,6 +59,7 @@ tables:
       - {name: kafka_offset, type: int64}
       - {name: kafka_partition, type: int32}
       - {name: trace, type: string, nullable: true}
+      - {name: sent, type: timestamp, nullable: true}
     primary_key: [tenant, event_time, event_id]
     version_column: user_id
     hash: {columns: [event_id], buckets: 4}
@@ -89,8 +90,10 @@ connectors:
     fields: {event_time: {path: ts, unit: ns, zone: Europe/Berlin}, "user_id": user.id, url: a\.b, seen: {}}
     add: {kafka_offset: offset, kafka_partition: partition, trace: headers.trace-id}
   - {name: all, topics_regex: "app-.*", table: events}
-  - {name: bare, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"'}
-  - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
+  - {name: bare, topics: [bare], table: events, format: avro, schema_file: e.avsc, key_schema: '"long"', add: {event_id: key},
+    nulls: default, bytes: base64}
+  - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc,
+    add: {extra: key}}
 `
 
 // fullEnv returns the files that the configuration above refers to.
@@ -126,7 +129,7 @@ func TestFullFile(t *testing.T) {
 		"session": [16]byte{0x6f, 0x1c, 0x2d, 0x3e, 0, 0, 0x40, 0, 0x80, 0, 0x01, 0x23, 0x45, 0x67, 0x89, 0xab},
 		"ratio":   float64(float32(0.1)), "price": int64(-1250), "day": int64(-1), "raw": []byte{0, 0xff}, "extra": `{"a": 1}`,
 		"seen":         true,
-		"kafka_offset": nil, "kafka_partition": nil, "trace": nil,
+		"kafka_offset": nil, "kafka_partition": nil, "trace": nil, "sent": nil,
 	}
 	if !reflect.DeepEqual(defaults, want) {
 		t.Errorf("got defaults %v, want %v", defaults, want)
@@ -162,7 +165,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 			}
 			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
 				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka + withColumnRules +
-				withFolderKeys + withHDFS + glueFile + withIcebergKeys
+				withFolderKeys + withHDFS + glueFile + withIcebergKeys + storedBy070
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", yamldoc.JoinPath(section, key))
 			}

@@ -79,7 +79,8 @@ func TestPrintReadsAgain(t *testing.T) {
 		if err := c.Print(text); err != nil {
 			rt.Fatal(err)
 		}
-		again, err := Parse("etc/nyala.yaml", []byte(text.String()), w.lookup, w.read)
+		tolerant := func(r *reader) { r.tolerated = c.ineffectiveSettings } // some of the drawn settings have no effect
+		again, err := Parse("etc/nyala.yaml", []byte(text.String()), w.lookup, w.read, tolerant)
 		if err != nil {
 			rt.Fatalf("%v\n%s", err, text)
 		}

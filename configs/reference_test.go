@@ -34,6 +34,7 @@ func TestReferenceHasEveryKey(t *testing.T) {
 			section = "top level"
 		}
 		want := slices.Sorted(slices.Values(names))
+		want = slices.DeleteFunc(want, func(name string) bool { return name == "edition" }) // it is only accepted
 		slices.Sort(got[section])
 		if !slices.Equal(got[section], want) {
 			t.Errorf("docs/reference/configuration.md, %s: got the keys %v, want %v", section, got[section], want)

@@ -58,8 +58,8 @@ func TestVersionedTextIsFrozen(t *testing.T) {
 		{"format: debezium-avro\n  on_truncate: skip\n  schema: '{}'\n  constants: {c: 7}",
 			`{"format":"debezium-avro","write":"changes","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
 				`"rules":7,"constants":{"c":"7"},"on_truncate":"skip","schema":"{}"}`},
-		{"format: protobuf\n  schema: message V {}\n  key_schema: message K {}\n  message: V",
-			`{"format":"protobuf","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore",` + bounds +
+		{"format: protobuf\n  schema: message V {}\n  key_schema: message K {}\n  message: V\n  add: {id: key}",
+			`{"format":"protobuf","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore","add":{"id":"key"},` + bounds +
 				`"rules":7,"schema":"message V {}","key_schema":"message K {}","message":"V"}`},
 		{"edition: 2\n  key_format: text\n  add: {id: key}\n  where: id = 1",
 			`{"format":"json","write":"upsert","timestamp_unit":"ms","on_unknown_field":"ignore","add":{"id":"key"},` + bounds +

@@ -25,7 +25,7 @@ connectors: [{name: app, topics: [app], table: events, write: upsert}]
 		r.Add(strings.NewReplacer("events", "corrected", "name: app", "name: corrected").Replace(merging))
 		r.WantRows("corrected", "id,n", "1|5")
 
-		changed := remedytest.File(t, "changed.yaml", strings.Replace(merging, "write: merge", "write: merge, timestamp_unit: s", 1))
+		changed := remedytest.File(t, "changed.yaml", strings.Replace(merging, "write: merge", "write: merge, where: id > 0", 1))
 		if got := remedytest.Nyala(c.Cluster, "apply", changed, "--add").String(); strings.Contains(got, "earlier records") {
 			t.Errorf("a connector that has merged before: got %s", got)
 		}
