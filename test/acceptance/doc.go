@@ -2,7 +2,5 @@
 // pauses and resumes node processes, kills the broker, changes the topic, and compares every
 // committed record with the table. trial_test.go defines one run, faults_test.go its faults, and
 // oracle_test.go the invariants that are checked afterwards.
-//
-// The exported names are those of earlier releases. They forward to test/internal/rig, which the
-// tests use directly.
+// upgrade_test.go replaces the nodes of the last release one at a time, under the same load.
 package acceptance

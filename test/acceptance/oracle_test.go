@@ -90,7 +90,7 @@ type topicNow struct {
 func (r *trial) compareTopic(f *faults) topicNow {
 	now := topicNow{begins: slices.Repeat([]int64{-1}, int(r.partitions)), latest: map[latestKey]latestRow{}}
 	want, kept := r.producer.Committed(), make([]int, r.partitions)
-	rig.Check(r, kafka.Read(r.ctx, r.broker.Addr(), topic, r.events, nil, func(p int32, got kafka.Record, n int64) error {
+	rig.Check(r, kafka.Read(r.ctx, r.broker.Addr(), topic, eventsSeed, nil, func(p int32, got kafka.Record, n int64) error {
 		if i, found := want.Find(p, got.Offset); !found || want.Partition(p)[i] != got {
 			f.add("topic: partition %d offset %d was not committed, or with other values", p, got.Offset)
 		}
@@ -100,7 +100,7 @@ func (r *trial) compareTopic(f *faults) topicNow {
 		}
 		if got.Offset >= r.deleted[p] {
 			kept[p]++
-			now.latest[latestKey{p, kafka.EventAt(r.events, n).Tenant}] = latestRow{n, got.Offset}
+			now.latest[latestKey{p, kafka.EventAt(eventsSeed, n).Tenant}] = latestRow{n, got.Offset}
 		}
 		return nil
 	}))

@@ -33,6 +33,7 @@ const (
 	policyFail = "on_offset_out_of_range: fail"
 	policySkip = "on_offset_out_of_range: skip"
 
+	eventsSeed   = 1
 	eachTxn      = 5_000
 	abortEach    = 4 // one in this many transactions is aborted
 	connectors   = 2
@@ -41,6 +42,48 @@ const (
 	limit        = 90 * time.Minute // timeout for a run, only to catch hangs
 	waitTimeout  = 10 * time.Minute // timeout for one wait
 )
+
+// definition has the README's table with the offsets as columns, and a second table for the same
+// topic whose keys repeat, so that it holds only the last record for each.
+const definition = `
+tables:
+  - name: events
+    columns:
+      - {name: tenant, type: int32}
+      - {name: event_time, type: timestamp}
+      - {name: event_id, type: int64}
+      - {name: user_id, type: int64}
+      - {name: session, type: uuid}
+      - {name: url, type: string, nullable: true}
+      - {name: value, type: float64, nullable: true}
+      - {name: kafka_partition, type: int32}
+      - {name: kafka_offset, type: int64}
+    primary_key: [tenant, event_time, event_id]
+    hash: {columns: [event_id], buckets: 2}
+    range: {column: event_time, every: 1d}
+  - name: latest
+    columns:
+      - {name: kafka_partition, type: int32}
+      - {name: tenant, type: int32}
+      - {name: event_id, type: int64}
+      - {name: kafka_offset, type: int64}
+    primary_key: [kafka_partition, tenant]
+    hash: {columns: [tenant], buckets: 2}
+connectors:
+  - name: app-events
+    topics: [app-events]
+    table: events
+    format: json
+    fields: {event_time: ts, user_id: user.id}
+    add: {kafka_offset: offset, kafka_partition: partition}
+    on_offset_out_of_range: fail
+  - name: latest
+    topics: [app-events]
+    table: latest
+    format: json
+    add: {kafka_offset: offset, kafka_partition: partition}
+    on_offset_out_of_range: fail
+`
 
 // trial is one run: a broker, three nodes and a producer, in their own directory.
 type trial struct {
@@ -53,7 +96,6 @@ type trial struct {
 	cluster      *rig.Cluster
 	producer     *kafka.Producer
 	seed         uint64
-	events       uint64 // the seed of the events
 	partitions   int32
 	incarnations []*kafka.Committed // the topic's earlier incarnations
 	topicIDs     []string           // of all its incarnations
@@ -65,16 +107,14 @@ type trial struct {
 // begin starts the broker, the topic and the nodes.
 func begin(t *testing.T, seed uint64, partitions int32, policy string) *trial {
 	t.Helper()
-	return beginWith(t, seed, partitions, policy, 1, rig.Binary(t))
+	return beginWith(t, seed, partitions, policy, rig.Binary(t))
 }
 
-// beginWith is like begin, with a separate seed for the events and any binary. It calls prepare
-// before the nodes start.
-func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64, binary string,
-	prepare ...func(*trial)) *trial {
+// beginWith is like begin, with any binary. It calls prepare before the nodes start.
+func beginWith(t *testing.T, seed uint64, partitions int32, policy, binary string, prepare ...func(*trial)) *trial {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
-	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, events: events, partitions: partitions,
+	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, partitions: partitions,
 		deleted: map[int32]int64{}}
 	var err error
 	r.dir, err = os.MkdirTemp(*folder, fmt.Sprintf("nyala-%s-", strings.ReplaceAll(t.Name(), "/", "-")))
@@ -90,7 +130,7 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 		f(r)
 	}
 	r.cluster.Start(r, r.cluster.Nodes...)
-	r.producer, err = kafka.NewProducer(r.broker.Addr(), topic, partitions, events)
+	r.producer, err = kafka.NewProducer(r.broker.Addr(), topic, partitions, eventsSeed)
 	rig.Check(r, err)
 	t.Cleanup(r.producer.Close)
 	s := r.cluster.AwaitStatus(r, "reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
@@ -99,10 +139,10 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 	return r
 }
 
-// newCluster configures nodes with the tables and connectors of Config.
+// newCluster configures nodes with the tables and connectors of definition.
 func (r *trial) newCluster(binary, dir string, nodes int) *rig.Cluster {
 	return rig.NewCluster(r, rig.Options{Binary: binary, Dir: dir, Timeout: waitTimeout, Nodes: nodes, Memory: "1GiB",
-		Kafka: r.broker.Addr(), Definition: Config[strings.Index(Config, "tables:"):]})
+		Kafka: r.broker.Addr(), Definition: definition})
 }
 
 // end runs after all processes have been killed. A failed run's directory is kept, with the logs

@@ -4,7 +4,6 @@ package acceptance
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,77 +12,27 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/test/internal/rig"
-	"nyala/test/kafka"
 )
 
-// leaveSmallFiles has release 0.1.0 write days' worth of files within a minute, by temporarily
-// running a build of it that flushes every entry.
-func (r *trial) leaveSmallFiles(files int) {
-	plain := r.cluster.Binary
-	hasty := rig.Release(r, FirstRelease, rig.Patch{File: "store/manager.go", Old: "min(64<<20, o.MemoryBytes/8)", New: "1"})
-	r.restartWith(hasty)
-	for countFiles(r.cluster.Nodes[0]) < files {
-		_, err := r.producer.Transaction(r.ctx, 40, true)
-		rig.Check(r, err)
-	}
-	r.restartWith(plain)
-	r.logf("n1 has %d DiskRowSets", countFiles(r.cluster.Nodes[0]))
-}
-
-func (r *trial) restartWith(binary string) {
-	r.cluster.Binary = binary
-	for _, p := range r.cluster.Nodes {
-		rig.Check(r, p.Stop())
-		rig.Check(r, p.Start())
-		r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
-	}
-}
-
-// countFiles counts the DiskRowSets of a node.
-func countFiles(p *rig.Node) int {
-	names, _ := filepath.Glob(filepath.Join(p.Data, "tablets", "*", "*[0-9].parquet")) // the pattern is valid
-	return len(names)
-}
-
-// compacted reports whether no replica has many DiskRowSets.
-func compacted(s api.Status) bool {
-	return s.Healthy && !slices.ContainsFunc(s.Tablets, func(t api.Tablet) bool {
-		return slices.ContainsFunc(t.Replicas, func(r api.Replica) bool { return r.DiskRowSets > 10 })
-	})
-}
-
-func TestUpgradeFromLastRelease(t *testing.T) { rollingUpgrade(t, NewestRelease) }
-
-// This is not promised, but it works for as long as catalog.RollingFormat is that of 0.5.0.
-func TestUpgradeFromFifthRelease(t *testing.T) { rollingUpgrade(t, FifthRelease) }
-
-// rollingUpgrade replaces the nodes of a release one at a time, under load. Nodes of both releases
-// ingest and hold the same rows meanwhile, and in the end every committed record is one row. The new
-// release continues the old one's scheduled export, and reads and changes its cold ranges. Then a new
-// cluster restores a backup that the old release wrote, and a single node is upgraded.
-func rollingUpgrade(t *testing.T, commit string) {
+// TestUpgradeFromLastRelease replaces the nodes of the last release one at a time, under load. Nodes
+// of both releases ingest and hold the same rows meanwhile, and in the end every committed record is
+// one row. The new release continues the old one's connectors of both editions and its scheduled
+// export, and reads and changes its cold ranges. Then a new cluster restores the old one's backup.
+func TestUpgradeFromLastRelease(t *testing.T) {
 	t.Parallel() // it mostly waits for processes
-	hasCold := commit != FifthRelease
-	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, commit), func(r *trial) {
-		added := revisedTable
-		if hasCold {
-			added += fmt.Sprintf(agedTable, r.coldStorage())
-		}
-		added += fmt.Sprintf(revisedExport, r.lake())
+	r := beginWith(t, 1, 4, policySkip, rig.LastRelease(t), func(r *trial) {
+		added := revisedTable + defaultsTable + fmt.Sprintf(agedTable, r.coldStorage()) + fmt.Sprintf(revisedExport, r.lake())
 		r.allowDestinations(r.cluster)
-		rig.Check(r, r.cluster.Replace("\nconnectors:\n", added+"\nconnectors:\n"))
+		rig.Check(r, r.cluster.Replace("\nconnectors:\n", added+"\nconnectors:\n"+defaultsConnector))
+		rig.Check(r, r.cluster.Replace("- name: app-events\n", "- name: app-events\n    edition: 2\n"))
 	})
-	old, today, upgraded := r.cluster.Binary, rig.Binary(t), r.upgradedFromRunning()
+	old, today := r.cluster.Binary, rig.Binary(t)
 
-	tables := []string{"events", "latest", "revised"}
+	tables := []string{"events", "latest", "defaults", "revised", "aged"}
 	aged := &agedRows{trial: r}
-	if hasCold {
-		tables = append(tables, "aged")
-		aged.add(1000)
-		aged.deleteOldest(10)
-	}
+	aged.add(1000)
+	aged.deleteOldest(10)
 
 	revised := &revisions{trial: r, rounds: map[int]int{}, exports: map[int64][]string{}}
 	revised.revise()
@@ -108,16 +57,23 @@ func rollingUpgrade(t *testing.T, commit string) {
 			r.compareNodes(tables)
 		}})
 	}
-	r.run(steps, 45_000)
-	r.cluster.AwaitStatus(r, "upgraded", upgraded)
-	r.restartWith(today) // opens what the new format has stored
+	steps = append(steps,
+		step{name: "the connectors of edition 1 move to the new decoder", do: (*trial).awaitTranslation},
+		step{name: "an old node among new ones is rejected", do: func(r *trial) { r.oldAmongNew(old, today) }},
+	)
+	r.run(steps, 75_000)
+	r.restartNodes() // opens what the new format has stored
 	revised.revise()
-	if hasCold {
-		aged.compare()
-		aged.deleteOldest(10)
-		aged.add(100)
-	}
+	aged.compare()
+	aged.deleteOldest(10)
+	aged.add(100)
 	r.awaitAndCompare()
+	r.compareDefaults()
+
+	r.addPrintedLine()
+	r.run([]step{{name: "the connector has the printed line", do: calm}}, 10_000)
+	r.awaitAndCompare()
+	r.compareDefaults()
 	r.finish()
 	for _, p := range r.cluster.Nodes {
 		if len(p.Crashes) > 0 {
@@ -125,7 +81,31 @@ func rollingUpgrade(t *testing.T, commit string) {
 		}
 	}
 	r.restore(tables, saved)
-	r.upgradeOne(old, today, upgraded)
+}
+
+func (r *trial) restartNodes() {
+	for _, p := range r.cluster.Nodes {
+		rig.Check(r, p.Stop())
+		rig.Check(r, p.Start())
+		r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	}
+}
+
+// oldAmongNew starts the old binary on an upgraded directory, and then the new one again.
+func (r *trial) oldAmongNew(old, today string) {
+	p := r.cluster.Nodes[2]
+	rig.Check(r, p.Stop())
+	r.cluster.Binary = old
+	rig.Check(r, p.Start())
+	r.cluster.Binary = today
+	r.cluster.AwaitStatus(r, "rejecting n3", func(s api.Status) bool {
+		return !p.Running() || strings.Contains(fmt.Sprint(s.Reasons), "an older nyala runs on n3, and the cluster has been upgraded")
+	})
+	r.logf("the old binary runs: %t; it says:\n%s", p.Running(), p.Tail())
+
+	p.Node.Kill() // which does not count its exit as a crash
+	rig.Check(r, p.Start())
+	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 }
 
 const revisedTable = `
@@ -235,7 +215,7 @@ func (r *trial) allowDestinations(c *rig.Cluster) {
 // restore replaces the stopped cluster with a new one of one node, and restores the backup there.
 // It must have exactly the saved rows, and then read the rest of the topic.
 func (r *trial) restore(tables, saved []string) {
-	r.cluster = r.oneNode(r.cluster.Binary)
+	r.cluster = r.newCluster(r.cluster.Binary, rig.Must(os.MkdirTemp(r.dir, "restored-")), 1)
 	r.allowDestinations(r.cluster)
 	r.cluster.Define(r, "")
 	rig.Check(r, r.cluster.Nodes[0].Start())
@@ -245,165 +225,10 @@ func (r *trial) restore(tables, saved []string) {
 		r.Fatalf("the %d restored rows differ from the %d in the backup", len(got), len(saved))
 	}
 	r.logf("the backup of the old release was restored: %d rows", len(saved))
-	r.cluster.Nyala(r, "connector", "resume", "app-events")
-	r.cluster.Nyala(r, "connector", "resume", "latest")
+	for _, connector := range []string{"app-events", "latest", "defaults"} {
+		r.cluster.Nyala(r, "connector", "resume", connector)
+	}
 	r.compareOffsets()
 	r.awaitAndCompare()
-}
-
-// TestUpgradeFromOlderReleases upgrades three nodes of each release that has no rolling upgrade.
-// Every mix with the new binary is rejected, and loses nothing. All nodes stop, one by SIGKILL, and
-// start with the new binary. Then it upgrades a single node.
-func TestUpgradeFromOlderReleases(t *testing.T) {
-	for _, commit := range []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} {
-		t.Run(commit, func(t *testing.T) {
-			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, commit))
-			old, today, upgraded := r.cluster.Binary, rig.Binary(t), r.upgradedFromRunning()
-			if commit == FirstRelease {
-				r.leaveSmallFiles(2000)
-			}
-			r.run([]step{
-				{name: "the old release alone", do: calm},
-				{name: "a new node among old ones waits", do: func(r *trial) { r.newAmongOld(old, today) }},
-				{name: "all nodes stop, and start with the new binary", do: func(r *trial) { r.stopAndUpgrade(old, today) }},
-				{name: "an old node among new ones is rejected", do: func(r *trial) { r.oldAmongNew(old, today) }},
-				{name: "the new release alone", do: calm},
-			}, 100_000)
-			r.cluster.AwaitStatus(r, "upgraded", upgraded)
-			r.cluster.AwaitStatus(r, "compacted", compacted)
-			r.awaitAndCompare()
-			r.finish()
-			r.upgradeOne(old, today, upgraded)
-		})
-	}
-}
-
-const wayOut = " is too old for a rolling upgrade, which needs data format 8: stop all nodes, then start them all with the new binary"
-
-// startWith starts a node with a binary. Commands keep theirs.
-func (r *trial) startWith(p *rig.Node, binary string) {
-	commands := r.cluster.Binary
-	r.cluster.Binary = binary
-	rig.Check(r, p.Start())
-	r.cluster.Binary = commands
-}
-
-// awaitReason waits until the status of the first running node has a reason with the given words.
-func (r *trial) awaitReason(words string) {
-	r.cluster.AwaitStatus(r, "saying "+words, func(s api.Status) bool {
-		return slices.ContainsFunc(s.Reasons, func(reason string) bool { return strings.Contains(reason, words) })
-	})
-}
-
-// newAmongOld attempts a rolling upgrade, and undoes it. The old nodes pass on what the new one
-// says.
-func (r *trial) newAmongOld(old, today string) {
-	p := r.cluster.Nodes[2]
-	rig.Check(r, p.Stop())
-	r.startWith(p, today)
-	r.awaitReason("the nyala on n1, n2" + wayOut)
-	rig.Check(r, p.Stop())
-	r.startWith(p, old)
-	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
-}
-
-// stopAndUpgrade stops all nodes, and starts them with the new binary. At first one node still has
-// the old binary, which stops the new one that was already running.
-func (r *trial) stopAndUpgrade(old, today string) {
-	n1, n2, n3 := r.cluster.Nodes[0], r.cluster.Nodes[1], r.cluster.Nodes[2]
-	n1.Kill()
-	rig.Check(r, n2.Stop())
-	rig.Check(r, n3.Stop())
-	r.cluster.Binary = today
-	rig.Check(r, n3.Start())
-	r.cluster.AwaitStatus(r, "with n3 waiting for the others", func(s api.Status) bool {
-		return len(s.Nodes) == 3 && s.Nodes[2].Reason == "it waits for a quorum"
-	})
-	r.startWith(n1, old)
-	r.cluster.AwaitStatus(r, "without n3", func(api.Status) bool { return !n3.Running() })
-	if _, died := n3.Died(); !died || !strings.Contains(n3.Tail(), "the nyala on n1"+wayOut) {
-		r.Fatalf("n3 exited without the way out:\n%s", n3.Tail())
-	}
-	n1.Kill()
-	r.cluster.Start(r, r.cluster.Nodes...)
-	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
-}
-
-// oldAmongNew starts the old binary on an upgraded directory, and then the new one again.
-func (r *trial) oldAmongNew(old, today string) {
-	p := r.cluster.Nodes[2]
-	rig.Check(r, p.Stop())
-	r.startWith(p, old)
-	r.cluster.AwaitStatus(r, "rejecting n3", func(s api.Status) bool {
-		return !p.Running() || strings.Contains(fmt.Sprint(s.Reasons), "an older nyala runs on n3, and the cluster has been upgraded")
-	})
-	r.logf("the old binary runs: %t; it says:\n%s", p.Running(), p.Tail())
-	p.Kill()
-	r.startWith(p, today)
-	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
-}
-
-// upgradedFromRunning returns a function that reports whether an upgrade from the running release
-// is complete: the status does not mention it, and the connectors have a second settings version if
-// and only if that release has older decoder rules.
-func (r *trial) upgradedFromRunning() func(api.Status) bool {
-	var old api.Local
-	client := api.Client{Server: r.cluster.Nodes[0].HTTP, HTTP: http.DefaultClient}
-	rig.Check(r, client.Get(r.ctx, "/internal/v1/local", nil, &old))
-	version := uint32(1)
-	if old.Rules < catalog.DecoderVersion {
-		version++
-	}
-	return func(s api.Status) bool {
-		return len(s.Connectors) > 0 && s.Healthy && len(s.Warnings) == 0 &&
-			!slices.ContainsFunc(s.Connectors, func(c api.Connector) bool { return c.Decision != version })
-	}
-}
-
-// oneNode stops the cluster, and configures another of one node.
-func (r *trial) oneNode(binary string) *rig.Cluster {
-	for _, p := range r.cluster.Nodes {
-		rig.Check(r, p.Stop())
-	}
-	dir, err := os.MkdirTemp(r.dir, "one-")
-	rig.Check(r, err)
-	return r.newCluster(binary, dir, 1)
-}
-
-// upgradeOne has a single node of an old release read the entire topic, and opens its directory
-// with the current binary.
-func (r *trial) upgradeOne(old, today string, upgraded func(api.Status) bool) {
-	one := r.oneNode(old)
-	defer one.Close()
-	one.Timeout = limit
-	rig.Check(r, one.Replace("format: json\n    fields", "format: json\n    consumer_group: one-events\n    fields"))
-	rig.Check(r, one.Replace("format: json\n    add", "format: json\n    consumer_group: one-latest\n    add"))
-	rig.Check(r, one.Nodes[0].Start())
-	whole := func(s api.Status) bool {
-		var rows int64
-		for _, t := range s.Tables {
-			rows += t.Rows
-		}
-		return s.Healthy && rows > 0 && r.reads(s) && lag(s) == 0
-	}
-	one.AwaitStatus(r, "complete with the old release", whole)
-	before := one.Nyala(r, "scan", "events", "--count")
-	rig.Check(r, one.Nodes[0].Stop())
-	one.Binary = today
-	one.Nyala(r, "check", one.Nodes[0].Data)
-	rig.Check(r, one.Nodes[0].Start())
-	one.AwaitStatus(r, "upgraded", upgraded)
-	after := one.Nyala(r, "scan", "events", "--count")
-	if after != before || after == "0" {
-		r.Errorf("today's release finds %s rows, the old one had %s", after, before)
-	}
-	one.Nyala(r, "verify", "events")
-	r.logf("the directory of one node was opened: %s rows", after)
-}
-
-func lag(s api.Status) (records int64) {
-	for _, c := range s.Connectors {
-		records += c.LagRecords
-	}
-	return records
+	r.compareDefaults()
 }

@@ -1,6 +1,6 @@
 // Package clients installs the clients outside the checkout, as their pages describe. It runs them
 // against a secured cluster whose nodes are restarted and killed, also behind nginx, and runs the
-// programs of releases 0.4.0 and 0.6.0. Package conformance checks each call and value.
+// clients of the last release. Package conformance checks each call and value.
 //
 // The tests have the build tag external: make suite NAME=clients. The flag -nyala names a binary to use,
 // and -languages selects drivers.

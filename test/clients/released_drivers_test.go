@@ -11,10 +11,9 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// checkReleasedDrivers runs the drivers of the newest release, which use every call of their clients.
+// checkReleasedDrivers runs the drivers of the last release, which use every call of their clients.
 // They come from the history, and are built first with that release's clients and then with today's.
 func (s *site) checkReleasedDrivers(t *testing.T) {
-	rig.Check(t, rig.FindRelease(rig.NewestRelease))
 	const drivers = "test/clients/drivers"
 	id := 1000 // above the rows of checkRollingRestart
 	for _, c := range []struct{ name, released string }{{"old client", "clients"}, {"new client", drivers}} {
@@ -22,8 +21,7 @@ func (s *site) checkReleasedDrivers(t *testing.T) {
 			clone := install.Clone(t)
 			rig.Check(t, os.RemoveAll(clone+"/"+drivers))
 			rig.Check(t, os.RemoveAll(clone+"/"+c.released))
-			install.Run(t, install.Root(t), "git", "archive", "-o", clone+"/tar", rig.NewestRelease, drivers, c.released)
-			install.Run(t, clone, "tar", "-xf", "tar")
+			rig.ExtractLastRelease(t, clone, drivers, c.released)
 			for language, command := range driver.BuildIn(t, clone) {
 				d := driver.Start(t, command)
 				mustCall(t, d, s.open("load", "load", s.Addresses()...), driver.Request{Call: "writer"})

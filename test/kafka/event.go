@@ -22,12 +22,7 @@ type Event struct {
 	HasURL     bool
 	Value      float64 // null unless HasValue
 	HasValue   bool
-	compact    bool // without white space
 }
-
-// CompactSeed is the seed for events without white space between tokens. Release 0.1.0 may reject
-// other events.
-const CompactSeed = 1 << 40
 
 // eventsBegin is ten minutes before midnight on 19 November 2026, in microseconds. Events are a
 // millisecond apart, so a longer run crosses into the next day's range partition.
@@ -44,7 +39,6 @@ func EventAt(seed uint64, n int64) Event {
 		User:       int64(b >> 1),
 		HasURL:     c%16 != 0,
 		HasValue:   c>>4%8 != 0,
-		compact:    seed == CompactSeed,
 	}
 	binary.LittleEndian.PutUint64(e.Session[:8], b)
 	binary.LittleEndian.PutUint64(e.Session[8:], c)
@@ -74,7 +68,7 @@ var (
 // Three in eight have white space between tokens, in three different styles.
 func (e Event) AppendJSON(b []byte) []byte {
 	s := &compact
-	if form := int(e.Session[0] % 8); form < len(spacings) && !e.compact {
+	if form := int(e.Session[0] % 8); form < len(spacings) {
 		s = &spacings[form]
 	}
 	key := func(before, name string) {

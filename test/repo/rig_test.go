@@ -21,8 +21,6 @@ var replacedByRig = map[string]string{
 	"nyala/internal/launch.Nodes":    "rig.Cluster",
 	"nyala/internal/launch.Node":     "rig.Node",
 	"nyala/internal/launch.Poll":     "rig.Wait",
-	"nyala/test/acceptance.New":      "rig.StartCluster",
-	"nyala/test/acceptance.Build":    "rig.Binary",
 	"nyala/test/kafka.Start":         "rig.Kafka",
 	"nyala/tools/broker.Start":       "rig.FakeKafka",
 	pollingLoop:                      "rig.Wait",
@@ -30,7 +28,6 @@ var replacedByRig = map[string]string{
 
 // besideRig has the exceptions, by file.
 var besideRig = map[string]string{
-	"test/acceptance/cluster.go": "nyala/internal/launch.Node", // a released type embeds it
 	// These brokers belong to a process, and not to one test.
 	"test/compare/main.go":                   "nyala/test/kafka.Start",
 	"test/kafka/serve/main.go":               "nyala/test/kafka.Start",

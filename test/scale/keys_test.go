@@ -25,36 +25,40 @@ const visitsTable = `columns: [{name: id, type: uuid}, {name: ts, type: timestam
   {name: user, type: int64, nullable: true}, {name: name, type: string, nullable: true}, {name: url, type: string, nullable: true},
   {name: value, type: float64, nullable: true}], primary_key: [id], hash: {buckets: 4}`
 
+const randomKeys = 150e6
+
 // testRandomKeys inserts random keys, so that each flush overlaps all earlier files.
 func testRandomKeys(t *testing.T) {
-	r, got := ingestVisits(t, "2-keys", currentBinary(t), scaled(150e6))
-	settled := r.awaitCompactions()
-	all := (settled.cpuSeconds - r.history.cpuAt(0)) * 1e6 / float64(settled.records)
-	r.logf("CPU us a row: %.2f overall, %.2f with the remaining compactions, %.2f in the last tenth", got.Overall, all, got.LastTenth)
+	r, got := ingestVisits(t, "2-keys", currentBinary(t), scaled(randomKeys))
 	_, height := r.history.highest()
-	r.atMost(fmt.Sprintf("most files over a key, with %d at the end", settled.height), float64(height), 20)
+	r.atMost(fmt.Sprintf("most files over a key, with %d at the end", r.sample().height), float64(height), 20)
 	r.checkRows()
 	r.checkEnd()
+
 	old := baseline(t)
-	r.logf("CPU us a row of 0.4.0: %.2f overall, %.2f in the last tenth", old.Overall, old.LastTenth)
-	r.atMost("CPU us a row with all compactions", all, old.LastTenth)
-	r.atMost("CPU us a row in the last tenth", got.LastTenth, old.LastTenth)
+	r.logf("CPU us a row of the last release: %.2f with all compactions, %.2f in the last tenth", old.Overall, old.LastTenth)
+	r.atMost("CPU us a row with all compactions", got.Overall, runsDiffer*old.Overall)
+	r.atMost("CPU us a row in the last tenth", got.LastTenth, runsDiffer*old.LastTenth)
 }
 
-// rowCost is the CPU time of a row, in microseconds.
+// rowCost is the CPU time of a row, in microseconds. Overall includes the compactions after the last row.
 type rowCost struct{ Overall, LastTenth float64 }
 
 func ingestVisits(t *testing.T, name, program string, rows int64) (*run, rowCost) {
 	r := begin(t, setup{name: name, binary: program, replicas: 1, memoryMiB: 512, table: visitsTable,
 		workload: &visits{}})
 	r.ingest(rows)
-	return r, rowCost{r.history.cpuMicros(0, rows), r.history.cpuMicros(rows*9/10, rows)}
+	lastTenth := r.history.cpuMicros(rows*9/10, rows)
+
+	settled := r.awaitCompactions()
+	overall := (settled.cpuSeconds - r.history.cpuAt(0)) * 1e6 / float64(settled.records)
+	return r, rowCost{Overall: overall, LastTenth: lastTenth}
 }
 
-// baseline returns the cost of 0.4.0 up to 48 million rows. It is measured once, and kept in a file.
+// baseline returns the cost of the last release. It is measured once, and kept in a file.
 // If another process is measuring it, this one waits.
 func baseline(t *testing.T) (c rowCost) {
-	rows := scaled(48e6)
+	rows := scaled(randomKeys)
 	rig.Check(t, os.MkdirAll(*outFlag, 0o755))
 	file, err := os.OpenFile(filepath.Join(*outFlag, fmt.Sprintf("baseline-%d.json", rows)), os.O_RDWR|os.O_CREATE, 0o644)
 	rig.Check(t, err)
@@ -65,7 +69,7 @@ func baseline(t *testing.T) (c rowCost) {
 		t.Logf("%s has %+v; delete it to measure again", file.Name(), c)
 		return c
 	}
-	_, c = ingestVisits(t, "2-baseline", oldBinary(t), rows)
+	_, c = ingestVisits(t, "2-baseline", rig.LastRelease(t), rows)
 	rig.Check(t, json.NewEncoder(file).Encode(c))
 	return c
 }

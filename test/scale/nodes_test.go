@@ -35,6 +35,9 @@ const (
 
 var nodesFlag = flag.String("scale.nodes", "", "the sizes of the clusters in the part nodes, such as 3,12; that only prints the figures")
 
+// runsDiffer is the factor by which two runs of one binary differ.
+const runsDiffer = 1.15
+
 // testNodes sends the same stream of events to clusters of 3, 12 and 24 nodes, with a bucket for each node.
 func testNodes(t *testing.T) {
 	binary := currentBinary(t)
@@ -46,7 +49,7 @@ func testNodes(t *testing.T) {
 	}
 
 	// The two that are compared with three nodes run next to them, because the speed of the cores drifts.
-	released := measureStream(t, "0.6.0", rig.Release(t, rig.NewestRelease), 3)
+	released := measureStream(t, "release", rig.LastRelease(t), 3)
 	three := measureStream(t, "now", binary, 3)
 	twelve := measureStream(t, "now", binary, 12)
 	most := measureStream(t, "now", binary, 24)
@@ -57,10 +60,9 @@ func testNodes(t *testing.T) {
 			t.Fail()
 		}
 	}
-	const noise = 1.15 // two runs of one binary differ by that much
 	atMost("CPU of 12 nodes over that of 3", twelve.over(three), 1.5)
-	atMost("CPU of 3 nodes over that of 0.6.0", three.over(released), noise)
-	atMost("freshness of 3 nodes over that of 0.6.0", float64(three.freshness)/float64(released.freshness), noise)
+	atMost("CPU of 3 nodes over that of the last release", three.over(released), runsDiffer)
+	atMost("freshness of 3 nodes over that of the last release", float64(three.freshness)/float64(released.freshness), runsDiffer)
 	t.Logf("CPU of 24 nodes over that of 3: %.2f", most.over(three))
 	for _, cost := range []streamCost{three, twelve, most} {
 		if cost.busy < saturatedFrom {

@@ -12,19 +12,15 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// oldRelease is the commit of 0.4.0, whose memory grows with its rows.
-const oldRelease = rig.FourthRelease
-
 var (
-	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
+	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,3,baseline; the default is all in turn")
 	shapeFlag  = flag.String("scale.shape", "", "the shapes of data to run in turn, such as large,zipf")
 	sizeFlag   = flag.Float64("scale.size", 1, "a factor for all numbers of rows; the limits are meant for 1")
 	rowsFlag   = flag.Float64("scale.rows", 100e6, "the number of rows in the part jobs")
 	eventsFlag = flag.Float64("scale.events", 20e6, "the number of events in the part tracking")
 	binaryFlag = flag.String("scale.binary", "", "the absolute path of the nyala to test; the default is to build the working tree")
-	oldFlag    = flag.String("scale.old", "", "the absolute path of nyala 0.4.0; the default is to build it")
 	outFlag    = flag.String("scale.out", "../../bin/scale", "the folder for results and data directories")
-	keepFlag   = flag.Bool("scale.keep", false, "keep the data directories, and in part 6 their copies from before the upgrade")
+	keepFlag   = flag.Bool("scale.keep", false, "keep the data directories")
 )
 
 // brokerAddr is the Kafka that all parts share. TestScale sets it before they start.
@@ -36,7 +32,6 @@ var parts = map[string]func(*testing.T){
 	"3": testUpdates,
 	"4": testUpdatesWithShortHistory,
 	"5": testStart,
-	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
 	"cold":     testCold,
@@ -87,11 +82,4 @@ func currentBinary(t *testing.T) string {
 		return *binaryFlag
 	}
 	return rig.Binary(t)
-}
-
-func oldBinary(t *testing.T) string {
-	if *oldFlag != "" {
-		return *oldFlag
-	}
-	return rig.Release(t, oldRelease)
 }

@@ -104,7 +104,7 @@ type operator struct {
 func newOperator(t *testing.T, today string, old bool) *operator {
 	first := today
 	if old {
-		first = rig.Release(t, rig.NewestRelease)
+		first = rig.LastRelease(t)
 	}
 	o := &operator{trial: newTrial(t, first, loopback, replicas), today: today, installed: map[*node]string{}, started: map[*node]string{}}
 	for _, p := range o.cluster.Nodes {

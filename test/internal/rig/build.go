@@ -1,10 +1,8 @@
 package rig
 
-// Building nyala from the working tree or from a release.
+// Building nyala from the working tree or from the last release.
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,16 +13,9 @@ import (
 	"testing"
 )
 
-// The commits of the releases. FifthRelease and NewestRelease have a rolling upgrade to the working
-// tree, but only that of NewestRelease is promised.
-const (
-	FirstRelease  = "9e26a73"
-	SecondRelease = "bf2ae78"
-	ThirdRelease  = "0fa6045f"
-	FourthRelease = "73880af0"
-	FifthRelease  = "a2db8059"
-	NewestRelease = "7014cd67"
-)
+// lastCommit is the commit of the last release, 0.7.0. What earlier releases have stored is in the
+// fixtures of test/releases, so no test builds them.
+const lastCommit = "12525192"
 
 // Invariants is the build flag that enables the expensive checks of package assert.
 const Invariants = "-ldflags=-X=nyala/offsets/assert.invariants=on"
@@ -33,14 +24,6 @@ const Invariants = "-ldflags=-X=nyala/offsets/assert.invariants=on"
 func Binary(t testing.TB, buildFlags ...string) string {
 	t.Helper()
 	binary, err := Build(t.TempDir(), buildFlags...)
-	Check(t, err)
-	return binary
-}
-
-// Release is BuildRelease for a test.
-func Release(t testing.TB, commit string, patches ...Patch) string {
-	t.Helper()
-	binary, err := BuildRelease(commit, patches...)
 	Check(t, err)
 	return binary
 }
@@ -59,80 +42,42 @@ func Build(dir string, buildFlags ...string) (binary string, err error) {
 	return binary, err
 }
 
-// FindRelease returns an error if the repository's history lacks a commit.
-func FindRelease(commit string) error {
-	if _, err := runIn("", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
-		return fmt.Errorf("the repository's history lacks the release %s: run git fetch --unshallow: %w", commit, err)
-	}
-	return nil
-}
+// LastRelease returns the binary of the last release. It is built once, and kept in the user's cache
+// folder.
+func LastRelease(t testing.TB) string {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
 
-// Patch replaces a text in a source file of a release.
-type Patch struct{ File, Old, New string }
-
-// BuildRelease returns the binary of a commit of the repository's history. It is built once, and kept
-// in the user's cache folder. A clone that lacks the commit is an error, even if the binary is cached.
-func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
-	if err := FindRelease(commit); err != nil {
-		return "", err
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(cache, "nyala", "releases", commit)
-	binary = filepath.Join(dir, "nyala")
-	if len(patches) > 0 {
-		binary += fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Append(nil, patches)))
-	}
+	dir := filepath.Join(Must(os.UserCacheDir()), "nyala", "releases", lastCommit)
+	binary := filepath.Join(dir, "nyala")
 	if _, err := os.Stat(binary); err == nil {
-		return binary, nil
+		return binary
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	source, err := os.MkdirTemp(dir, "source-")
-	if err != nil {
-		return "", err
-	}
+
+	Check(t, os.MkdirAll(dir, 0o755))
+	source := Must(os.MkdirTemp(dir, "source-"))
 	defer os.RemoveAll(source)
-	if err := extract(commit, source, patches); err != nil {
-		return "", err
-	}
+	ExtractLastRelease(t, source)
+
 	// With -trimpath, the build cache has the packages that the release shares with other builds.
-	if _, err := runIn(source, "go", "build", "-buildvcs=false", "-trimpath", "-o", "built", "."); err != nil {
-		return "", err
-	}
-	return binary, os.Rename(filepath.Join(source, "built"), binary) // so that no other test finds half of it
+	_, err := runIn(source, "go", "build", "-buildvcs=false", "-trimpath", "-o", "built", ".")
+	Check(t, err)
+	Check(t, os.Rename(filepath.Join(source, "built"), binary)) // so that no other process finds half of it
+	return binary
 }
 
-// extract writes the files of a commit to a folder, and patches them.
-func extract(commit, dir string, patches []Patch) error {
+// ExtractLastRelease writes some paths of the last release to a folder, or all of its files.
+func ExtractLastRelease(t testing.TB, dir string, paths ...string) {
+	t.Helper()
 	root, err := runIn("", "git", "rev-parse", "--show-toplevel")
-	if err != nil {
-		return err
+	Check(t, err)
+
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	if _, err := runIn(root, "git", append([]string{"archive", "--output", archive, lastCommit}, paths...)...); err != nil {
+		t.Fatalf("if the repository's history lacks the release, run git fetch --unshallow: %v", err)
 	}
-	archive := filepath.Join(dir, "source.tar")
-	if _, err := runIn(root, "git", "archive", "--output", archive, commit); err != nil {
-		return err
-	}
-	if _, err := runIn(dir, "tar", "-xf", archive); err != nil {
-		return err
-	}
-	for _, p := range patches {
-		name := filepath.Join(dir, p.File)
-		text, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		if !bytes.Contains(text, []byte(p.Old)) {
-			return fmt.Errorf("rig: %s of %s does not contain %q", p.File, commit, p.Old)
-		}
-		if err := os.WriteFile(name, bytes.Replace(text, []byte(p.Old), []byte(p.New), 1), 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
+	Exec(t, dir, "tar", "-xf", archive)
 }
 
 // runIn runs a system command in a directory and returns its output.

@@ -33,7 +33,7 @@ func runCases(t *testing.T, c *catalog) {
 	t.Run("changes", func(t *testing.T) { tableChanges(newSite(t, c, reader, binary, "changes")) })
 	t.Run("starting over", func(t *testing.T) { startingOver(newSite(t, c, reader, binary, "again")) })
 	t.Run("upgrade", func(t *testing.T) {
-		upgrade(newSite(t, c, reader, rig.Release(t, rig.NewestRelease), "upgraded"), binary)
+		upgrade(newSite(t, c, reader, rig.LastRelease(t), "upgraded"), binary)
 	})
 	t.Run("kills", func(t *testing.T) { kills(newSite(t, c, reader, binary, "kills")) })
 
@@ -138,12 +138,6 @@ func upgrade(s *site, binary string) {
 	s.Start(s.t, s.Nodes...)
 	s.put(0, 0, "new")
 	s.awaitExport()
-
-	// The catalog's files move once the node knows that no old node is left.
-	s.Await(s.t, "the catalog's own folder", func() error {
-		rig.Check(s.t, s.tryExport())
-		return rig.Expect(len(s.files("catalog/*")) > 0, "it is empty")
-	})
 	for id := range 2 {
 		s.put(10+id, id, "new")
 		s.export()

@@ -5,6 +5,7 @@ package engines
 // What scheduled exports cost their writer and their readers after a long time.
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -21,8 +22,7 @@ import (
 	"nyala/test/internal/self"
 )
 
-var exportRelease = flag.String("exports.release", "", "the commit of a release to measure instead of the working tree, such as "+
-	unpartitionedRelease)
+var exportBinary = flag.String("exports.binary", "", "the absolute path of a nyala to measure instead of the working tree")
 
 const agedExports = 200
 
@@ -194,10 +194,7 @@ func benchmarkOneRow(b *testing.B, files int) {
 }
 
 func startExportBench(b *testing.B, definition string) *exportBench {
-	binary := self.Binary(b)
-	if *exportRelease != "" {
-		binary = rig.Release(b, *exportRelease)
-	}
+	binary := cmp.Or(*exportBinary, self.Binary(b))
 	e := &exportBench{startExportNode(b, binary, definition), b, rand.New(rand.NewPCG(1, 2)), map[string]time.Time{}}
 	e.newBytes()
 	b.ReportMetric(0, "ns/op") // which would include the set-up

@@ -52,7 +52,7 @@ func (u *upgradedExports) checkInfinity(when string, x *exportedTable) {
 	}
 }
 
-// checkTimeTravel has each engine read the last snapshots of 0.6.0, which have no partitions.
+// checkTimeTravel has each engine read the last snapshots from before the upgrade.
 func (u *upgradedExports) checkTimeTravel(when string, tables ...*exportedTable) {
 	u.readers.each(func(reader exportReader) {
 		for _, x := range tables {

@@ -18,10 +18,6 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// unpartitionedRelease is the commit of 0.6.0, the last release whose exports have no partitions, list all
-// files in one manifest, and leave past ranges in small files.
-const unpartitionedRelease = "7014cd67"
-
 // exportNode is a cluster of one node without Kafka. Its rows come from direct writes, so each export
 // has exactly the rows that were written before it.
 type exportNode struct {

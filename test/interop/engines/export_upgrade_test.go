@@ -2,7 +2,7 @@
 
 package engines
 
-// The life of three exports that 0.6.0 has begun.
+// The life of three exports that the last release has begun.
 
 import (
 	"testing"
@@ -53,7 +53,7 @@ type upgradedExports struct {
 	// The ranges of tomorrow stay open even if the test runs through midnight. All others have ended.
 	today, tomorrow, epoch time.Time
 
-	released   map[*exportedTable]pastExport // the last exports of 0.6.0
+	released   map[*exportedTable]pastExport // the last exports before the upgrade
 	firstEmpty int64                         // the first snapshot of clicks
 }
 
@@ -65,10 +65,10 @@ type pastExport struct {
 	rows     []string
 }
 
-// TestAllReadersFollowUpgradedExports begins three exports with 0.6.0, continues them with the working tree,
-// and has each engine read them along the way.
+// TestAllReadersFollowUpgradedExports begins three exports with the last release, continues them with the
+// working tree, and has each engine read them along the way.
 func TestAllReadersFollowUpgradedExports(t *testing.T) {
-	node := startExportNode(t, rig.Release(t, unpartitionedRelease), upgradedExportsConfig)
+	node := startExportNode(t, rig.LastRelease(t), upgradedExportsConfig)
 	u := &upgradedExports{exportNode: node, today: time.Now().Truncate(day), epoch: time.Unix(0, 0)}
 	u.tomorrow = u.today.Add(day)
 	u.events = newExportedTable(node, "events", u.epoch)
@@ -114,8 +114,7 @@ func (u *upgradedExports) beginWithRelease() {
 	}
 }
 
-// continueOldFiles reads the first export after the upgrade, in which large files of 0.6.0 have new delete
-// files.
+// continueOldFiles reads the first export after the upgrade, in which large old files have new delete files.
 func (u *upgradedExports) continueOldFiles() {
 	const when = "after the upgrade"
 	u.events.insert(5, smallPad, u.epoch.Add(-day), u.daysAgo(2), u.daysAgo(4))
@@ -125,8 +124,6 @@ func (u *upgradedExports) continueOldFiles() {
 	u.clicks.insert(5, smallPad, u.daysAgo(2), u.tomorrow)
 	u.export()
 
-	// Spark 3.5's vectorized reader rejects the encodings of 0.6.0.
-	u.inOldSpark("set spark.sql.iceberg.vectorization.enabled = false")
 	u.checkRows(when, u.events, u.archived, u.clicks)
 	u.checkInfinity(when, u.events)
 	u.checkPartitions(when, u.events, u.archived, u.clicks)
@@ -139,8 +136,6 @@ func (u *upgradedExports) continueOldFiles() {
 func (u *upgradedExports) changeColumnsAndFinish() {
 	const when = "with new columns"
 	u.edit("{name: amount, type: int32}", "{name: amount, type: int64}, {name: note, type: string, nullable: true}")
-	u.edit("file_size: 1MiB", "file_size: 1MiB, properties: {read.parquet.vectorization.enabled: 'false'}")
-	u.edit("every: 1d}\n", "every: 1d, properties: {read.parquet.vectorization.enabled: 'false'}}\n")
 	u.apply()
 	for _, x := range []*exportedTable{u.events, u.archived} {
 		x.addAndWiden()
@@ -157,8 +152,6 @@ func (u *upgradedExports) changeColumnsAndFinish() {
 	u.archived.change(10, u.daysAgo(10), u.tomorrow)
 	u.shortenRetention("retain: 15d", "retain: 5d", u.daysAgo(5))
 
-	// From here on, only the exports' property lets Spark 3.5 read the files of 0.6.0.
-	u.inOldSpark("reset spark.sql.iceberg.vectorization.enabled")
 	u.checkRows(when, u.events, u.archived, u.clicks)
 	u.checkDeleteFiles(when, u.events, u.tomorrow)
 	u.checkDeleteFiles(when, u.archived, u.tomorrow)
@@ -186,8 +179,6 @@ func (u *upgradedExports) rewriteDeletesAndRebuild() {
 	u.events.change(10, u.epoch.Add(-day), u.tomorrow)
 	u.export()
 
-	// No file of 0.6.0 is left. The session's setting overrides the property.
-	u.inOldSpark("set spark.sql.iceberg.vectorization.enabled = true")
 	u.checkRows(when, u.events)
 	u.checkPartitions(when, u.events)
 }
@@ -206,9 +197,4 @@ func (u *upgradedExports) edit(old, new string) { rig.Check(u.t, u.Replace(old, 
 func (u *upgradedExports) apply(flags ...string) {
 	u.Nyala(u.t, append([]string{"apply", u.Config, "--yes"}, flags...)...)
 	u.awaitExports()
-}
-
-func (u *upgradedExports) inOldSpark(statement string) {
-	_, err := u.readers.byName[oldSparkName].query(request{SQL: statement})
-	rig.Check(u.t, err)
 }

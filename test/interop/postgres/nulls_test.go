@@ -5,6 +5,7 @@ package postgres
 // DuckDB skips files by an OR of comparisons, and must not skip the nulls that it selects.
 
 import (
+	"flag"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -16,8 +17,11 @@ import (
 	"nyala/test/internal/self"
 )
 
-// misleadingRelease is the last release whose files have the statistics that mislead DuckDB.
-const misleadingRelease = "7014cd67"
+// misleadingFiles is a data directory of 0.6.0, the last release whose files have the statistics that
+// mislead DuckDB. TestRecordMisleadingFiles has made it.
+const misleadingFiles = "testdata/nulls-0.6.0.tar.zst"
+
+var misleadingBinary = flag.String("nulls.record", "", "write "+misleadingFiles+" with this binary of 0.6.0")
 
 // nullColumn is a type with two of its values, as JSON and as SQL write them.
 type nullColumn struct{ name, typ, json, first, second string }
@@ -80,50 +84,56 @@ func wrongCounts(from string) string {
 	return "select concat_ws('; ', 'wrong:', " + strings.Join(checks, ", ") + ")"
 }
 
+// putNulls writes a row for each element of hasValues, with the ids from first on. Each call has a
+// range of its own, so that no compaction combines their files.
+func putNulls(t *testing.T, cluster *rig.Cluster, first int, hasValues ...bool) {
+	day := time.Now().AddDate(0, 0, -first).Format(time.RFC3339)
+	var body strings.Builder
+	for i, hasValue := range hasValues {
+		fmt.Fprintf(&body, `{"day":%q,"id":%d`, day, first+i)
+		for _, c := range nullColumns {
+			if hasValue {
+				fmt.Fprintf(&body, `,%q:%s`, c.name, c.json)
+			}
+		}
+		body.WriteString("}\n")
+	}
+
+	url := "http://" + cluster.Any().HTTP + "/api/v1/tables/t/rows"
+	res, err := http.Post(url, "application/x-ndjson", strings.NewReader(body.String()))
+	rig.Check(t, err)
+	res.Body.Close()
+	cluster.AwaitCount(t, "t", first+len(hasValues)-1)
+}
+
+func TestRecordMisleadingFiles(t *testing.T) {
+	if *misleadingBinary == "" {
+		t.Skip("it needs -nulls.record")
+	}
+	cluster := rig.StartCluster(t, rig.Options{Binary: *misleadingBinary, Definition: nullTable("")})
+	cluster.AwaitHealthy(t)
+	putNulls(t, cluster, 1, false, false)
+	putNulls(t, cluster, 3, true, false)
+	cluster.Nyala(t, "tablet", "flush", "t")
+	rig.Check(t, cluster.Nodes[0].Stop())
+	rig.Pack(t, cluster.Nodes[0].Data, misleadingFiles)
+}
+
 // The table has files of 0.6.0, a new file and rows in memory. In some, a column has only nulls, in some one
 // value and nulls, and some lack it.
 func TestORSelectsNullsFromAllFiles(t *testing.T) {
-	cluster := rig.StartCluster(t, rig.Options{Binary: rig.Release(t, misleadingRelease), Definition: nullTable("")})
-	cluster.AwaitHealthy(t)
-	rows := 0
-	put := func(hasValues ...bool) {
-		// Each call has a range of its own, so that no compaction combines their files.
-		day := time.Now().AddDate(0, 0, -rows).Format(time.RFC3339)
-		var body strings.Builder
-		for _, hasValue := range hasValues {
-			rows++
-			fmt.Fprintf(&body, `{"day":%q,"id":%d`, day, rows)
-			for _, c := range nullColumns {
-				if hasValue {
-					fmt.Fprintf(&body, `,%q:%s`, c.name, c.json)
-				}
-			}
-			body.WriteString("}\n")
-		}
-		url := "http://" + cluster.Any().HTTP + "/api/v1/tables/t/rows"
-		res, err := http.Post(url, "application/x-ndjson", strings.NewReader(body.String()))
-		rig.Check(t, err)
-		res.Body.Close()
-		cluster.AwaitCount(t, "t", rows)
-	}
-	flush := func() { cluster.Nyala(t, "tablet", "flush", "t") }
-	put(false, false)
-	flush()
-	put(true, false)
-	flush()
-
-	rig.Check(t, cluster.Nodes[0].Stop())
-	cluster.Binary = self.Binary(t)
+	cluster := rig.NewCluster(t, rig.Options{Binary: self.Binary(t), Definition: nullTable("")})
+	rig.Unpack(t, misleadingFiles, cluster.Nodes[0].Data)
 	cluster.Start(t, cluster.Nodes...)
 	cluster.AwaitHealthy(t)
 	cluster.Define(t, nullTable("", "new_"))
 	cluster.Nyala(t, "apply", cluster.Config, "--yes")
-	put(true, false)
-	flush()
-	put(true, false)
+	putNulls(t, cluster, 5, true, false)
+	cluster.Nyala(t, "tablet", "flush", "t")
+	putNulls(t, cluster, 7, true, false)
 
 	c := connect(t, startGateway(t, cluster).url())
-	c.await("select count(*) from t", fmt.Sprint(rows))
+	c.await("select count(*) from t", "8")
 	c.await("select count(*) from t where plan is distinct from 'pro' or plan = 'trial'", "5") // until the upgrade has ended
 	c.want("select count(*) from t where big is distinct from 5 or big = 7", "5")
 	c.want("select count(*) from t where new_flag is not true or new_flag is false", "8")

@@ -22,9 +22,6 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// previousRelease is 0.6.0, the first with cold ranges.
-const previousRelease = "7014cd67"
-
 // largeDay is the number of rows of 3,000 bytes whose file needs a multipart upload.
 const largeDay = 4000
 
@@ -95,20 +92,31 @@ func (l *lake) testLockedBucket(t *testing.T) {
 	s.AwaitHealthy(t)
 }
 
-// testAdoption upgrades a cluster whose versioned bucket the previous release has filled. That release's
-// purge has left its rows in old versions.
-func (l *lake) testAdoption(t *testing.T) {
-	s := l.newSite(t, rig.Options{Definition: eventsTable})
-	s.Binary = rig.Release(t, previousRelease)
-	s.start()
+// testLeftVersions purges rows that only an old version of a deleted object still has. A purge of
+// release 0.6.0 has left such versions in a versioned bucket.
+func (l *lake) testLeftVersions(t *testing.T) {
+	s := l.startSite(t, rig.Options{Definition: eventsTable})
 	s.fill(10, 1000, 100)
 	s.fill(11, 1000, 100)
-	s.run("tablet offload events")
-	s.run("delete events --purge --yes --where note='note3'")
+	s.offload()
+	contents := map[string][]byte{}
+	for key := range s.objects() {
+		object := rig.Must(l.GetObject(t.Context(), "lake", key, minio.GetObjectOptions{}))
+		contents[key] = rig.Must(io.ReadAll(object))
+		rig.Check(t, object.Close())
+	}
 
-	rig.Check(t, s.Nodes[0].Stop())
-	s.Binary = l.binary
-	s.start()
+	s.purge("note3")
+	s.offload()
+	current := s.objects()
+	for key, content := range contents {
+		if _, isUsed := current[key]; !isUsed {
+			rig.Must(l.PutObject(t.Context(), "lake", key, bytes.NewReader(content), int64(len(content)), minio.PutObjectOptions{}))
+			rig.Check(t, l.RemoveObject(t.Context(), "lake", key, minio.RemoveObjectOptions{}))
+		}
+	}
+
+	s.restart()
 	s.AwaitHealthy(t)
 	var swept api.ColdSweep
 	rig.Check(t, json.Unmarshal([]byte(s.run("tablet sweep --json")), &swept))
@@ -117,7 +125,7 @@ func (l *lake) testAdoption(t *testing.T) {
 	}
 	s.purge("note3")
 	s.purge("note4")
-	s.check("after the upgrade")
+	s.check("after the purges")
 	s.AwaitHealthy(t)
 }
 

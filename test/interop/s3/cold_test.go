@@ -46,7 +46,7 @@ func TestColdRanges(t *testing.T) {
 		"versioning-MinIO":            on(s3server.Options{}, (*lake).testVersioning),
 		"versioning-SeaweedFS":        on(s3server.Options{SeaweedFS: true}, (*lake).testVersioning),
 		"locked":                      on(s3server.Options{Versioned: true, Locked: true}, (*lake).testLockedBucket),
-		"adopted":                     on(s3server.Options{Versioned: true}, (*lake).testAdoption),
+		"left versions":               on(s3server.Options{Versioned: true}, (*lake).testLeftVersions),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
