@@ -81,13 +81,17 @@ func (c *rereadConverter) recallOlder(ctx context.Context, s *RereadSource, vers
 	return nil
 }
 
-// olderBelow returns Reread.OlderBelow for the records of a version that end at next.
-func (d *SettingsVersions) olderBelow(source offsets.Source, version int, next int64) int64 {
-	if !d.Each[version].OfOlderDecoder {
-		return 0
+// beforeWindow reports whether only an older decoder has decided the record at an offset of a version, and
+// returns the offset up to which that holds.
+func (d *SettingsVersions) beforeWindow(source offsets.Source, version int, offset int64) (isOlder bool, until int64) {
+	start, hasWindow := d.Window[source]
+	switch {
+	case !d.Each[version].OfOlderDecoder:
+		return false, math.MaxInt64
+	case !hasWindow:
+		return true, math.MaxInt64
+	case offset < start:
+		return true, start
 	}
-	if start, ok := d.Window[source]; ok {
-		return min(next, start)
-	}
-	return next
+	return false, math.MaxInt64
 }

@@ -35,9 +35,9 @@ type Reread struct {
 	// Truncations are the offsets of records that delete all rows of their Scopes.
 	Truncations []int64
 	Scopes      []batch.Scope
-	// OlderBelow is the offset below which only an older release's decoder has decided these records, so
-	// that their stored outcomes may differ. It is 0 if there are no such records.
-	OlderBelow int64
+	// OfOlderRelease is set if only an older release's decoder has decided these records, so that their
+	// stored outcomes may differ.
+	OfOlderRelease bool
 
 	chunk *rereadConverter
 }
@@ -157,9 +157,11 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	if err != nil {
 		return 0, fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
 	}
-	until := min(versionEnd, generationEnd)
+	isOlder, olderEnd := c.versions.beforeWindow(s.Source, version, first)
+	until := min(versionEnd, generationEnd, olderEnd)
 	converter.LimitExpansion(0)
 	c.beginRun(s.Source, version, next, records)
+	c.out.OfOlderRelease = isOlder
 
 	limits := &c.options.Connector
 	consumed := 0
@@ -198,7 +200,6 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	// A column that the version lacks gets its default or null, as in the table.
 	rows := c.rows.View()
 	c.out.Span.Next = next
-	c.out.OlderBelow = c.versions.olderBelow(s.Source, version, next)
 	c.out.Rows = *FillWritten(&rows, c.ops, c.options.Schema.Columns)
 	c.out.Letters = c.letters.View()
 	c.out.Offsets = c.offsets

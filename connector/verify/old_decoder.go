@@ -28,7 +28,7 @@ type sourceInRun struct{ source, run int }
 var ofRecords = []string{api.MissingRow, api.OtherRow, api.DeletedRow, api.MissingLetter, api.OtherLetter, api.ExtraLetter}
 
 func (o *olderRecords) note(index int, s *source, in *ingest.Reread) {
-	if in.OlderBelow <= in.Span.First {
+	if !in.OfOlderRelease {
 		return
 	}
 	if o.below == nil {
@@ -37,7 +37,7 @@ func (o *olderRecords) note(index int, s *source, in *ingest.Reread) {
 	}
 	run, _ := splitOffset(s.base)
 	at := sourceInRun{index, run}
-	o.below[at] = max(o.below[at], in.OlderBelow)
+	o.below[at] = max(o.below[at], in.Span.Next)
 	o.withoutRow += int64(in.Skipped)
 }
 

@@ -50,9 +50,12 @@ func (c *Cluster) SetFormat8(id string) {
 func (c *Cluster) MoveCheckpoints(id string, next int64) {
 	c.T.Helper()
 	c.editCatalogFile(id, func(_ *catalog.Snapshot, checkpoints *offsets.Checkpoints) {
-		for source := range checkpoints.Clone().All() {
-			checkpoints.Lower(source, next)
-			checkpoints.Raise(source, next)
+		for source, checkpoint := range checkpoints.Clone().All() {
+			if next < checkpoint {
+				checkpoints.Lower(source, next)
+			} else {
+				checkpoints.Raise(source, next)
+			}
 		}
 	})
 }

@@ -66,7 +66,7 @@ func TestConnectorOfEdition1KeepsItsResults(t *testing.T) {
 		r.Add(connector)
 		c.Send(0, `{"id":4,"country":null}`)
 		c.AwaitRowCount("n1", "events", 4)
-		c.WantColumn("events", "country", "NO", "NO", "NO", "null")
+		c.WantColumn("events", "country", "NO", "NO", "NO", "NULL")
 	})
 }
 
@@ -91,7 +91,7 @@ func TestConnectorWhoseKeysCouldChangeWaitsForConsent(t *testing.T) {
 connectors: [{name: app, topics: [app], table: events, format: debezium-json, time_zone: Asia/Tokyo}]`
 	onNodeOfFormat(t, older, definition, func(c *clustertest.Cluster) {
 		c.AwaitRevision(1)
-		checked := remedytest.Nyala(c, "config", "check", remedytest.Edited(c))
+		checked := remedytest.Nyala(c, "config", "check", remedytest.Edited(c), "--server", "n1:7481")
 		if !strings.Contains(checked.Stdout, "connector app: it will stop") {
 			t.Errorf("nyala config check prints %+v", checked)
 		}

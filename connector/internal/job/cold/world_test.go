@@ -43,7 +43,7 @@ func idOn(oldDay, n int) int { return (3+oldDay)*1000 + n }
 
 // rangedConfig has more keys in its range.
 func rangedConfig(keys string) string {
-	return clustertest.RetainConfig("every: 1d, ahead: 1, " + keys + "}\n    history: 10s\n    hash: {buckets: 1")
+	return clustertest.RetainConfig("every: 1d, ahead: 1, " + keys + "}\n    history: 1m\n    hash: {buckets: 1")
 }
 
 func newWorld(t *testing.T, nodes int, seed uint64) *world {

@@ -18,7 +18,7 @@ func TestRebuildConvertsBetweenJSONAndNested(t *testing.T) {
 		c.AwaitDecided("n1", 2)
 		renamed := []string{"name: sku,", "name: code, renamed_from: sku,"}
 		c.Apply(clustertest.Replacing(rebuilding(renamed...).Text))
-		submit(c, rebuilding(itemsTyped, itemsAsJSON))
+		submit(c, rebuilding(itemsTyped, itemsAsJSON, "timestamp_unit: s", ""))
 		c.AwaitRebuild("n1")
 		c.Send(0, `{"id":3,"items":[{"sku":"b","old":1,"at":1700000000}]}`)
 		c.AwaitDecided("n1", 3)
