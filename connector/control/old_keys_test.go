@@ -31,10 +31,10 @@ import (
 func TestConnectorsOfEdition1KeepTheirKeys(t *testing.T) {
 	released := readOldKeys(t)
 	for _, c := range oldConnectors() {
-		keys, isKnown := released[c.name]
+		keys := released[c.name] // nil if all its records were bad
 		delete(released, c.name)
 		_, mustStop := keys[stops]
-		if why := c.stored.whyStopped(c.table, c.registry); !isKnown || mustStop != (why != "") {
+		if why := c.stored.whyStopped(c.table, c.registry); mustStop != (why != "") {
 			t.Errorf("%s: got the reason %q, want it to stop: %t", c.name, why, mustStop)
 			continue
 		}

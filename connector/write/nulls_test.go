@@ -55,6 +55,16 @@ func TestPutKeepsNull(t *testing.T) {
 	})
 }
 
+func TestNullVersionTakesItsDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithTable(t, `columns: [{name: id, type: int64}, {name: v, type: int64, nullable: true, default: 5}],
+      primary_key: [id], version_column: v`)
+		defer c.StopAll()
+		c.PostUntilAnswered("n1", "", `{"id":1,"v":null}`)
+		wantStored(t, c, 1, `"v":5`)
+	})
+}
+
 func TestLoadKeepsNull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startWithTable(t, tableWithDefaults)

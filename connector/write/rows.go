@@ -144,9 +144,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 	}
-	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn(), merged: overwrittenColumns(s, q.op)}
-	replaces := q.op == batch.Upsert || q.op == batch.Insert
-	f.seesNulls = q.op == batch.Update || (replaces && slices.ContainsFunc(s.Columns, isNullableWithDefault))
+	f := &format{Decoder: d, in: in, version: s.VersionColumn(), cellVersions: s.CellVersionsColumn(), merged: overwrittenColumns(s, q.op)}
 	b := &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit(), listsBad: q.schema != ""}
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
@@ -177,8 +175,6 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	}
 }
 
-func isNullableWithDefault(c schema.Column) bool { return c.Nullable && c.Default != nil }
-
 // reserve doubles the columns of a small body whenever its rows have doubled. append grows by only a
 // quarter, and would copy each value four times.
 func (b *body) reserve() {
@@ -197,8 +193,8 @@ type format struct {
 	in  *rowfile.Reader
 	row rowfile.Row
 
-	cellVersions int  // that column's position, or -1
-	seesNulls    bool // null in JSON differs from an absent field; the decoder itself handles that for a merge
+	version      int // that column's position, or -1
+	cellVersions int // likewise
 
 	merged      []int // the result of overwrittenColumns
 	lacksMerged bool  // a row so far has no value for one of them
@@ -236,9 +232,19 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 // object reads a line of NDJSON.
 func (f *format) object() decode.Reason {
 	text := f.row.Object
-	if _, reason := f.Decoder.Value(text); reason != "" || !f.seesNulls {
+	if _, reason := f.Decoder.Value(text); reason != "" || f.Options.Op == batch.Merge {
 		return reason
 	}
+
+	// A version cannot be null, so the decoder must forget a null, and give the column its default.
+	if p := f.version; p >= 0 && f.Columns[p].Rows() == f.Above {
+		f.ClearColumns([]int{p})
+	}
+	if f.Options.Op != batch.Update {
+		return ""
+	}
+
+	// An update keeps the columns that are still empty, so those that are null must be filled now.
 	for name, at := range json.Members(text) {
 		if text[at] != 'n' {
 			continue
