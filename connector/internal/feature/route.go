@@ -40,8 +40,8 @@ type Ports int
 const (
 	Users Ports = 1 << iota // the http address
 	Peers                   // the peer port
-	// Fallback is the http address, unless access is enforced. Only nodes of release 0.7.0 use it
-	// (routes/old_peers.go).
+	// Fallback is the http address, unless access is enforced. A node without an access section uses it
+	// for a minute after the peer port has failed, which happens in every restart (peer.Client).
 	Fallback
 )
 

@@ -206,17 +206,13 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
 }
 
-// clusterHeader has the cluster's id in a request from a node of release 0.7.0, which may come to the http
-// address, where there is no handshake.
-const clusterHeader = "Nyala-Cluster-Id"
-
 // checkRequest rejects an HTTP request from a node of another cluster. While the peers reject this
 // node, it also rejects table requests, which would block waiting for a leader.
 func (a *admission) checkRequest(r *http.Request) error {
 	if why := a.held.Load(); why != nil && len(a.raft.Rejections()) > 0 && strings.HasPrefix(r.URL.Path, "/api/v1/tables/") {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s", *why)
 	}
-	other := r.Header.Get(clusterHeader)
+	other := r.Header.Get(peer.ClusterHeader)
 	if other == "" {
 		return nil
 	}

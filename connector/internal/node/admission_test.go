@@ -4,8 +4,6 @@ import (
 	"context"
 	"maps"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
+	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
 	"nyala/connector/internal/remedytest"
@@ -117,21 +118,22 @@ func TestLostCatalogNotTakenFromOtherCluster(t *testing.T) {
 	})
 }
 
-// Nodes of release 0.7.0 fall back to the http address, which has no handshake.
+// TestRequestOfOtherClusterRejectedAtHTTPAddress: nodes fall back to that address, which has no handshake.
 func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitFormat("n1")
-
-		for cluster, want := range map[string]string{c.Nodes["n1"].Raft.ClusterID().ID: `"id":"n1"`, "other": "belongs to another cluster"} {
-			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/internal/v1/local", nil)
-			r.Header.Set("Nyala-Cluster-Id", cluster)
-			c.Nodes["n1"].Routes.Users().ServeHTTP(w, r)
-			if !strings.Contains(strings.ReplaceAll(w.Body.String(), `": "`, `":"`), want) {
-				t.Errorf("a node of cluster %s got the answer %s", cluster, w.Body)
-			}
+		other := clustertest.New(t, 1, 1, 2)
+		other.StartAll()
+		defer other.StopAll()
+		other.AwaitFormat("n1")
+		client := peer.NewClient(directory.New("n1", nil), c.Dial("n1"), nil, other.Nodes["n1"].Handshakes())
+		defer client.Close()
+		err := client.Get(t.Context(), "n1", "n1:7481", "/internal/v1/local", new(api.Local))
+		if err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {
+			t.Errorf("a node of another cluster got the answer %v", err)
 		}
 	})
 }

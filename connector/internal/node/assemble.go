@@ -59,6 +59,7 @@ func (n *Node) assemblePeers(clock *clustertime.Clock) *peer.Handshakes {
 	o, nodes := n.options, n.Directory
 	handshakes := &peer.Handshakes{Self: n.Self, Log: n.Raft, Catalog: n.Catalog}
 	n.Peers = peer.NewClient(nodes, n.resolver.Dial, n.Raft.DialHTTP, handshakes)
+	n.Peers.PeerPortOnly = n.Guard != nil
 	n.Clocks = clocks.New(clock, clocks.Options{
 		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.Logger,
 	})

@@ -50,7 +50,7 @@ func (r readNode) Replica(id catalog.TabletID) (read.Replica, bool) {
 
 // Ask implements read.Node.
 func (r readNode) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	return r.peers.Ask(ctx, node.Name, path, query)
+	return r.peers.Ask(ctx, node.Name, node.HTTP, path, query)
 }
 
 // Barrier implements read.Node.

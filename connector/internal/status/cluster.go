@@ -119,11 +119,17 @@ func (n *Cluster) query(ctx context.Context, name string, brief bool) (l api.Loc
 	if name == n.Node {
 		return n.Own(describe), nil
 	}
-	if _, known := n.Directory.Node(name); !known {
+	c, known := n.Directory.Node(name)
+	if !known {
 		return l, fmt.Errorf("node %s is unknown to %s", name, n.Node)
 	}
-	err := n.Peers.Get(ctx, name, "/internal/v1/local", query, &l)
-	return l, err
+	if err := n.Peers.Query(ctx, name, c.HTTP, "/internal/v1/local", query, &l); err != nil {
+		return l, err
+	}
+	if l.Node.ID != name { // the http address has no handshake, and IP addresses are reused
+		return l, fmt.Errorf("node %s answers at its address %s", l.Node.ID, c.ClientAddress())
+	}
+	return l, nil
 }
 
 // Status queries all nodes, and merges their responses into the cluster's status.

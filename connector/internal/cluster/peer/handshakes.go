@@ -92,9 +92,6 @@ func declaredLost(node, survivor string) error {
 
 // explainSilence adds to a request's error a likely reason why the node did not respond.
 func (h *Handshakes) explainSilence(node, address string, err error) error {
-	if h == nil {
-		return err
-	}
 	if known, ok := h.Catalog.Snapshot().Node(node); ok && h.Log.Hears(node, known.Incarnation) && !h.Log.Connected(node) {
 		return fmt.Errorf("%w; it connects to %s but cannot be reached at %s: check its `peer` address in every node's configuration",
 			err, h.Self.ID, address)

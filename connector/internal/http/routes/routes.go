@@ -61,8 +61,7 @@ const objects = "/nyala-*"
 // New registers all routes. At the http address, each is wrapped in the check of its right.
 func New(o Options) *Routes {
 	s := &Routes{Options: o}
-	s.Table = slices.Concat(s.nodeRoutes(), feature.WithoutQuorum(s.debugRoutes()), s.clusterRoutes(), s.definitionRoutes(), s.rowRoutes(),
-		s.oldPeerRoutes())
+	s.Table = slices.Concat(s.nodeRoutes(), feature.WithoutQuorum(s.debugRoutes()), s.clusterRoutes(), s.definitionRoutes(), s.rowRoutes())
 	for _, f := range o.Features {
 		s.Table = append(s.Table, f.Routes...)
 	}

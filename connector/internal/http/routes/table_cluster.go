@@ -145,6 +145,6 @@ func (s *Routes) clusterRoutes() []feature.Route {
 		}),
 		feature.PeerRoute("GET "+history.SamplesPath+"{since}", s.History.ServeOwnSamples),
 		feature.PeerRoute("GET "+history.EventsPath, s.History.ServeOwnEvents),
-		feature.PeerRoute("GET /internal/v1/local", s.getLocal),
+		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET /internal/v1/local", Serve: s.getLocal},
 	}
 }

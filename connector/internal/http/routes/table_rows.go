@@ -118,10 +118,14 @@ func (s *Routes) rowRoutes() []feature.Route {
 		{At: feature.Users, Need: access.User, Pattern: live.CatalogPath + "/", Serve: plain(s.Engines.Admitted(s.Engines.Catalog()))},
 		{At: feature.Users, Need: access.Keys, Pattern: objects, Serve: plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))},
 		feature.PeerRoute("GET /internal/v1/tablets/{tablet}/rows", s.Reader.ServeTabletRows),
-		feature.PeerRoute("GET /internal/v1/tablets/{tablet}/ledger", s.Reader.ServeTabletLedger),
+		{At: feature.Fallback, Need: access.Node, Pattern: "GET /internal/v1/tablets/{tablet}/rows",
+			Serve: s.Reader.ServeTabletRowsAdmitted},
 		feature.PeerRoute("GET "+live.PiecePath, s.Engines.ServePiece),
-		feature.PeerRoute("GET "+live.ListingPath, s.Engines.ServeListing),
-		feature.PeerRoute("GET "+live.KeepPath, s.Engines.ServeKeep),
+		{At: feature.Fallback, Need: access.Node, Pattern: "GET " + live.PiecePath, Serve: s.admitted(s.Engines.ServePiece)},
+		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET /internal/v1/tablets/{tablet}/ledger",
+			Serve: s.Reader.ServeTabletLedger},
+		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET " + live.ListingPath, Serve: s.Engines.ServeListing},
+		{At: feature.Peers | feature.Fallback, Need: access.Node, Pattern: "GET " + live.KeepPath, Serve: s.Engines.ServeKeep},
 	}
 }
 
