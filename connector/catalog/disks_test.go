@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,13 +22,7 @@ func (h *healed) setDisks(state DiskState, nodes ...int) {
 
 func TestHealRecordsDiskStates(t *testing.T) {
 	reported := Presence{Disks: map[string]DiskState{"n1": DiskFull, "n2": "molten", "n3": DiskWell}}
-	isState := func(c Command) bool { return c.Kind() == KindSetDiskState }
-	h := newHealed(t, 3, 0, 1, 3)
-	if got := Heal(h.Snapshot(), reported).Commands; slices.ContainsFunc(got, isState) {
-		t.Errorf("got %+v in an old format", got)
-	}
-
-	h = withDiskStates(t, 3, 0)
+	h := withDiskStates(t, 3, 0)
 	if got := Heal(h.Snapshot(), reported).Commands; len(got) != 1 || got[0] != (SetDiskState{member(1), DiskFull}) {
 		t.Errorf("got %+v, want only the state of n1", got)
 	}

@@ -97,12 +97,9 @@ func wrongHealing(s Snapshot, cases []nodeCase) string {
 		case SetNodeState:
 			right = is[c.Name] == nodeCase{NodeDown, 0} && c.State == NodeUp || is[c.Name] == nodeCase{NodeUp, time.Minute} &&
 				c.State == NodeDown
-		case Wake:
-			t, _ := s.Tablet(c.Tablet)
-			right, changed[t.ID] = !changed[t.ID] && t.Asleep != nil && moves(t), true
 		case ReplaceReplica:
 			t, _ := s.Tablet(c.Tablet)
-			right, changed[t.ID] = !changed[t.ID] && t.Asleep == nil && moves(t) && leaves(c.Old.Node) && takes(t, c.New.Node), true
+			right, changed[t.ID] = !changed[t.ID] && moves(t) && leaves(c.Old.Node) && takes(t, c.New.Node), true
 		}
 		if !right {
 			return fmt.Sprintf("got %s %+v", command.Kind(), command)

@@ -362,8 +362,20 @@ func eventRows(columns []schema.Column, first, n int64) *batch.Batch {
 	return &view
 }
 
+// serveClock converts each time of day as a cluster does whose timestamps equal its clocks.
+func (c *cluster) serveClock() {
+	c.mux.HandleFunc("GET /api/v1/clock", func(w http.ResponseWriter, r *http.Request) {
+		at, err := parseAt(r.URL.Query().Get("at"))
+		if err != nil {
+			c.t.Error(err)
+		}
+		c.json(w, api.Clock{At: at})
+	})
+}
+
 func TestScan(t *testing.T) {
 	c := newCluster(t)
+	c.serveClock()
 	r := c.run("scan", "events")
 	r.want(t, exitDone, "tenant", "5 rows at 2026-11-20T10:00:00.123456Z")
 	golden(t, "scan_table", r.stdout)
@@ -504,6 +516,7 @@ func TestExportManifest(t *testing.T) {
 
 func TestExport(t *testing.T) {
 	c := newCluster(t)
+	c.serveClock()
 	dir := t.TempDir()
 	r := c.run("export", "events", "--to", dir, "--at", "2026-11-20T10:00:00.123456Z")
 	r.want(t, exitDone, "Exported events of cluster tracking as of 2026-11-20T10:00:00.123456Z", "")

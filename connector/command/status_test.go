@@ -49,7 +49,7 @@ func healthyStatus() api.Status {
 func unhealthyStatus() api.Status {
 	s := healthyStatus()
 	s.CanLose = &api.Tolerance{Text: "no node", LimitedBy: "the catalog"}
-	s.Healthy, s.UnderReplicated = false, 2
+	s.Healthy, s.Severity, s.UnderReplicated = false, api.SeverityDown, 2
 	s.Reasons = []string{"node n3 is down: dial tcp 10.0.0.3:7481: connection refused", "tablet 4 of events has 2 of 3 replicas",
 		"tablet 5 of events has 2 of 3 replicas", "tablet 5 of events has no leader", "connector app-events is failed: offset 17 is gone"}
 	s.Nodes[2] = api.Node{ID: "n3", State: api.StateDown, HTTP: "10.0.0.3:7481", Rack: "c", Reason: "connection refused"}

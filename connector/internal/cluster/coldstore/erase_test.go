@@ -1,6 +1,8 @@
 package coldstore
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"net/http"
 	"testing"
@@ -109,10 +111,12 @@ func TestUnfinishedUploadsAreFoundWithoutAListingByPrefix(t *testing.T) {
 		b.must(b.sweep("a"))
 		b.wantStored("b")
 
-		// The sweeps of the previous release would not know a mark, so its uploads are found through their objects.
-		b.view.Format--
+		// Release 0.6.0 wrote no marks, so its uploads are found through their objects.
 		b.fail(denied, "partNumber=2", "DELETE")
-		b.wantError(b.put("b", append(large, 0)), "AccessDenied")
+		_, name := Split(locationOf("b"))
+		b.wantError(b.client.request(b.Context(), to, "write", stallLimit, func(ctx context.Context, p place.Place) error {
+			return place.Write(ctx, p, name, bytes.NewReader(append(large, 0)))
+		}), "AccessDenied")
 		b.wantStored("b", "b")
 		b.SetFaults(nil)
 		b.must(b.sweep("b"))
