@@ -128,13 +128,13 @@ func scanOneValue(t *Tablet, keys int, ordered bool, where ...rowset.Predicate) 
 				value = v
 			}
 			if seen[k] || v != value {
-				return fmt.Errorf("at %d: key %d seen before: %v; value %d beside %d", sc.At(), k, seen[k], v, value)
+				return fmt.Errorf("at %d: key %d seen before: %v; value %d beside %d", sc.at, k, seen[k], v, value)
 			}
 			seen[k] = true
 		}
 	}
 	if len(seen) != keys && (written || value >= 0) {
-		return fmt.Errorf("at %d: %d keys of value %d, want %d", sc.At(), len(seen), value, keys)
+		return fmt.Errorf("at %d: %d keys of value %d, want %d", sc.at, len(seen), value, keys)
 	}
 	return nil
 }

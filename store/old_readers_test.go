@@ -112,7 +112,7 @@ func geoTexts(t *Tablet, o ScanOptions) (text string) {
 			return text + err.Error()
 		}
 		for row := range b.Rows {
-			text += string(scan.Columns()[0].AppendJSON(nil, b.Columns[0].Value(row)))
+			text += string(scan.requested[0].AppendJSON(nil, b.Columns[0].Value(row)))
 		}
 	}
 }

@@ -297,9 +297,6 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	return t.mu.schema, nil
 }
 
-// At returns the timestamp of the scan.
-func (s *Scanner) At() Timestamp { return s.at }
-
 // Steps increases as the scan makes progress, even if it finds no rows. It is safe for concurrent
 // use. A wait for cold storage counts as progress: it has a deadline, and another replica would wait too.
 func (s *Scanner) Steps() int64 {
@@ -308,9 +305,6 @@ func (s *Scanner) Steps() int64 {
 	}
 	return s.steps.Load()
 }
-
-// Columns returns the columns of the batches that Next returns. The caller must not modify them.
-func (s *Scanner) Columns() []schema.Column { return s.requested }
 
 // Next returns at least one row, or io.EOF. The caller must not modify the batch, because it may alias
 // log entries. It may keep the batch, except with ScanOptions.Borrow.

@@ -19,9 +19,6 @@ type Purge struct {
 	Lineage string `json:"lineage,omitempty"` // as in Table
 }
 
-// Time formats At for messages.
-func (p Purge) Time() string { return timeText(p.At) }
-
 // LineageIn returns an id that a table of a cluster shares with the tables that rebuilds and restores
 // have copied from it, or it from them.
 func (t *Table) LineageIn(c Cluster) string { return cmp.Or(t.Lineage, lineageOf(c, t.Origin())) }

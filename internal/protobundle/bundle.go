@@ -37,9 +37,6 @@ func Join(text string, read func(name string) (string, error)) (string, error) {
 	return text, nil
 }
 
-// Is reports whether text contains imported files.
-func Is(text string) bool { return strings.Contains(text, separator) }
-
 // Split returns the main file, and the imported ones by name.
 func Split(text string) (main string, files map[string]string) {
 	parts, files := strings.Split(text, separator), map[string]string{}

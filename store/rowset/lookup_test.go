@@ -82,7 +82,7 @@ func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
 	for _, ref := range rows.Refs {
 		sorted.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
 	}
-	least, greatest := r.Bounds()
+	least, greatest := r.footer.lo, r.footer.hi
 	if n := sorted.Len(); !bytes.Equal(least, sorted.At(0)) || !bytes.Equal(greatest, sorted.At(n-1)) {
 		t.Fatalf("bounds %x to %x, want %x to %x", least, greatest, sorted.At(0), sorted.At(n-1))
 	}
@@ -105,7 +105,7 @@ func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
 	for _, k := range ask {
 		keys.Data = append(keys.Data, k...)
 		keys.Offsets = append(keys.Offsets, uint32(len(keys.Data)))
-		row, n, err := r.Lookup(k)
+		row, n, err := r.handle.Lookup(k)
 		if h := want[string(k)]; err != nil || n != int(h.Count) || n > 0 && row != int(h.Row) {
 			t.Fatalf("key %x: %d rows at %d, want %d at %d (%v)", k, n, row, h.Count, h.Row, err)
 		}

@@ -89,7 +89,7 @@ func checkSomeKeys(t *rapid.T, s *schema.Schema, rows *Rows, set *RowSet) {
 		ref := rows.Refs[i]
 		keys.Reset()
 		keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
-		row, n, err := set.Lookup(keys.At(0))
+		row, n, err := set.handle.Lookup(keys.At(0))
 		if err != nil || i < row || i >= row+n {
 			t.Fatalf("row %d: %d rows at %d (%v)", i, n, row, err)
 		}
@@ -115,7 +115,7 @@ func TestConcurrentReaders(t *testing.T) {
 				_, err = scan.Next()
 			}
 			if err == io.EOF {
-				_, _, err = set.Lookup([]byte("x"))
+				_, _, err = set.handle.Lookup([]byte("x"))
 			}
 			done <- err
 		}()

@@ -53,9 +53,6 @@ func (r *RowSet) Rows() int { return r.footer.rows }
 // Schema returns the schema that the rows were written with.
 func (r *RowSet) Schema() *schema.Schema { return r.parquet.schema }
 
-// Bounds returns the minimum and maximum encoded keys.
-func (r *RowSet) Bounds() (least, greatest []byte) { return r.footer.lo, r.footer.hi }
-
 // Range returns the minimum and maximum of a non-nullable integer column, or the full int64 range
 // if they are unknown or unreadable.
 func (r *RowSet) Range(column int) (least, greatest int64) {
@@ -77,9 +74,6 @@ func (r *RowSet) Range(column int) (least, greatest int64) {
 
 // Births returns the minimum and maximum insert times.
 func (r *RowSet) Births() (least, greatest int64) { return r.footer.firstInsert, r.footer.lastInsert }
-
-// Lookup is Handle.Lookup.
-func (r *RowSet) Lookup(key []byte) (row, count int, err error) { return r.handle.Lookup(key) }
 
 // Scan starts a scan, which the caller must close.
 func (r *RowSet) Scan(o ScanOptions) (*Scan, error) {

@@ -132,7 +132,7 @@ func TestEvents(t *testing.T) {
 		keys.Append(b, 0, b.Rows)
 	}
 	for i := range keys.Len() {
-		row, n, err := r.Lookup(keys.At(i))
+		row, n, err := r.handle.Lookup(keys.At(i))
 		if err != nil || n != 1 || rows.Refs[row] != (Ref{Batch: uint32(i / 1000), Row: uint32(i % 1000)}) {
 			t.Fatalf("key %d: row %d, %d rows, %v", i, row, n, err)
 		}

@@ -46,15 +46,6 @@ func (p *Plan) Buckets() func(i, n int) bool {
 	}
 }
 
-// Hash returns the first rule's hash of all rows that satisfy the conditions. ok is false unless
-// they fix the value of each of its columns.
-func (p *Plan) Hash() (hash uint64, ok bool) {
-	if hashes := p.hashesOf(p.Schema.Hash); len(hashes) == 1 {
-		return hashes[0], true
-	}
-	return 0, len(p.Schema.Hash) == 0
-}
-
 // hashesOf returns the hashes that some columns can have in matching rows, or nil for any.
 func (p *Plan) hashesOf(positions []int) []uint64 {
 	s := project(p.Schema, positions)
