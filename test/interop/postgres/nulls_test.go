@@ -18,7 +18,7 @@ import (
 )
 
 // misleadingFiles is a data directory of 0.6.0, the last release whose files have the statistics that
-// mislead DuckDB. TestRecordMisleadingFiles has made it.
+// mislead DuckDB. TestRecordMisleadingFiles has the steps that make it.
 const misleadingFiles = "testdata/nulls-0.6.0.tar.zst"
 
 var misleadingBinary = flag.String("nulls.record", "", "write "+misleadingFiles+" with this binary of 0.6.0")
