@@ -150,7 +150,13 @@ func (f *fixture) wantContinued(tables []string) {
 
 // mustStop reports whether a connector has edition 1, and keys that the present decoder could change.
 func (f *fixture) mustStop(connector string) bool {
-	return connector == "zoned_keys" || connector == "default_keys"
+	switch connector {
+	case "zoned_keys", "default_keys":
+		return true
+	case "shared_keys", "time_keys":
+		return f.minor >= 7 && !f.isKilled // their settings in the other fixtures are safe
+	}
+	return false
 }
 
 // firstStage returns the earliest stage for which the fixture lists rows.

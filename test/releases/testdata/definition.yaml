@@ -2,6 +2,7 @@
 The definition with which TestRecord runs a release. "since 4" selects 0.4.0 and later, and .Changed
 is true after the first rows have been flushed. Each connector has the name of its topic and table.
 */ -}}
+{{- $unsafe := and .Exports (since 7)}}
 {{- define "edition"}}{{if since 3}}, edition: 2{{end}}{{end -}}
 tables:
   - name: events
@@ -19,7 +20,7 @@ tables:
 {{- end}}
     primary_key: [id]
   - {name: text_keys, columns: [{name: name, type: string}, {name: round, type: int32}], primary_key: [name]}
-  - {name: shared_keys, columns: [{name: name, type: string}, {name: id, type: int64}, {name: round, type: int32}], primary_key: [name]}
+  - {name: shared_keys, columns: [{name: name, type: string}, {name: id, type: int64}, {name: round, type: int32}], primary_key: [name{{if $unsafe}}, round{{end}}]}
 {{- if since 2}}
   - {name: avro_bytes, columns: [{name: name, type: string}, {name: body, type: binary}], primary_key: [name]}
   - {name: zoned_keys, columns: [{name: at, type: timestamp}, {name: id, type: int64}], primary_key: [at]}
@@ -107,11 +108,12 @@ connectors:
 {{- end}}
 
   # These have edition 1 too, but edition 2 could give their rows other keys.
-  - {name: shared_keys, topics: [shared_keys], table: shared_keys, add: {name: key, id: key}}
+{{- /* For shared_keys and time_keys, that holds only with the settings of $unsafe, which the stopped fixtures have from 0.7.0 on. */}}
+  - {name: shared_keys, topics: [shared_keys], table: shared_keys, add: {name: key, id: key}{{if $unsafe}}, write: changes{{end}}}
 {{- if since 2}}
   - {name: zoned_keys, topics: [zoned_keys], table: zoned_keys, format: avro, fields: {at: {zone: Europe/Berlin}}}
   - {name: default_keys, topics: [default_keys], table: default_keys, format: avro}
-  - {name: time_keys, topics: [time_keys], table: time_keys, format: debezium-json}
+  - {name: time_keys, topics: [time_keys], table: time_keys, format: debezium-json{{if $unsafe}}, fields: {at: {unit: us}}{{end}}}
 {{- end}}
 {{- if and .Exports (since 2)}}
 
