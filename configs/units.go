@@ -60,7 +60,8 @@ func parseUnits(v yamldoc.Value, units []unit, want string, limit int) (total in
 		}
 		total += n * units[at].factor
 
-		if rest = rest[len(amount[0]):]; rest == "" {
+		rest = rest[len(amount[0]):]
+		if rest == "" {
 			return total, nil
 		}
 	}

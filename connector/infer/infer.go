@@ -32,7 +32,8 @@ type inference struct {
 // Propose returns the tables and connectors sections for a topic, and what the user should know
 // even without reading them. schemas may be nil. Unless key is empty, the table has one row for each
 // value of those columns.
-func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client, key []string) (sections string, warnings []string, err error) {
+func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client, key []string,
+) (sections string, warnings []string, err error) {
 	drafts, warnings, err := (&inference{Sample: s, registry: schemas, key: key}).drafts(ctx)
 	if err != nil {
 		return "", nil, fmt.Errorf("infer: topic %s: %w", s.Topic, err)

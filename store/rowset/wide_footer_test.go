@@ -56,7 +56,8 @@ func TestWideFileReadsTheSameByChunk(t *testing.T) {
 	results := func(r *RowSet) []any {
 		pages := make([]byte, r.PagesEnd()/2)
 		least, greatest := r.Range(0)
-		return []any{must(r.parquet.stats()), least, greatest, r.ScanBytes(s.Columns), r.ReadPages(pages, 1000), pages, must(r.Floors(&s.Columns[1], 64)),
+		return []any{must(r.parquet.stats()), least, greatest, r.ScanBytes(s.Columns), r.ReadPages(pages, 1000), pages,
+			must(r.Floors(&s.Columns[1], 64)),
 			collect(t, must(r.Scan(ScanOptions{Columns: s.Columns, Where: where}))),
 			collect(t, must(r.Scan(ScanOptions{Columns: s.Columns, Only: Spans{{3, 4}, {49, 52}, {399, 400}}, Cached: true})))}
 	}
