@@ -19,6 +19,8 @@ IMAGE     ?= localhost/nyala:dev
 ENGINE    ?= docker
 ARCH      ?= $(shell $(GO) env GOARCH)
 FOR       ?= 1h
+# Some systems have the host's name in the variable NAME, so only the command line sets it.
+NAME       =
 
 # GOGC: the tests trade memory for less CPU time in the garbage collector. -cpu 1: a cluster in virtual
 # time is mostly sequential, and a second thread mostly spins. The packages still run in parallel.
@@ -48,7 +50,8 @@ else
 	@$(GOTEST) -short $(or $(WITHOUT_NODE),$(error go list has failed)) $(ARGS)
 	@echo 'These were the quick tests. To run all tests of some packages, name them: make test PACKAGES=./connector/read'
 endif
-ifeq ($(filter-out ./...,$(PACKAGES))$(ARGS),)
+# The Go client is a module of its own.
+ifneq ($(filter ./...,$(or $(PACKAGES),./...)),)
 	cd clients/go && $(GO) test -vet=off -count 1 .
 endif
 
@@ -84,7 +87,7 @@ release-check: ## the suites that a release must pass
 soak: ## fresh seeds, the race detector and the other suites, in turn; FOR=20m
 	@.ci/soak '$(FOR)' '$(FROM)' '$(SEED)'
 
-bench: build ## Nyala beside other systems, ARGS="-only ingest"; NAME=list lists the other measurements
+bench: ## Nyala beside other systems, ARGS="-only ingest"; NAME=list lists the other measurements
 	@.ci/bench '$(or $(NAME),compare)' $(ARGS)
 
 install: build ## nyala, its systemd units, example files and the manual, below PREFIX=/usr/local

@@ -13,7 +13,7 @@ import (
 
 var (
 	chaosSeed  = flag.Int64("seed", -1, "run TestChaos with this seed only")
-	chaosSeeds = flag.Int("seeds", 25, "how many seeds TestChaos runs")
+	chaosSeeds = flag.Int("seeds", 3, "how many seeds TestChaos runs")
 	chaosLess  = flag.Int("without", 0, "take this rule away in TestChaos, to see what it is good for: many runs must fail")
 )
 

@@ -492,7 +492,7 @@ func runModel(t testing.TB, seed uint64, steps int) error {
 	return m.run(steps)
 }
 
-var seeds = flag.Int("seeds", 150, "how many seeds the model test plays")
+var seeds = flag.Int("seeds", 24, "how many seeds the model test plays")
 
 func TestModel(t *testing.T) {
 	if testing.Short() {

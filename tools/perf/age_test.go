@@ -19,9 +19,7 @@ import (
 // TestAge fills ten days, and measures them again without refilling. It does not wait the ten
 // minutes until their tablets sleep.
 func TestAge(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	dir := t.TempDir()
 	want := year{Days: 3, Rows: 200}
 	for _, args := range [][]string{{"--days", "3", "--rows", "200", "--keep"}, nil} {

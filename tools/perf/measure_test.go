@@ -3,6 +3,7 @@ package perf
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,15 @@ import (
 	"strings"
 	"testing"
 )
+
+var realTime = flag.Bool("perf.measure", false, "run the tests that start node processes, and measure them in real time")
+
+func skipUnlessMeasuring(t *testing.T) {
+	t.Helper()
+	if !*realTime {
+		t.Skip("measures node processes in real time; make suite NAME=perf runs it")
+	}
+}
 
 // perf runs a command on a real disk and returns its output. The command must leave its directory
 // empty.
@@ -83,9 +93,7 @@ func ordered(t *testing.T, r map[string]any, path string) {
 
 // TestIngest runs a short benchmark and checks the report.
 func TestIngest(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	for _, replicas := range []int{1, 3} {
 		t.Run(fmt.Sprintf("replicas=%d", replicas), func(t *testing.T) {
 			samples := filepath.Join(t.TempDir(), "samples")
@@ -111,9 +119,7 @@ func TestIngest(t *testing.T) {
 
 // TestIngestSeries runs a timed benchmark for two table sizes.
 func TestIngestSeries(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	r := perf(t, "ingest", "--tls", "--events", "5k", "--replicas", "1", "--tablets", "1,2", "--for", "200ms",
 		"--freshness", "0", "--kills", "0")
 	all, _ := r["series"].([]any)
@@ -128,9 +134,7 @@ func TestIngestSeries(t *testing.T) {
 }
 
 func TestScan(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--tablets", "2", "--for", "50ms")
 	equal(t, r, map[string]float64{"rows": 20_000, "reads.count.rows": 20_000, "reads.columns.rows": 20_000,
 		"reads.count_where.rows": at(t, r, "reads.columns_where.rows").(float64)})
@@ -142,9 +146,7 @@ func TestScan(t *testing.T) {
 
 // TestRecover kills real processes.
 func TestRecover(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	r := perf(t, "recover", "--memory", "4GiB", "--kills", "1", "--rate", "2k", "--restarts", "1")
 	ordered(t, r, "resume_ms")
 	ordered(t, r, "restart_ms")
@@ -154,17 +156,13 @@ func TestRecover(t *testing.T) {
 }
 
 func TestScanUnderLoad(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	r := perf(t, "scan", "--events", "20k", "--replicas", "1", "--for", "1s", "--rate", "1k")
 	above0(t, r, "events_per_second", "points.reads")
 }
 
 func TestHeal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	r := perf(t, "heal", "--stored", "20k", "--rate", "1k", "--for", "500ms")
 	for _, period := range []string{"undisturbed", "rolling_restart", "refill"} {
 		ordered(t, r, period+".freshness_ms")

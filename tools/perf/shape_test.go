@@ -43,9 +43,7 @@ func kafkaWithOrders(t *testing.T) []string {
 
 // TestShapes runs node processes, and checks the figures and that the topics are deleted.
 func TestShapes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts node processes, and measures them in real time")
-	}
+	skipUnlessMeasuring(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
