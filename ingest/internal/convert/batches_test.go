@@ -128,7 +128,7 @@ var batchCases = []struct{ settings, value, want string }{
 	{"protobuf", "\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x", "!bad_syntax set length_prefixed"},
 	{". influx", "m id=1i\nm id=2i", twoBareRows},
 	{". influx evolve", `m id=1i,f=1,s="1",b=t,u=1u`,
-		batchNeeds + "measurement:string time:timestamp tags:json f:float64 s:string b:bool u:int64"},
+		batchNeeds + "measurement:string time:timestamp tags:json f:float64 s:string b:bool u:decimal(20,0)"},
 	{"", `{"in":{"data":[ ]}}`, "!no_row"},
 	{"", `{"in":{"data":null}}`, "!no_row"},
 	{"", `{"in":{"data":[{"id":1},{"id":"x"}]}}`, "!bad_type a string of 1 bytes for element 1 at byte 30"},
