@@ -151,7 +151,8 @@ func ParseShownDefinition(text string) (*Config, error) {
 			secret.Text = strings.Repeat("x", hashSecretBytesMin)
 		}
 	}
-	root.Entries = slices.DeleteFunc(root.Entries, func(e yamldoc.Entry) bool { return e.Key.Text != "tables" && e.Key.Text != "connectors" })
+	isOther := func(e yamldoc.Entry) bool { return e.Key.Text != "tables" && e.Key.Text != "connectors" }
+	root.Entries = slices.DeleteFunc(root.Entries, isOther)
 	r.readDefinition(r.section(root, "", "", root.At), c)
 	return r.result(c)
 }

@@ -174,7 +174,8 @@ func (c *connectorSettings) checkKeyFormat() {
 	bare := c.KeyFormat == KeyBinary || c.KeyFormat == KeyText
 	switch {
 	case c.format().InlineSchemas && c.KeyFormat != KeyText:
-		fault(fmt.Sprintf("got %s, but the keys of %s are JSON", c.KeyFormat, c.Format), "remove it, or write text for the key's entire text")
+		fault(fmt.Sprintf("got %s, but the keys of %s are JSON", c.KeyFormat, c.Format),
+			"remove it, or write text for the key's entire text")
 	case c.KeySchema.Text != "":
 		fault("got both key_format and a key_schema, want one of them", "")
 	case !bare && c.format().Encoding != recordformat.Encoding(c.KeyFormat):

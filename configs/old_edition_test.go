@@ -47,7 +47,8 @@ func TestPulledDefinitionOfAnEarlierReleaseCanBeApplied(t *testing.T) {
 	}
 
 	worse := strings.ReplaceAll(pulled, `time_zone: ""`, "time_zone: UTC")
-	if _, err := (Submission{Text: worse}).Resolve(current, acceptAll); !strings.Contains(fmt.Sprint(err), "connector b: time_zone: has no effect") {
+	_, err = Submission{Text: worse}.Resolve(current, acceptAll)
+	if !strings.Contains(fmt.Sprint(err), "connector b: time_zone: has no effect") {
 		t.Errorf("another setting without effect: got %v", err)
 	}
 }

@@ -57,8 +57,9 @@ func (w *worker) recallOlder(offset int64) error {
 	if w.rejectedByOlder != nil || !w.versions.Each[w.version].OfOlderDecoder {
 		return nil
 	}
+	unread := offsets.Range{First: offset, Next: math.MaxInt64}
 	read := func(ctx context.Context) (err error) {
-		w.rejectedByOlder, err = w.session.options.olderRejections(ctx, w.versions, w.source, offsets.Range{First: offset, Next: math.MaxInt64})
+		w.rejectedByOlder, err = w.session.options.olderRejections(ctx, w.versions, w.source, unread)
 		return err
 	}
 	return w.await(&convert.Rejection{Message: "waits to read its dead letters", Await: read}, offset)

@@ -75,7 +75,8 @@ func (p *program) checkWithCluster(ctx context.Context, client *api.Client, args
 	var file *configs.Config
 	var invalid error
 	if len(omitted) > 0 && args[0] != "-" {
-		if file, invalid = configs.Load(args[0], control.DecodingChecks()); invalid == nil {
+		file, invalid = configs.Load(args[0], control.DecodingChecks())
+		if invalid == nil {
 			invalid = p.checkAccessFiles(args[0], file)
 		}
 	}

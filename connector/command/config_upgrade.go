@@ -40,7 +40,8 @@ func (p *program) listUpgradeChanges(ctx context.Context, client *api.Client, fi
 	}
 	for _, t := range definition.Tables {
 		if slices.ContainsFunc(t.Columns, func(c configs.Column) bool { return c.Nullable && c.Default != nil }) {
-			changes = append(changes, "table "+t.Name+": a direct write or a load will store null as null. Omit a column to get its default")
+			changes = append(changes, "table "+t.Name+": null will stay null in a direct write or a load. "+
+				"Omit a column to get its default")
 		}
 	}
 	changes = append(changes, "a SQL gateway without --edition 2 will calculate as PostgreSQL does, so 7 / 2 will be 3")

@@ -138,7 +138,8 @@ func (s *settings) keepsKeysAsText(table *schema.Schema) bool {
 
 // readsKeyFields reports whether a column takes a field of a JSON key, where edition 1 took its text.
 func (s *settings) readsKeyFields(table *schema.Schema) bool {
-	return s.detectsKeys() && !s.keepsKeysAsText(table) && slices.ContainsFunc(table.Columns, func(c schema.Column) bool { return s.ofKey(&c) })
+	anyOfKey := slices.ContainsFunc(table.Columns, func(c schema.Column) bool { return s.ofKey(&c) })
+	return anyOfKey && s.detectsKeys() && !s.keepsKeysAsText(table)
 }
 
 // tombstonesReadKey reports whether a tombstone takes columns from its key that add does not fill.

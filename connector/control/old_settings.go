@@ -28,7 +28,11 @@ const (
 	inheritsKeyFormat = "key_format"
 )
 
-var inheritedLine = map[string]string{inheritsNulls: "nulls: default", inheritsBytes: "bytes: base64", inheritsKeyFormat: "key_format: text"}
+var inheritedLine = map[string]string{
+	inheritsNulls:     "nulls: default",
+	inheritsBytes:     "bytes: base64",
+	inheritsKeyFormat: "key_format: text",
+}
 
 // derivedSince is the first version of the decoder that checked the sources of change events, and that
 // removed a column's rescued values when it wrote that column.

@@ -141,7 +141,8 @@ func TestInheritanceSurvivesOtherChangesUntilTheUserDecides(t *testing.T) {
 func TestConsentedSettingsAlsoDecodeTheWindow(t *testing.T) {
 	old := parseOld(t, "at", "format: debezium-json, time_zone: Asia/Tokyo, on_unknown_field: evolve")
 	stored := textOfFormat10(old, old.Connectors[0])
-	consented := parseOld(t, "at", "format: debezium-json, time_zone: Asia/Tokyo, on_unknown_field: evolve, edition: 2, fields: {at: {zone: UTC}}")
+	consented := parseOld(t, "at", "format: debezium-json, time_zone: Asia/Tokyo, on_unknown_field: evolve, "+
+		"edition: 2, fields: {at: {zone: UTC}}")
 
 	view := viewWith(t, old, stored, wantedText(t, consented, viewWith(t, old, stored)))
 	window := SettingsVersions(view.Connectors[0], view.Tables[0]).Each[0]

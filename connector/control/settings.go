@@ -203,7 +203,8 @@ func (s *settings) forIngest() ingest.Settings {
 		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
 			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{
-			Changes: s.Write == configs.WriteChanges, NullIsDefault: s.Nulls == configs.NullsDefault, Base64: s.Bytes == configs.BytesBase64,
+			Changes:       s.Write == configs.WriteChanges,
+			NullIsDefault: s.Nulls == configs.NullsDefault, Base64: s.Bytes == configs.BytesBase64,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
 			Decimals: string(s.Decimals), Rescue: s.Rescue, HBase: s.HBase, TypedNested: s.Nested == configs.NestedTyped,
@@ -223,7 +224,8 @@ func (s *settings) forIngest() ingest.Settings {
 		out.Format = string(s.Format)
 	}
 	for _, l := range s.OtherRescues {
-		out.OtherRescues = append(out.OtherRescues, decode.RescueLayout{Column: l.Column, Format: l.Format, Fields: l.Fields, Added: l.Added})
+		out.OtherRescues = append(out.OtherRescues,
+			decode.RescueLayout{Column: l.Column, Format: l.Format, Fields: l.Fields, Added: l.Added})
 	}
 	for _, h := range s.TableHashes {
 		out.Transforms.TableHashes = append(out.Transforms.TableHashes,

@@ -22,7 +22,8 @@ func Wanted(c *configs.Config) (catalog.Wanted, error) {
 	if err != nil {
 		return catalog.Wanted{}, err
 	}
-	w := catalog.Wanted{Tables: tables, Connectors: wantedConnectors(c), Archives: map[string][]string{}, LettersExpire: c.DeadLetters.Retain > 0}
+	w := catalog.Wanted{Tables: tables, Connectors: wantedConnectors(c), Archives: map[string][]string{}}
+	w.LettersExpire = c.DeadLetters.Retain > 0
 	w.BackupsExpire = len(c.Backups) > 0
 	for _, e := range c.Exports {
 		if e.KeepDropped || (e.By != "" && hasRetain(tables, e.Table)) {
@@ -186,7 +187,8 @@ func otherRescues(c *configs.Config, k configs.Connector, layoutOf func(configs.
 func rescueLayoutOf(k configs.Connector) rescueLayout {
 	s := settingsOf(k)
 	maps.Copy(s.Add, s.Constants)
-	return rescueLayout{Column: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields, Added: slices.Sorted(maps.Keys(s.Add))}
+	return rescueLayout{Column: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields,
+		Added: slices.Sorted(maps.Keys(s.Add))}
 }
 
 // MayRescue reports whether stored settings may have rescue. It is much faster than parsing them.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/remedytest"
@@ -21,6 +22,8 @@ const tableWithDefault = `tables:
   hash: {buckets: 1}
   columns: [{name: id, type: int64}, {name: country, type: string, nullable: true, default: NO}]
 `
+
+const plainConnector = "connectors: [{name: app, topics: [app], table: events}]"
 
 // onNodeOfFormat runs a test on one node that supports a data format, with the topic app of one partition.
 func onNodeOfFormat(t *testing.T, format int, definition string, test func(*clustertest.Cluster)) {
@@ -42,11 +45,10 @@ func restartAsNewer(c *clustertest.Cluster) {
 }
 
 func TestConnectorOfEdition1KeepsItsResults(t *testing.T) {
-	const connector = "connectors: [{name: app, topics: [app], table: events}]"
-	onNodeOfFormat(t, older, tableWithDefault+connector, func(c *clustertest.Cluster) {
+	onNodeOfFormat(t, older, tableWithDefault+plainConnector, func(c *clustertest.Cluster) {
 		c.Send(0, `{"id":1,"country":null}`)
 		c.AwaitRowCount("n1", "events", 1)
-		withNulls := strings.Replace(connector, "}", ", nulls: default}", 1)
+		withNulls := strings.Replace(plainConnector, "}", ", nulls: default}", 1)
 		c.WantRejection(clustertest.Adding(withNulls), "finish the upgrade of all nodes")
 
 		restartAsNewer(c)
@@ -54,7 +56,7 @@ func TestConnectorOfEdition1KeepsItsResults(t *testing.T) {
 		c.AwaitRowCount("n1", "events", 2)
 		c.WantColumn("events", "country", "NO", "NO")
 		c.WantExact("n1", "events", 2)
-		c.WantRejection(clustertest.Adding(strings.Replace(connector, "}", ", where: id > 0}", 1)), "add `nulls: default`")
+		c.WantRejection(clustertest.Adding(strings.Replace(plainConnector, "}", ", where: id > 0}", 1)), "add `nulls: default`")
 
 		r := remedytest.FollowStatus(c, "add `nulls: default` to the connector")
 		r.Add(withNulls)
@@ -63,22 +65,20 @@ func TestConnectorOfEdition1KeepsItsResults(t *testing.T) {
 		c.WantNote("")
 
 		// The key is an ordinary one from now on.
-		r.Add(connector)
+		r.Add(plainConnector)
 		c.Send(0, `{"id":4,"country":null}`)
-		c.AwaitRowCount("n1", "events", 4)
-		c.WantColumn("events", "country", "NO", "NO", "NO", "NULL")
+		r.WantRows("events", "id,country", "1|NO", "2|NO", "3|NO", "4|NULL")
 	})
 }
 
 func TestEdition2StaysUntilTheUpgradeIsComplete(t *testing.T) {
-	const connector = "connectors: [{name: app, topics: [app], table: events}]"
-	withEdition := strings.Replace(connector, "}", ", edition: 2}", 1)
+	withEdition := strings.Replace(plainConnector, "}", ", edition: 2}", 1)
 	onNodeOfFormat(t, older, tableWithDefault+withEdition, func(c *clustertest.Cluster) {
 		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Adding(connector), "the removal of edition: 2")
+		c.WantRejection(clustertest.Adding(plainConnector), "the removal of edition: 2")
 
 		restartAsNewer(c)
-		c.Apply(clustertest.Adding(connector))
+		c.Apply(clustertest.Adding(plainConnector))
 		c.AwaitRevision(2)
 		if k, _ := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); k.InForce().Version != 1 {
 			t.Errorf("the settings have changed to %+v", k.InForce())
@@ -102,9 +102,12 @@ connectors: [{name: app, topics: [app], table: events, format: debezium-json, ti
 		time.Sleep(time.Minute)
 		c.AwaitStatusText(false, "it is stopped")
 		c.WantColumn("events", "at")
+		if state := c.Nodes["n1"].Cluster.Status(t.Context()).Connectors[0].State; state != api.ConnectorFailed {
+			t.Errorf("its state is %s", state)
+		}
 
 		r.Apply("- name: app\n", "- name: app\n    edition: 2\n    bytes: base64\n")
-		r.WantRows("events", "at", "2000-01-01T00:00:00.000000Z")
+		r.WantRows("events", "at", "2000-01-01T00:00:00Z")
 		c.AwaitHealthy("n1")
 	})
 }
@@ -154,7 +157,7 @@ func TestVerifyExcusesOnlyRecordsBelowTheWindow(t *testing.T) {
 		{name: "the same outcomes", checkpoint: 2},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			onNodeOfFormat(t, newer, tableWithDefault+"connectors: [{name: app, topics: [app], table: events}]", func(c *clustertest.Cluster) {
+			onNodeOfFormat(t, newer, tableWithDefault+plainConnector, func(c *clustertest.Cluster) {
 				c.Send(0, `{"id":1}`, `{"id":2,"country":""}`)
 				c.AwaitRead("n1", 0, 2)
 				decodedByOlderRelease(c, test.checkpoint, test.old, test.edited)
@@ -164,7 +167,8 @@ func TestVerifyExcusesOnlyRecordsBelowTheWindow(t *testing.T) {
 				v, err := c.Verify("n1", "events")
 				c.Must(err)
 				isComplete := test.wantOlder+test.wantDifferences == 0
-				if got := v.Result; got.OlderRelease != test.wantOlder || got.Differences != test.wantDifferences || got.Complete != isComplete {
+				got := v.Result
+				if got.OlderRelease != test.wantOlder || got.Differences != test.wantDifferences || got.Complete != isComplete {
 					t.Errorf("got %s", clustertest.JSON(got))
 				}
 				strict := c.Request("n1", http.MethodGet, "/api/v1/tables/events/verify?strict=true").Body.String()

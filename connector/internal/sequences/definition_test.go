@@ -110,7 +110,9 @@ func pick[T any](t *rapid.T, label string, from ...T) T {
 func drawDefinition(t *rapid.T) definition {
 	f := formats[pick(t, "format", "json", "json", "hbase", "envelope", "maxwell", "debezium-json", "csv", "avro", "protobuf")]
 	d := definition{nodes: pick(t, "nodes", 1, 3), table: "events", buckets: pick(t, "buckets", 1, 2), format: f, on: map[option]bool{}}
-	d.write, d.nulls, d.unknown = pick(t, "write", f.writes...), pick(t, "nulls", "keep", "default"), pick(t, "on_unknown_field", f.unknown...)
+	d.write = pick(t, "write", f.writes...)
+	d.nulls = pick(t, "nulls", "keep", "default")
+	d.unknown = pick(t, "on_unknown_field", f.unknown...)
 	d.versions = f.byCell || d.write != "insert" && chance(t, 3, "version_column")
 	d.cells = f.byCell || d.versions && chance(t, 2, "cell_versions")
 	d.on[optRescue] = !d.cells && !chance(t, 4, "no rescue")

@@ -133,7 +133,7 @@ func (s *Builder) mergeConnectors() {
 		}
 		s.reportConnector(&m)
 		if known, ok := s.View.Connector(c.Name); ok {
-			s.reportOlderDecoder(c, known)
+			s.reportOlderDecoder(&m, c, known)
 			s.reportLosses(known)
 			m.Decision = known.InForce().Version
 			if wait := control.SettingsWait(known); wait != "" {

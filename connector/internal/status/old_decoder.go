@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 )
@@ -13,7 +14,7 @@ import (
 // windowNoteFor is how long the status advises a verification. It cannot know whether one has run.
 const windowNoteFor = 7 * 24 * time.Hour
 
-func (s *Builder) reportOlderDecoder(c configs.Connector, known *catalog.Connector) {
+func (s *Builder) reportOlderDecoder(m *mergedConnector, c configs.Connector, known *catalog.Connector) {
 	t, ok := s.View.Table(known.Table)
 	if !ok {
 		return
@@ -22,6 +23,7 @@ func (s *Builder) reportOlderDecoder(c configs.Connector, known *catalog.Connect
 
 	if why := control.NeedsConsent(known, t, control.HasRegistry(s.Config, c)); why != "" && c.Edition != configs.LastEdition {
 		s.UnhealthyOf(of, "connector %s: %s", c.Name, why)
+		m.State, m.Reason = api.ConnectorFailed, "its records could get other keys than before"
 	}
 	if lines := control.InheritedLines(c, known); lines != nil {
 		s.WarnOf(of, "connector %s keeps settings of an earlier release that its definition lacks: %s", c.Name, control.AddLines(lines))

@@ -282,7 +282,8 @@ func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := batch.NewBuilder(table.Columns, 1)
-	if _, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows); rows.Rows() != 8192 {
+	_, why := c.Convert(&kgo.Record{Value: []byte(value)}, rows)
+	if rows.Rows() != 8192 {
 		t.Errorf("got %d rows, want 8192: %v", rows.Rows(), why)
 	}
 }
