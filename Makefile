@@ -75,7 +75,7 @@ lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 docs: ## rewrites the generated pages of docs/reference: commands, routes, errors and metrics
 	$(GOTEST) -run '^Test(Help|RoutesPage|ErrorsPage|MetricsPage)$$' ./connector/command ./connector/internal/http/routes -update
 
-gate: ## what each commit must pass; needs git, a JDK and mvn
+gate: ## what each commit must pass; needs git, a JDK, mvn, npm and python3
 	@.ci/run
 
 suite: ## one suite, such as NAME=sql; without NAME, it lists them; SEED=17 ARGS="-run TestDialect"
