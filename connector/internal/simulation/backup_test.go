@@ -176,6 +176,7 @@ func (s *simulation) checkRestore(id string) {
 	}
 	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(countersTable); ok {
 		s.await(time.Now().Add(endLimit), s.markRestoredOverflows)
+		s.counters.writeTime = 0 // the write times of the lost cluster may be newer than the backup's
 		s.ResumeConnector(countersTable)
 		s.checkCounters()
 	}
