@@ -41,14 +41,17 @@ func TestManyTables(t *testing.T) {
 		if members := c.Nodes[first].Connectors.All()["app"].NodesInGroup(); len(members) != 1 {
 			t.Errorf("got the members %v, want one", members)
 		}
-		other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[first]
+		next := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}
+		other := next[first]
 		c.Isolate(first, true)
 		c.Produce(100, 200)
 		c.Await(other, 200)
 		c.Isolate(first, false)
 		c.AwaitHealthy(other)
-		c.Kill(reader(c), 1)
+
+		second := reader(c) // the first may have taken the partition back
+		c.Kill(second, 1)
 		c.Produce(200, 300)
-		c.Await(first, 300)
+		c.Await(next[second], 300)
 	})
 }
