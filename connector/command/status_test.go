@@ -76,7 +76,7 @@ func pageOf(t *testing.T, s api.Status, colour bool) string {
 func TestStatusPage(t *testing.T) {
 	golden(t, "status_healthy", pageOf(t, healthyStatus(), false))
 	golden(t, "status_ill", pageOf(t, unhealthyStatus(), false))
-	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3",
+	golden(t, "status_empty", pageOf(t, api.Status{Cluster: "tracking", Durability: "fsync", Version: "v1.2.3", Severity: api.SeverityDown,
 		Reasons: []string{"the cluster has not been created yet"}, Warnings: []string{"connector app: its settings are about to change"}},
 		false))
 

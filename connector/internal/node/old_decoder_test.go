@@ -102,7 +102,7 @@ connectors: [{name: app, topics: [app], table: events, format: debezium-json, ti
 		time.Sleep(time.Minute)
 		c.AwaitStatusText(false, "it is stopped")
 		c.WantColumn("events", "at")
-		if state := c.Nodes["n1"].Cluster.Status(t.Context()).Connectors[0].State; state != api.ConnectorFailed {
+		if state := c.Nodes["n1"].Cluster.Status(c.T.Context()).Connectors[0].State; state != api.ConnectorFailed {
 			t.Errorf("its state is %s", state)
 		}
 
