@@ -42,7 +42,8 @@ func (f *fixture) checkContinuedExports() {
 
 // createTable adds an empty table with the columns of events.
 func (f *fixture) createTable(name string) {
-	f.write("added.yaml", fmt.Appendf(nil, "tables:\n  - name: %s\n    primary_key: [event_time, id]\n    columns:%s", name, f.read("columns.yaml")))
+	const table = "tables:\n  - name: %s\n    primary_key: [event_time, id]\n    columns:%s"
+	f.write("added.yaml", fmt.Appendf(nil, table, name, f.read("columns.yaml")))
 	f.cluster.Nyala(f, "apply", f.path("added.yaml"), "--add", "--yes")
 }
 

@@ -168,7 +168,8 @@ func (f *fixture) post(path string, query url.Values, body string) {
 	rig.Check(f, err)
 	defer response.Body.Close()
 
-	if text := rig.Must(io.ReadAll(response.Body)); response.StatusCode != http.StatusOK {
+	text := rig.Must(io.ReadAll(response.Body))
+	if response.StatusCode != http.StatusOK {
 		f.Fatalf("POST %s: %s: %s", address.RequestURI(), response.Status, text)
 	}
 }
