@@ -87,12 +87,6 @@ func (h *history) account(nodes []*rig.Node) (s sample) {
 	return s
 }
 
-func (h *history) forgetPeak() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.mu.peak = 0
-}
-
 // add inserts a sample by its time, because two may be taken concurrently.
 func (h *history) add(s sample) {
 	h.mu.Lock()

@@ -51,12 +51,6 @@ func (c cluster) overdueMetric(kind string) (seconds int) {
 	return seconds
 }
 
-func (c cluster) restart() {
-	c.Stop("n1")
-	c.Start("n1")
-	c.AwaitTables("n1")
-}
-
 func (c cluster) wantNotOverdue() {
 	c.T.Helper()
 	if s := c.status(); strings.Contains(fmt.Sprint(s.Reasons), "overdue") {
