@@ -26,7 +26,10 @@ import (
 func (c *Cluster) Asleep(id string) (asleep, running int) {
 	n := c.Nodes[id]
 	view := n.Catalog.Snapshot()
-	table, _ := view.Table("events")
+	table, exists := view.Table("events")
+	if !exists {
+		return 0, 0
+	}
 	for _, t := range view.Tablets {
 		if t.Table == table.ID && t.Asleep != nil {
 			asleep++
