@@ -79,7 +79,7 @@ func TestAgreed(t *testing.T) {
 func TestFormatOfAll(t *testing.T) {
 	const previous, newest = catalog.RollingFormat, catalog.RollingFormat + 1
 	fresh, older, down := nodeReport{format: newest}, nodeReport{format: previous}, nodeReport{state: api.StateDown}
-	waiting := fmt.Sprintf("the features of data format %d are unavailable until n3 has run the upgraded nyala", newest)
+	waiting := fmt.Sprintf("the features of data format %d are unavailable until the upgraded nyala has run on n3", newest)
 	for name, c := range map[string]struct {
 		nodes         Nodes
 		current, want int

@@ -37,6 +37,6 @@ func (n Nodes) formatWait(current, newest int) string {
 	if current < catalog.RollingFormat || current >= newest || len(missing) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the features of data format %d are unavailable until %s has run the upgraded nyala",
+	return fmt.Sprintf("the features of data format %d are unavailable until the upgraded nyala has run on %s",
 		newest, strings.Join(missing, ", "))
 }

@@ -109,7 +109,7 @@ func TestRollingUpgrade(t *testing.T) {
 		u := newUpgrade(t, 3)
 		file := withLateConnector(u.Config)
 		u.restart("n1", newer, file)
-		u.says("n1", "are unavailable until n2, n3 has run the upgraded nyala", false)
+		u.says("n1", "are unavailable until the upgraded nyala has run on n2, n3", false)
 		u.restart("n2", newer, file)
 		u.restart("n3", older, file) // by now, another node leads the system group
 		u.awaitActive("n1", "late", false)
