@@ -5,7 +5,7 @@ package configs
 import "nyala/configs/internal/yamldoc"
 
 // The key changes nothing in a new connector. In a connector that an earlier release has run without
-// it, LastEdition is the user's consent to today's results (connector/control/old_settings.go).
+// it, LastEdition only lets it continue if its keys could change (connector/control/old_keys.go).
 //
 // A stored definition keeps the key as it was written. Otherwise its text would differ from that of
 // the nodes' files, or from what a node of 0.7.0 derives from the same file.

@@ -21,11 +21,10 @@ func UpgradeChanges(c *configs.Config, k configs.Connector, hasRegistry bool) (l
 	s.Edition = 0
 
 	if why := s.whyStopped(table, hasRegistry); why != "" {
-		when := "You can add that before the upgrade"
-		if s.inheritance(table) != nil {
-			when = "Add those lines together, after the last node is upgraded"
+		if s.inheritance(table) == nil {
+			why += ". You can add that before the upgrade"
 		}
-		list = append(list, "it will stop, "+why+". "+when)
+		list = append(list, "it will stop, "+why)
 	} else if lines := linesOf(s.inheritance(table)); lines != nil {
 		list = append(list, "it will keep its results as if it had "+quoteLines(lines)+". Add that after the upgrade")
 	}

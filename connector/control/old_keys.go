@@ -51,10 +51,15 @@ func (s *settings) whyStopped(table *schema.Schema, hasRegistry bool) string {
 		causes = append(causes, "for column "+c.column+", "+c.cause)
 		remedies = append(remedies, c.remedy)
 	}
-	lines := append([]string{"edition: 2"}, linesOf(s.inheritance(table))...)
+
+	// A node of 0.7.0 can neither read those settings, nor inherit them.
+	steps := "add `edition: 2`"
+	if lines := linesOf(s.inheritance(table)); lines != nil {
+		steps = "finish the upgrade of all nodes, and add `edition: 2` and " + quoteLines(lines)
+	}
 	return fmt.Sprintf("because this release could give its records other keys or versions than the stored rows have: %s. "+
-		"To continue, add %s to the connector. %s. It loses nothing while Kafka retains its records",
-		strings.Join(causes, "; "), quoteLines(lines), strings.Join(slices.Compact(remedies), ". "))
+		"To continue, %s to the connector. %s. It loses nothing while Kafka retains its records",
+		strings.Join(causes, "; "), steps, strings.Join(slices.Compact(remedies), ". "))
 }
 
 // keyChanges lists the ways in which the key or the version of a record of edition 1 could change.
@@ -78,7 +83,7 @@ func (s *settings) keyChanges(table *schema.Schema, hasRegistry bool) (changes [
 		takesConnectorsZone := s.Format == configs.FormatAvro && s.zoneOf(c) == s.TimeZone && c.TakesTimes()
 		if format.FoldsCase && s.hasZone(c) && (inKeyAsTimestamp || takesConnectorsZone) {
 			add("Debezium's DATETIME is read in the zone "+s.zoneOf(c)+", and was read as UTC",
-				"If "+c.Name+" is a DATETIME in its source, also give it `zone: UTC` in fields")
+				"If "+c.Name+" is a DATETIME in its source, also give it `zone: UTC` in fields, and remove time_zone if no column needs it")
 		}
 
 		mayBeUnfilled := c.Default != nil || (c.Nullable && !c.IsVersion)

@@ -4,7 +4,8 @@ package control
 //
 // Those releases had a second set of results, edition 1, for a connector without edition: 2. Such a
 // connector inherits ordinary settings that give the same keys and most of the same values. If no
-// setting can promise the same keys, it stops until its user consents (old_keys.go).
+// setting can promise the same keys, it stops until its user consents (old_keys.go). The consent does not
+// end the inheritance, because that would change keys: only a line for the setting itself does.
 //
 // While a node of 0.7.0 may lead, the stored text must stay as that release writes it, or the two leaders
 // would undo each other. It is then translated whenever it is read. From FeatureOneDecoder on, the leader
@@ -53,21 +54,66 @@ func continuing(c *configs.Config, k configs.Connector, declared string, view *c
 	if !view.Supports(catalog.FeatureOneDecoder) {
 		return textOfFormat10(c, k)
 	}
-	known, exists := view.Connector(k.Name)
-	if !exists || k.Edition == configs.LastEdition || known.InForce().Settings == declared {
+	if known, exists := view.Connector(k.Name); exists && known.InForce().Settings == declared {
 		return declared
 	}
-	t, _ := view.Table(known.Table)
-	if NeedsConsent(known, t, HasRegistry(c, k)) != "" {
+	keys, isStopped := heritageOf(c, k, view)
+	if isStopped && k.Edition != configs.LastEdition {
 		return textOfFormat10(c, k)
 	}
 
-	// Settings of a newer release inherit nothing, and the status reports them.
-	active, _ := parseSettings(known.InForce().Settings)
 	s := settingsIn(c, k)
-	s.Inherited = lackedBy(k, active.inheritance(t.SchemaAt(known.InForce().Schema)))
+	s.Inherited = lackedBy(k, keys)
 	s.inherit(s.Inherited)
 	return s.text()
+}
+
+// heritageOf returns the keys that a connector of c can inherit, and whether it needs its user's consent.
+func heritageOf(c *configs.Config, k configs.Connector, view *catalog.Snapshot) (keys []string, isStopped bool) {
+	for _, known := range forerunners(c, k, view) {
+		t, _ := view.Table(known.Table)
+		isStopped = isStopped || NeedsConsent(known, t, HasRegistry(c, k)) != ""
+
+		// Settings of a newer release inherit nothing, and the status reports them.
+		active, err := parseSettings(known.InForce().Settings)
+		if err != nil {
+			continue
+		}
+		for _, key := range active.inheritance(t.SchemaAt(known.InForce().Schema)) {
+			if !slices.Contains(keys, key) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys, isStopped
+}
+
+// forerunners returns the stored connectors whose results a connector of c continues. That is the one of its
+// name, if there is one. A new connector continues those that it replaces in its table, as after a change of
+// its name. With table: "{topic}" it also continues the other tables' parts, because one line sets them all.
+func forerunners(c *configs.Config, k configs.Connector, view *catalog.Snapshot) (list []*catalog.Connector) {
+	if known, exists := view.Connector(k.Name); exists {
+		return []*catalog.Connector{known}
+	}
+
+	partsPrefix := c.WrittenName(k) + "."
+	for _, other := range view.Connectors {
+		hasItsName := func(o configs.Connector) bool { return o.Name == other.Name }
+		isReplaced := other.Table == k.Table && !slices.ContainsFunc(c.Connectors, hasItsName)
+		if isReplaced || strings.HasPrefix(other.Name, partsPrefix) {
+			list = append(list, other)
+		}
+	}
+	return list
+}
+
+// WithInherited returns a connector of c with the keys that it inherits, as if its definition had them.
+func WithInherited(c *configs.Config, k configs.Connector, view *catalog.Snapshot) configs.Connector {
+	keys, _ := heritageOf(c, k, view)
+	s := settings{Nulls: k.Nulls, Bytes: k.Bytes, KeyFormat: k.KeyFormat}
+	s.inherit(lackedBy(k, keys))
+	k.Nulls, k.Bytes, k.KeyFormat = s.Nulls, s.Bytes, s.KeyFormat
+	return k
 }
 
 // textOfFormat10 returns a connector's settings as release 0.7.0 derives them from the definition.
@@ -125,12 +171,13 @@ func (s *settings) inherit(keys []string) {
 	}
 }
 
-// lackedBy returns those of some inherited keys that a connector's definition leaves open.
+// lackedBy returns those of some inherited keys that a connector's definition leaves open, and could set.
 func lackedBy(k configs.Connector, keys []string) []string {
+	addsKey := slices.ContainsFunc(k.Add, func(a configs.Add) bool { return a.From == configs.AddKey })
 	isSet := map[string]bool{
 		inheritsNulls:     k.Nulls != "",
 		inheritsBytes:     k.Bytes != "" || !recordformat.Of(k.Format).HasBytes(),
-		inheritsKeyFormat: k.KeyFormat != "" || k.KeySchema.Text != "",
+		inheritsKeyFormat: k.KeyFormat != "" || k.KeySchema.Text != "" || !addsKey,
 	}
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return isSet[key] })
 }
@@ -176,6 +223,12 @@ func HasLastEdition(text string) bool {
 	return err != nil || !s.isEdition1()
 }
 
+// InheritsAny reports whether a connector is of edition 1, and needs settings to keep its results.
+func InheritsAny(k *catalog.Connector, t *catalog.Table) bool {
+	s, err := parseSettings(k.InForce().Settings)
+	return err == nil && s.isEdition1() && s.inheritance(t.SchemaAt(k.InForce().Schema)) != nil
+}
+
 // ClearsRescued reports whether a write under stored settings has removed the rescued values of its columns.
 func ClearsRescued(text string) bool {
 	s, err := parseSettings(text)
@@ -185,7 +238,7 @@ func ClearsRescued(text string) bool {
 // InheritedLines returns the lines that a connector's definition lacks of its active settings.
 func InheritedLines(k configs.Connector, known *catalog.Connector) []string {
 	active, err := parseSettings(known.InForce().Settings)
-	if err != nil || k.Edition == configs.LastEdition {
+	if err != nil {
 		return nil
 	}
 	return linesOf(lackedBy(k, active.Inherited))
@@ -200,7 +253,7 @@ func linesOf(keys []string) (lines []string) {
 
 // AddLines returns the advice for some InheritedLines.
 func AddLines(lines []string) string {
-	return "add " + quoteLines(lines) + " to the connector, or `edition: 2` to accept today's defaults"
+	return "add " + quoteLines(lines) + " to the connector"
 }
 
 func quoteLines(lines []string) string { return "`" + strings.Join(lines, "` and `") + "`" }

@@ -130,10 +130,28 @@ func TestInheritanceSurvivesOtherChangesUntilTheUserDecides(t *testing.T) {
 	view := viewWith(t, old, textOfFormat10(old, old.Connectors[0]))
 	view = viewWith(t, old, wantedText(t, old, view))
 
-	for settings, nullIsDefault := range map[string]bool{"where: id > 0": true, "nulls: keep": false, "edition: 2": false} {
+	for settings, nullIsDefault := range map[string]bool{"where: id > 0": true, "nulls: keep": false, "edition: 2": true} {
 		s, err := ParseSettings(wantedText(t, parseOld(t, "id", settings), view))
 		if err != nil || s.NullIsDefault != nullIsDefault {
 			t.Errorf("%s: null is the default: %v, %v", settings, s.NullIsDefault, err)
+		}
+	}
+}
+
+func TestConnectorWithAnotherNameStaysStopped(t *testing.T) {
+	const settings = "format: debezium-avro, time_zone: Asia/Tokyo"
+	old := parseOld(t, "at", settings)
+	view := viewWith(t, old, textOfFormat10(old, old.Connectors[0]))
+
+	for added, wantsConsent := range map[string]bool{"": true, ", edition: 2": false} {
+		renamed := parseOld(t, "at", settings+added)
+		renamed.Connectors[0].Name = "d"
+		after := viewWith(t, renamed, wantedText(t, renamed, view))
+		if why := NeedsConsent(after.Connectors[0], after.Tables[0], true); (why != "") != wantsConsent {
+			t.Errorf("with %q, it stops with %q", added, why)
+		}
+		if s, _ := ParseSettings(after.Connectors[0].InForce().Settings); !s.Base64 {
+			t.Errorf("with %q, it has lost bytes: base64", added)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -71,6 +72,84 @@ func TestConnectorOfEdition1KeepsItsResults(t *testing.T) {
 	})
 }
 
+// Edition 1 has stored a record's key as text, even if it is JSON.
+const (
+	tableOfKeys   = "tables: [{name: events, primary_key: [user], hash: {buckets: 1}, columns: [{name: user, type: string}, %s]}]\n"
+	valueColumn   = "{name: v, type: int32}"
+	keyConnector  = "connectors: [{name: app, topics: [app], table: events, consumer_group: app, add: {user: key}}]"
+	recordKey     = `{"user":"ann"}`
+	addKeyFormat  = "add `key_format: text` to the connector"
+	keysCanChange = "can read the same record as another primary key"
+)
+
+func withSetting(connector, setting string) string {
+	return strings.TrimSuffix(connector, "}]") + ", " + setting + "}]"
+}
+
+func TestConnectorOfEdition1KeepsItsKeys(t *testing.T) {
+	table := fmt.Sprintf(tableOfKeys, valueColumn)
+	for name, change := range map[string]api.ApplyRequest{
+		"with edition 2":    clustertest.Adding(withSetting(keyConnector, "edition: 2")),
+		"with another name": clustertest.Replacing(table + strings.Replace(keyConnector, "name: app", "name: renamed", 1)),
+		"with the advice":   clustertest.Adding(withSetting(keyConnector, "key_format: text")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			onNodeOfFormat(t, older, table+keyConnector, func(c *clustertest.Cluster) {
+				c.SendKeyed(0, recordKey, `{"v":1}`)
+				c.AwaitRead("n1", 0, 1)
+				c.WantRejection(clustertest.Adding(withSetting(keyConnector, "edition: 2")), "finish the upgrade of all nodes")
+				restartAsNewer(c)
+				r := remedytest.FollowStatus(c, addKeyFormat)
+
+				warnings := strings.Join(c.Apply(change).Warnings, "\n")
+				if strings.Contains(warnings, keysCanChange) {
+					t.Errorf("got the warnings %s", warnings)
+				}
+				c.SendKeyed(0, recordKey, `{"v":2}`)
+				r.WantRows("events", "user,v", recordKey+"|2")
+			})
+		})
+	}
+}
+
+func TestDryRunShowsInheritedKeys(t *testing.T) {
+	onNodeOfFormat(t, older, fmt.Sprintf(tableOfKeys, valueColumn)+keyConnector, func(c *clustertest.Cluster) {
+		c.SendKeyed(0, recordKey, `{"v":1}`)
+		c.AwaitRead("n1", 0, 1)
+		restartAsNewer(c)
+		c.WantNote(addKeyFormat)
+
+		widening := clustertest.Adding(fmt.Sprintf(tableOfKeys, "{name: v, type: int64}"))
+		widening.DryRun = true
+		plan, err := c.Submit("n1", widening)
+		c.Must(err)
+		if got := clustertest.JSON(plan.Trials); !strings.Contains(got, `user\":\"ann`) {
+			t.Errorf("got the trials %s, want the key %s", got, recordKey)
+		}
+	})
+}
+
+// The user adds one line for all tables of the connector, so it must suit the new ones too.
+func TestCreatedTableGetsTheKeysOfTheOlderOnes(t *testing.T) {
+	const creator = `connectors: [{name: all, topics_regex: '^log.*$', table: "{topic}", create_tables: true, add: {user: key}}]`
+	onNodeOfFormat(t, older, creator, func(c *clustertest.Cluster) {
+		for _, topic := range []string{"log_old", "log_new"} {
+			c.Must(c.Broker.CreateTopic(topic, 1, map[string]string{"cleanup.policy": "compact"}))
+		}
+		c.ProduceTo("log_old", kgo.KeyStringRecord(recordKey, `{"v":1}`))
+		c.AwaitRowCount("n1", "log_old", 1)
+		restartAsNewer(c)
+		r := remedytest.FollowStatus(c, addKeyFormat)
+
+		c.ProduceTo("log_new", kgo.KeyStringRecord(recordKey, `{"v":1}`))
+		c.AwaitRowCount("n1", "log_new", 1)
+		r.Add(withSetting(creator, "key_format: text"))
+		c.ProduceTo("log_new", kgo.KeyStringRecord(recordKey, `{"v":2}`))
+		r.WantRows("log_new", "user,v", recordKey+"|2")
+		c.WantNote("")
+	})
+}
+
 func TestEdition2StaysUntilTheUpgradeIsComplete(t *testing.T) {
 	withEdition := strings.Replace(plainConnector, "}", ", edition: 2}", 1)
 	onNodeOfFormat(t, older, tableWithDefault+withEdition, func(c *clustertest.Cluster) {
@@ -98,7 +177,7 @@ connectors: [{name: app, topics: [app], table: events, format: debezium-json, ti
 
 		restartAsNewer(c)
 		c.Send(0, `{"op":"c","source":{},"before":null,"after":{"at":"2000-01-01 09:00:00"}}`)
-		r := remedytest.FollowStatus(c, "To continue, add `edition: 2` and `bytes: base64`")
+		r := remedytest.FollowStatus(c, "finish the upgrade of all nodes, and add `edition: 2` and `bytes: base64`")
 		time.Sleep(time.Minute)
 		c.AwaitStatusText(false, "it is stopped")
 		c.WantColumn("events", "at")

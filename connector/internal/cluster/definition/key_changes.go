@@ -11,6 +11,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
@@ -23,7 +24,8 @@ func keyWarnings(current, next *configs.Config, view *catalog.Snapshot) (list []
 		if _, exists := view.Table(k.Table); i < 0 || !exists {
 			continue
 		}
-		old := current.Connectors[i]
+		old := control.WithInherited(current, current.Connectors[i], view)
+		k = control.WithInherited(next, k, view)
 		was, table := current.TableOf(old), next.TableOf(k)
 		formerName := func(column string) string {
 			if c := columnNamed(table, column); c != nil && columnNamed(was, column) == nil {
@@ -107,6 +109,9 @@ func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) 
 	}
 	if c.Type.Kind == schema.Decimal.String() {
 		settings["decimals"] = string(k.Decimals)
+	}
+	if format.HasBytes() && (c.Type.Kind == schema.String.String() || c.Type.Kind == schema.Binary.String()) {
+		settings["bytes"] = string(cmp.Or(k.Bytes, configs.BytesText))
 	}
 	return settings
 }

@@ -32,6 +32,8 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 			what = "write: insert for change events"
 		case !hasEdition && exists && control.HasLastEdition(known.InForce().Settings):
 			what = "the removal of edition: 2"
+		case hasEdition && exists && inheritsAny(known, view): // a node of 0.7.0 would change its results, and even its keys
+			what = "the addition of edition: 2"
 		default:
 			continue
 		}
@@ -39,4 +41,9 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 			"connector %s: %s needs data format %d", k.Name, what, catalog.FeatureOneDecoder.Format()))
 	}
 	return list
+}
+
+func inheritsAny(k *catalog.Connector, view *catalog.Snapshot) bool {
+	t, exists := view.Table(k.Table)
+	return exists && control.InheritsAny(k, t)
 }

@@ -51,11 +51,12 @@ func (s *Server) tryConnectors(ctx context.Context, base *Definition, text strin
 // change does not depend on Kafka.
 func changedConnectors(current, next *Definition, rebuild *catalog.BeginRebuild, view *catalog.Snapshot) (list []trial.Candidate) {
 	renamed, _ := view.Renamed(next.declared)
+	before, after := current.WantedAt(view), next.WantedAt(view)
 	for _, k := range next.Config.Connectors {
-		settings, spec := specsOf(next.declared, k)
+		settings, spec := specsOf(after, k)
 		if i := slices.IndexFunc(current.Config.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
 			old := current.Config.Connectors[i]
-			oldSettings, oldSpec := specsOf(current.declared, old)
+			oldSettings, oldSpec := specsOf(before, old)
 			if readsSame(old, k) && oldSettings == settings && sameColumns(oldSpec.Schema, spec.Schema) {
 				continue
 			}

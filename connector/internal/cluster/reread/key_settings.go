@@ -82,6 +82,8 @@ func (c *Checker) keyInputs(t *catalog.Table, settings string, s *schema.Schema)
 			input.scale = "hashed with " + string(transforms.Secret)
 		case column.Type.Kind == schema.Decimal:
 			input.source += o.Decimals
+		case column.Type.Kind == schema.String || column.Type.Kind == schema.Binary:
+			input.source += fmt.Sprint(o.Base64)
 		case path != nil && column.TakesTimes():
 			form, hasOwn := o.Times[column.Name]
 			if !hasOwn {
