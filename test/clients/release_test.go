@@ -31,7 +31,7 @@ type programs struct {
 // checkRelease runs the same programs with the clients of the last release, and with today's.
 func (s *site) checkRelease(t *testing.T) {
 	old := t.TempDir()
-	rig.ExtractLastRelease(t, old, "clients")
+	rig.ExtractLastRelease(t, old, "clients", "docs/query")
 	s.save(s.path("access", "texts.json"), drawTexts())
 	for _, language := range pageLanguages() {
 		extension := map[string]string{"go": ".go", "python": ".py"}[language]
@@ -39,7 +39,9 @@ func (s *site) checkRelease(t *testing.T) {
 			continue
 		}
 		t.Run(language, func(t *testing.T) {
+			manual := readPage(t, filepath.Join(old, "docs/query", language+".md"))
 			sources := map[string]string{
+				"manual": manual.secured(t, manual.find(t, language, " prints "), s.Addresses()),
 				"checks": readFile(t, "testdata/checks/main"+extension),
 				"repeat": readFile(t, "testdata/repeat"+extension),
 			}
@@ -53,6 +55,8 @@ func (s *site) checkRelease(t *testing.T) {
 			before, now := build(t, old, sources), build(t, install.Clone(t), sources)
 			for i, p := range []programs{before, now} {
 				t.Run([]string{"old client", "new client"}[i], func(t *testing.T) {
+					// The example of that release's manual comes first, because the checks read its users.
+					rig.Check(t, prints(p.command(t, "manual", s.Addresses(), "manual"), sources["manual"]))
 					for _, args := range runs {
 						succeeds(t, p.command(t, "checks", s.Addresses(), args))
 					}
