@@ -50,7 +50,7 @@ func (s *settings) valueChanges(table *schema.Schema, hasRegistry bool) (list []
 		"in a string or json column is written out, and a value that contradicts its column is a bad record")
 	add(format.FoldsCase, "a field in another case, or with an Avro alias, will count for filling, hashing and dropping")
 	add(format.Encoding == recordformat.Avro && hasJSON, "a union of records will have its label in a json column")
-	add(s.Format == configs.FormatAvro && hasZonedTime, "time_zone will apply to Debezium's DATETIME, unless its column has `zone: UTC`")
+	add(s.isPlainAvro() && hasZonedTime, "time_zone will apply to Debezium's DATETIME, unless its column has `zone: UTC`")
 	add(s.readsKeyFields(table), "if a record's key is JSON, add will store its field instead of its text")
 	add(format.Debezium && s.readsSourceTable(table), "if the key or where needs the name of the source table, a tombstone without "+
 		"it will be skipped, and a flattened row without __deleted will be a bad record")

@@ -80,7 +80,7 @@ func (s *settings) keyChanges(table *schema.Schema, hasRegistry bool) (changes [
 		}
 
 		inKeyAsTimestamp := slices.Contains(table.Key, position) && c.Type.Kind == schema.Timestamp
-		takesConnectorsZone := s.Format == configs.FormatAvro && s.zoneOf(c) == s.TimeZone && c.TakesTimes()
+		takesConnectorsZone := s.isPlainAvro() && s.zoneOf(c) == s.TimeZone && c.TakesTimes()
 		if format.FoldsCase && s.hasZone(c) && (inKeyAsTimestamp || takesConnectorsZone) {
 			add("Debezium's DATETIME is read in the zone "+s.zoneOf(c)+", and was read as UTC",
 				"If "+c.Name+" is a DATETIME in its source, also give it `zone: UTC` in fields, and remove time_zone if no column needs it")
@@ -159,6 +159,11 @@ func (s *settings) hasZone(c *schema.Column) bool {
 	keysAreTyped := recordformat.Of(s.Format).Encoding == recordformat.Avro && (s.keysMayHaveSchema() || s.KeySchema != "")
 	isDecoded := s.ofValue(c) || (s.ofKey(c) && keysAreTyped)
 	return s.zoneOf(c) != "" && s.zoneOf(c) != "UTC" && isDecoded
+}
+
+func (s *settings) isPlainAvro() bool {
+	format := recordformat.Of(s.Format)
+	return format.Encoding == recordformat.Avro && !format.Debezium
 }
 
 func (s *settings) zoneOf(c *schema.Column) string { return cmp.Or(s.Times[c.Name].Zone, s.TimeZone) }

@@ -103,7 +103,7 @@ func (s *Server) ServePiece(w http.ResponseWriter, r *http.Request) error {
 	off, offErr := strconv.ParseUint(query.Get("offset"), 10, 63)
 	length, lengthErr := strconv.ParseUint(query.Get("bytes"), 10, 31)
 	until, untilErr := strconv.ParseInt(query.Get("until"), 10, 64)
-	if !ok || errors.Join(offErr, lengthErr, untilErr) != nil || length > pieceBytes {
+	if !ok || offErr != nil || lengthErr != nil || untilErr != nil || length > pieceBytes {
 		return web.BadRequest("got %q, want the name of an object, two offsets and at most %d bytes", r.URL.RawQuery, pieceBytes)
 	}
 
