@@ -273,6 +273,11 @@ func (d *damageRun) awaitRepaired(what string) {
 		if s.Healthy && !slices.ContainsFunc(s.Tablets, unequal) {
 			return
 		}
+
+		// A stale node may have returned all rows, from a peer that leads their tablets and has not seen the lost writes.
+		for _, id := range []string{"n1", "n2", "n3"} {
+			d.replaceIfStale(id)
+		}
 		time.Sleep(200 * time.Millisecond)
 	}
 	d.T.Fatalf("%s: the cluster does not heal: %v %+v%s", what, s.Reasons, s.Tablets, d.groups(s.Tablets))
