@@ -120,13 +120,15 @@ func (s *settings) decidingColumns(table *schema.Schema) (positions []int) {
 // registered schema says.
 func (s *settings) overridesSchema(table *schema.Schema, position int) bool {
 	c := &table.Columns[position]
-	switch {
-	case c.Type.Kind == schema.String:
+	switch kind := c.Type.Kind; {
+	case kind == schema.String:
 		o := s.forIngest().Options
 		o.Schema = table
 		return !debezium.NamesTable(&o, position)
-	case c.Type.Kind == schema.Decimal:
-		return s.Decimals == configs.DecimalsBase64
+	case kind == schema.Decimal:
+		return s.Decimals != ""
+	case kind >= schema.Int8 && kind <= schema.Int64 && s.Decimals == configs.DecimalsText:
+		return true // base64 such as "1234" was taken for digits
 	}
 	_, hasOwnForm := s.Times[c.Name]
 	return c.TakesTimes() && (hasOwnForm || s.hasZone(c) || s.TimestampUnit != configs.Milliseconds)
