@@ -82,6 +82,7 @@ func TestConnectorOfEdition1InheritsOrStops(t *testing.T) {
 		{key: "tenant, id", settings: "format: json", inherits: []string{nulls}},
 		{key: "city", settings: "format: debezium-json", stops: "the registered schema"},
 		{key: "at", settings: "format: debezium-json, fields: {at: {unit: us}}", stops: "the registered schema"},
+		{key: "id", settings: "format: debezium-json, decimals: text", stops: "the registered schema"},
 		{key: "at", settings: "format: debezium-json", inherits: []string{nulls, bytes}},
 	} {
 		t.Run(c.key+" "+c.settings, func(t *testing.T) {
@@ -117,6 +118,10 @@ func TestConnectorOfEdition1InheritsOrStops(t *testing.T) {
 				if got, want := fmt.Sprint(version.Settings), fmt.Sprint(each[0].Settings); got != want {
 					t.Errorf("got the settings\n%s, want\n%s", got, want)
 				}
+			}
+			tried, err := ParseSettingsFor(stored, before.Tables[0].Schema)
+			if err != nil || tried.Options.KeyFormat != each[0].Settings.Options.KeyFormat {
+				t.Errorf("a dry run has the key format %v, %v, unlike the connector", tried.Options.KeyFormat, err)
 			}
 			if lines := InheritedLines(config.Connectors[0], all.Connectors[0]); lines != nil {
 				t.Errorf("after the lines were added and removed, it still inherits %q", lines)

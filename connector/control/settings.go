@@ -23,6 +23,7 @@ import (
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // settings are the connector settings that determine what a record becomes. Changing any of them
@@ -255,12 +256,16 @@ func (s *settings) forIngest() ingest.Settings {
 
 // ParseSettings parses settings as the catalog stores them. They include the default bounds, which the caller
 // must remove with ApplyingBounds if it converts records.
-func ParseSettings(text string) (ingest.Settings, error) {
+func ParseSettings(text string) (ingest.Settings, error) { return ParseSettingsFor(text, nil) }
+
+// ParseSettingsFor is ParseSettings for a caller that decodes the keys of records. An old connector's key
+// format depends on its table.
+func ParseSettingsFor(text string, table *schema.Schema) (ingest.Settings, error) {
 	s, err := parseSettings(text)
 	if err != nil {
 		return ingest.Settings{}, err
 	}
-	s.inherit(s.inheritance(nil))
+	s.inherit(s.inheritance(table))
 	return s.forIngest(), nil
 }
 

@@ -26,6 +26,7 @@ const keyedDefinition = `tables:
 connectors:
   - {name: app, topics: [app], table: events, format: hbase, hbase: {row_key: [{column: user, until: "#"}, {column: at}]}}
   - {name: visits, topics: [app], table: visits, write: upsert}
+  - {name: changes, topics: [app], table: visits, format: debezium-json}
 `
 
 func TestApplyWarnsIfKeysAreReadDifferently(t *testing.T) {
@@ -45,6 +46,8 @@ func TestApplyWarnsIfKeysAreReadDifferently(t *testing.T) {
 			{"write: upsert", "add: {visitor: key}", "the source of column visitor"},
 			{"write: upsert", "constants: {visitor: ann}", "the source of column visitor"},
 			{"write: upsert", "hash_columns: [visitor], hash_secret: 0123456789abcdef", "the hashing of column visitor"},
+			{"format: debezium-json", "format: debezium-json, bytes: base64", "bytes of column visitor"},
+			{"format: debezium-json", "format: debezium-json, bytes: text", ""},
 			{"write: upsert", "fields: {visitor: visitor, left: {path: gone, unit: s}}", ""},
 			{"format: hbase", "format: hbase, on_unknown_field: evolve", ""},
 		} {

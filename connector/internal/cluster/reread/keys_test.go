@@ -244,6 +244,13 @@ func TestRenamedConnectorIsCheckedWhileKafkaIsDown(t *testing.T) {
 			u.wantText(u.rejected("apply", u.edited(append(rename, "rows: a", "rows: b")...), "--yes"), "the key column id")
 		}, "table: events}", "table: events, rows: a}")
 	})
+	t.Run("also for another text of bytes", func(t *testing.T) {
+		withUser(t, orders, func(u user) {
+			u.send(`{"op":"c","after":{"id":"a"}}`)
+			u.Wires["n1"].Set(true)
+			u.wantText(u.rejected("apply", u.edited(append(rename, "bytes: base64", "bytes: text")...), "--yes"), "the key column id")
+		}, "table: events}", "table: events, format: debezium-json, bytes: base64}", "name: id, type: int64", "name: id, type: string")
+	})
 	t.Run("a start after the stored records only warns", func(t *testing.T) {
 		withUser(t, readings, func(u user) {
 			u.send(inSeconds)

@@ -47,7 +47,7 @@ func (all Kafkas) tryTopics(ctx context.Context, k Candidate, t *tally) error {
 	if err != nil || k.Schema == nil {
 		return err
 	}
-	settings, err := control.ParseSettings(k.Settings)
+	settings, err := control.ParseSettingsFor(k.Settings, k.Schema)
 	if err != nil {
 		return err
 	}
