@@ -245,11 +245,12 @@ func (d *damageRun) judge(what string) {
 	for _, id := range ids {
 		whole := false
 		for range 300 {
+			// First, because a stale node can return all rows from a peer that has not seen the lost writes.
+			d.replaceIfStale(id)
 			whole = d.readAll(id, what)
 			if whole || d.T.Failed() {
 				break
 			}
-			d.replaceIfStale(id)
 			time.Sleep(200 * time.Millisecond)
 		}
 		if !whole {
@@ -272,11 +273,6 @@ func (d *damageRun) awaitRepaired(what string) {
 		s = d.Nodes["n1"].Cluster.Status(context.Background())
 		if s.Healthy && !slices.ContainsFunc(s.Tablets, unequal) {
 			return
-		}
-
-		// A stale node may have returned all rows, from a peer that leads their tablets and has not seen the lost writes.
-		for _, id := range []string{"n1", "n2", "n3"} {
-			d.replaceIfStale(id)
 		}
 		time.Sleep(200 * time.Millisecond)
 	}
