@@ -207,14 +207,3 @@ func (s *simulation) expireMembers(dead []string) error {
 	}
 	return nil
 }
-
-// shortenRebalances works around a difference in kfake.
-func (s *simulation) shortenRebalances() {
-	// Unlike Kafka, kfake restarts the rebalance timer at each join. Members that time out and rejoin in
-	// turn can then postpone a rebalance indefinitely, unless the timer is shorter than their intervals.
-	s.Broker.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		s.Broker.KeepControl()
-		r.(*kmsg.JoinGroupRequest).RebalanceTimeoutMillis = 5000
-		return nil, nil, false
-	})
-}

@@ -111,7 +111,7 @@ func simulateLasting(t *testing.T, seed uint64) {
 	l.prepareService()
 	defer l.end()
 	defer l.watchNodes()()
-	l.shortenRebalances()
+	l.ShortenRebalances()
 	l.StartAll()
 	l.awaitCalm("n1")
 	l.awaitRacks()

@@ -99,7 +99,7 @@ func simulateLarge(t *testing.T, seed uint64) {
 	defer s.end()
 	h.unwatch = s.watchNodes()
 	defer func() { h.unwatch() }()
-	s.shortenRebalances()
+	s.ShortenRebalances()
 	s.StartAll()
 	s.awaitCalm("n1")
 

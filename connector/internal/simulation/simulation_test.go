@@ -314,7 +314,7 @@ func (s *simulation) checkStep(step int) {
 
 // endFaults restarts all stopped nodes, with the newest file.
 func (s *simulation) endFaults() {
-	s.shortenRebalances()
+	s.ShortenRebalances()
 	s.healAll()
 	time.Sleep(2 * time.Second)
 	s.healAll()        // a node checks every second for fatal errors, and no supervisor restarts it from here on

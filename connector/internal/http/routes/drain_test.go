@@ -27,6 +27,7 @@ func wantRejected(c *clustertest.Cluster, method, path, code, text string) {
 func TestDrain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)
+		c.ShortenRebalances()
 		c.StartAll()
 		defer c.StopAll()
 		c.Produce(0, 300)
