@@ -236,7 +236,7 @@ func (p *pipe) push(b []byte, latency, transmission time.Duration) error {
 			return p.mu.err
 		case expired(p.mu.writeBy):
 			return os.ErrDeadlineExceeded
-		case p.mu.gone:
+		case p.mu.gone && !p.mu.held: // the other end resets the connection only when bytes reach it
 			return errReset
 		case p.mu.size == 0 || p.mu.size+len(b) <= windowBytes:
 			at := time.Now().Add(latency)

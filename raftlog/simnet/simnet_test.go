@@ -76,6 +76,23 @@ func TestPartitionHoldsBytes(t *testing.T) {
 	})
 }
 
+func TestPartitionHidesThatTheOtherEndHasClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(1)
+		near, far := pair(t, n)
+		n.Partition("a", "b")
+		far.Close()
+		if _, err := near.Write([]byte("held")); err != nil {
+			t.Errorf("write over a partition: %v", err)
+		}
+
+		n.Heal("a", "b")
+		if _, err := near.Write([]byte("more")); !errors.Is(err, errReset) {
+			t.Errorf("write after the partition: got %v, want a reset", err)
+		}
+	})
+}
+
 func TestDialWaitsForPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(1)
