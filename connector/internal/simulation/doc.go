@@ -9,7 +9,7 @@
 // a table with a drawn row size and key skew. Two in thirteen move their old ranges to a cold storage
 // that has faults of its own.
 //
-// The gate's seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
-// seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. A seed that failed
+// The fixed seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
+// seeds_test.go has the lists. Admit a new fixed seed after 20 clean runs. A seed that failed
 // pins nothing, so its fix gets a named test. coverage_test.go has how much the oracles must compare.
 package simulation

@@ -29,11 +29,11 @@ func playFaulty(t *testing.T, seed uint64) {
 	s.StopAll()
 }
 
-// TestRunnerReportsFailures: a failed seed keeps its full trace, even after a panic, and the gate's
+// TestRunnerReportsFailures: a failed seed keeps its full trace, even after a panic, and the fixed
 // seeds must cover each feature.
 func TestRunnerReportsFailures(t *testing.T) {
 	if os.Getenv(faultySeeds) != "" {
-		runSeeds(t, seedSet{gate: []uint64{3, 4}, features: []string{"an event", "a feature"}}, playFaulty)
+		runSeeds(t, seedSet{fixed: []uint64{3, 4}, features: []string{"an event", "a feature"}}, playFaulty)
 		return
 	}
 	dir := t.TempDir()

@@ -83,7 +83,7 @@ func TestLargeSimulation(t *testing.T) {
 	if !*simLarge {
 		t.Skip("a seed takes minutes; make suite NAME=large-cluster plays it")
 	}
-	runSeeds(t, seedSet{gate: []uint64{1}}, simulateLarge)
+	runSeeds(t, seedSet{fixed: []uint64{1}}, simulateLarge)
 }
 
 func simulateLarge(t *testing.T, seed uint64) {

@@ -22,7 +22,7 @@ import (
 )
 
 // TestSimulation runs complete clusters under faults during ingestion, one per seed: see the table
-// of faults, the streams, and the oracles. Without flags it plays the gate's seeds.
+// of faults, the streams, and the oracles. Without flags it plays the fixed seeds.
 func TestSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a seed takes seconds")
